@@ -59,7 +59,7 @@ impl AuditSource for ReplicaAuditService {
                     ReplicaState::Follower
                 },
                 leader_epoch: found.leader_epoch,
-                log_start_offset: found.log_start_offset,
+                log_start_offset: found.local_start_offset(),
                 high_watermark: found.high_watermark,
                 log_end_offset: found.log_end_offset,
             },
@@ -126,7 +126,7 @@ fn data_loss(state: &BrokerState) -> DataLossReport {
 fn read(partition: &Partition, range: AuditRange) -> Result<AuditPortion, AuditError> {
     let readable = partition.inspect().ok_or(AuditError::Absent)?;
     let (from, end) = (range.from_offset, range.end_offset);
-    if from < readable.log_start_offset || end > readable.high_watermark {
+    if from < readable.local_start_offset() || end > readable.high_watermark {
         return Err(out_of_range(&readable));
     }
     if from >= end {
@@ -161,7 +161,7 @@ fn read(partition: &Partition, range: AuditRange) -> Result<AuditPortion, AuditE
 
 fn out_of_range(readable: &PartitionReadView) -> AuditError {
     AuditError::OutOfRange {
-        log_start_offset: readable.log_start_offset,
+        log_start_offset: readable.local_start_offset(),
         high_watermark: readable.high_watermark,
     }
 }

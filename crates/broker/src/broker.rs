@@ -33,6 +33,7 @@ use crate::lifecycle::liveness::BrokerLiveness;
 use crate::lifecycle::rpc_handler::BrokerRpcHandler;
 use crate::lifecycle::{listeners, registration};
 use crate::observer::BrokerMetadataObserver;
+use crate::remote::{self, RemoteLogManager};
 use crate::replica;
 use crate::schema_registry;
 use crate::stage::BrokerStage;
@@ -92,7 +93,8 @@ impl Broker {
         let config = Arc::clone(&options.config);
         let cluster_id = options.cluster_id.clone();
         let mut bound = listeners::bind_all(&config).await?;
-        let mut broker = Self::new(BrokerState::new(options));
+        let remote = RemoteLogManager::open(&options)?;
+        let mut broker = Self::new(BrokerState::new(options, remote));
         broker.stage = stage;
         broker.addresses = bound
             .iter()
@@ -125,6 +127,8 @@ impl Broker {
         broker.start_observer(observer);
         broker.start_timers();
         broker.start_background()?;
+        let tiering = remote::run(Arc::clone(&state), broker.stop_tasks.clone());
+        broker.spawn("tiered storage", tiering);
         let preface = broker.start_replication();
         broker.lifecycle_state.beat_now();
         broker.wait_until_unfenced().await?;

@@ -27,6 +27,14 @@ pub enum BrokerError {
     /// What the controllers sent makes no sense, so that going on would mean acting on a wrong image.
     #[error("cannot follow the metadata log: {0}")]
     Metadata(String),
+    /// The bucket's configuration cannot be used.
+    #[error("raudal.remote.url: {0}")]
+    Bucket(bucket::Error),
+    /// This topic uses tiered storage, but the broker has no bucket.
+    #[error(
+        "topic {0} has remote.storage.enable=true, but tiered storage is disabled on this broker; set raudal.remote.url"
+    )]
+    NoBucket(Arc<str>),
     /// No log directory is left.
     #[error("all log directories are offline")]
     NoLogDir,

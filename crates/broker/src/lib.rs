@@ -23,6 +23,7 @@
 //!  state
 //!  schema_registry   broker_metrics
 //!  shares
+//!  remote
 //!  replica   audit   coordinators
 //!  partition   peers
 //!  quota   access   auto_create   fetch_session
@@ -49,6 +50,7 @@ mod partition;
 mod peers;
 mod quota;
 mod random_id;
+mod remote;
 mod replica;
 mod schema_registry;
 mod shares;

@@ -45,6 +45,7 @@ use crate::partition::sync_queue::SyncQueues;
 use crate::partition::unclaimed::UnclaimedLogs;
 use crate::peers::InterBrokerClients;
 use crate::quota::ClientQuotaManager;
+use crate::remote::RemoteLogManager;
 use crate::replica::ReplicationState;
 use crate::replica::recovery::BrokerRecovery;
 use crate::schema_registry::SchemaRegistryLeader;
@@ -129,6 +130,8 @@ pub(crate) struct BrokerState {
     pub(crate) transactions: TransactionCoordinator,
     pub(crate) share_state: ShareCoordinator,
     pub(crate) shares: SharePartitionManager,
+    /// `None` if the broker has no bucket.
+    pub(crate) remote: Option<RemoteLogManager>,
     pub(crate) peers: InterBrokerClients,
     pub(crate) schema_registry: SchemaRegistryLeader,
     pub(crate) validator: RecordSchemaValidator,
@@ -153,7 +156,7 @@ pub(crate) struct BrokerState {
 }
 
 impl BrokerState {
-    pub(crate) fn new(options: BrokerOptions) -> Arc<Self> {
+    pub(crate) fn new(options: BrokerOptions, remote: Option<RemoteLogManager>) -> Arc<Self> {
         let slots = options
             .config
             .fetching
@@ -199,6 +202,7 @@ impl BrokerState {
             groups,
             transactions,
             share_state,
+            remote,
             shares: SharePartitionManager::new(&options.config),
             peers: InterBrokerClients::new(
                 Arc::clone(&options.config),

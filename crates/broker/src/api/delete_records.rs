@@ -9,9 +9,12 @@
 //!                                              └── told something, other image ◄─────┴─► time is over: timed out
 //! ```
 
+mod tiered;
+
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use metadata::MetadataImage;
 use net::server::ServiceReply;
 use protocol::messages::delete_records::{
@@ -19,6 +22,7 @@ use protocol::messages::delete_records::{
     DeleteRecordsTopicResult,
 };
 use security::acl::Operation;
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 use tracing::warn;
 use types::{ErrorCode, NodeId, Offset, is_internal_topic};
@@ -33,7 +37,8 @@ use crate::state::BrokerState;
 const TO_HIGH_WATERMARK: Offset = -1;
 /// "No low watermark", on the wire.
 const NO_OFFSET: Offset = -1;
-/// This broker's own disk has at least so long: in Kafka its part is not subject to the request's timeout.
+/// This broker's own disk, and the commit for a tiered partition, each have at least this long. In Kafka the leader's
+/// part is not subject to the request's timeout.
 const OWN_DISK_MIN: Duration = Duration::from_secs(5);
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: DeleteRecordsRequest) -> ServiceReply {
@@ -51,9 +56,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DeleteRecordsRequest) ->
         topics: topics.collect(),
     };
     let Deletion {
-        wait,
-        mut unfinished,
-        ..
+        wait, unfinished, ..
     } = deletion;
     if unfinished.is_empty() {
         return ctx.respond(&answer);
@@ -66,40 +69,95 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DeleteRecordsRequest) ->
         )
     });
     ctx.auditor("deleted records")(&cuts.collect::<Vec<_>>());
-    let state = Arc::clone(ctx.state);
-    let partitions = unfinished.iter().map(Unfinished::partition);
-    let deleted: Vec<_> = partitions.map(|it| it.topic_partition().clone()).collect();
-    let persisting = ctx
-        .state
-        .workers
-        .run(move || state.log_dirs.checkpoint_log_starts(&deleted));
     let time = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let deadline = PurgatoryGuard::new(&ctx.state.timers, time, Arc::clone(&wait) as _);
-    let state = Arc::clone(ctx.state);
+    let (state, own_time) = (Arc::clone(ctx.state), time.max(OWN_DISK_MIN));
+    let (uncommitted, local) = unfinished.into_iter().partition(|one| one.needs_commit);
+    let local = LogStartCheckpoint::begin(&state, local);
     ctx.respond_later(async move {
-        let persisted = match persisting {
-            Ok(persisting) => match timeout(time.max(OWN_DISK_MIN), persisting).await {
-                Ok(Ok(Ok(()))) => Ok(()),
-                Ok(Ok(Err(error))) => {
-                    warn!(%error, "cannot checkpoint the log start offsets");
-                    Err(ErrorCode::KafkaStorageError)
-                }
-                Ok(Err(_stopping)) => Err(ErrorCode::KafkaStorageError),
-                Err(_elapsed) => Err(ErrorCode::RequestTimedOut),
-            },
-            Err(_busy) => Err(ErrorCode::KafkaStorageError),
-        };
-        if let Err(code) = persisted {
-            // What was deleted may come back after a restart.
-            for one in &unfinished {
-                one.finish(&mut answer, code, NO_OFFSET);
-            }
-            return answer;
+        let committed = commit(&state, uncommitted, own_time, &mut answer).await;
+        let mut unfinished = Vec::new();
+        for checkpoint in local
+            .into_iter()
+            .chain(LogStartCheckpoint::begin(&state, committed))
+        {
+            unfinished.extend(checkpoint.finish(own_time, &mut answer).await);
         }
         wait_for_replicas(&state, &wait, &mut unfinished, &mut answer).await;
         drop(deadline);
         answer
     })
+}
+
+/// Deletes the records of tiered partitions. Returns those that have succeeded, and fills in the errors of the others.
+async fn commit(
+    state: &BrokerState,
+    uncommitted: Vec<Unfinished>,
+    time: Duration,
+    answer: &mut DeleteRecordsResponse,
+) -> Vec<Unfinished> {
+    let deletions = uncommitted.into_iter().map(|one| async move {
+        let result = timeout(
+            time,
+            tiered::delete_before(state, one.partition(), one.before),
+        )
+        .await;
+        (one, result.unwrap_or(Err(ErrorCode::RequestTimedOut)))
+    });
+    let mut committed = Vec::new();
+    for (one, result) in join_all(deletions).await {
+        match result {
+            Ok(()) => committed.push(one),
+            Err(code) => one.finish(answer, code, NO_OFFSET),
+        }
+    }
+    committed
+}
+
+/// A write of new log start offsets to this broker's disks. It continues if the client disconnects.
+struct LogStartCheckpoint {
+    partitions: Vec<Unfinished>,
+    /// `None` if the workers are too busy.
+    written: Option<oneshot::Receiver<Result<(), storage::Error>>>,
+}
+
+impl LogStartCheckpoint {
+    /// `None` if there is nothing to write.
+    fn begin(state: &BrokerState, partitions: Vec<Unfinished>) -> Option<Self> {
+        if partitions.is_empty() {
+            return None;
+        }
+        let names = partitions
+            .iter()
+            .map(|one| one.partition().topic_partition().clone());
+        let (names, log_dirs): (Vec<_>, _) = (names.collect(), Arc::clone(&state.log_dirs));
+        let written = state
+            .workers
+            .run(move || log_dirs.checkpoint_log_starts(&names))
+            .ok();
+        Some(Self {
+            partitions,
+            written,
+        })
+    }
+
+    /// Returns the partitions if their offsets are durable, and otherwise fills in their errors.
+    async fn finish(self, time: Duration, answer: &mut DeleteRecordsResponse) -> Vec<Unfinished> {
+        let code = match timeout(time, async { self.written?.await.ok() }).await {
+            Ok(Some(Ok(()))) => return self.partitions,
+            Ok(Some(Err(error))) => {
+                warn!(%error, "cannot checkpoint the log start offsets");
+                ErrorCode::KafkaStorageError
+            }
+            Ok(None) => ErrorCode::KafkaStorageError,
+            Err(_elapsed) => ErrorCode::RequestTimedOut,
+        };
+        // What was deleted may come back after a restart.
+        for one in &self.partitions {
+            one.finish(answer, code, NO_OFFSET);
+        }
+        Vec::new()
+    }
 }
 
 impl DelayedOperation for DeletionWait {
@@ -144,6 +202,8 @@ struct Unfinished {
     position: (usize, usize),
     /// The offset below which everything is to be gone.
     before: Offset,
+    /// Whether the partition is tiered, so that nothing is deleted before the controller's commit.
+    needs_commit: bool,
     there: DeletionWaitGuard,
 }
 
@@ -171,9 +231,10 @@ impl Unfinished {
             broker.is_some_and(|broker| directory.is_none_or(|it| broker.has_online(it)))
         };
         match self.partition().low_watermark(&is_alive) {
-            Ok(Some(low_watermark)) if low_watermark >= self.before => {
-                Some((ErrorCode::None, low_watermark))
-            }
+            Ok(Some(low_watermark)) if low_watermark >= self.before => Some((
+                ErrorCode::None,
+                self.partition().visible_start(low_watermark),
+            )),
             Ok(low_watermark) => {
                 let known = low_watermark.unwrap_or(NO_OFFSET);
                 is_over.then_some((ErrorCode::RequestTimedOut, known))
@@ -211,10 +272,11 @@ impl Deletion<'_> {
         let partitions = partitions.map(|(partition_place, asked)| {
             let before = (asked.offset != TO_HIGH_WATERMARK).then_some(asked.offset);
             let error = match self.delete(&topic.name, asked.partition_index, before) {
-                Ok((partition, before)) => {
+                Ok((partition, before, needs_commit)) => {
                     self.unfinished.push(Unfinished {
                         position: (index, partition_place),
                         before,
+                        needs_commit,
                         there: DeletionWaitGuard::new(partition, &self.wait),
                     });
                     ErrorCode::None
@@ -233,13 +295,14 @@ impl Deletion<'_> {
         }
     }
 
-    /// Deletes the records here. Returns the offset below which they are to be gone everywhere.
+    /// Returns the offset below which the records are to be gone everywhere, and whether that needs a commit. If not, they
+    /// are already deleted here.
     fn delete(
         &self,
         topic: &str,
         index: i32,
         before: Option<Offset>,
-    ) -> Result<(Arc<Partition>, Offset), ErrorCode> {
+    ) -> Result<(Arc<Partition>, Offset, bool), ErrorCode> {
         if !self.ctx.authorize_topic(Operation::Delete, topic) {
             return Err(ErrorCode::TopicAuthorizationFailed);
         }
@@ -247,8 +310,14 @@ impl Deletion<'_> {
             return Err(ErrorCode::InvalidTopicException);
         }
         let partition = lookup::find(self.ctx.state, self.image, TopicRef::Name(topic), index)?;
-        match partition.delete_before(before) {
-            Ok(before) => Ok((partition, before)),
+        let needs_commit = tiered::needs_commit(self.image, &partition);
+        let checked = if needs_commit {
+            partition.check_deletion(before)
+        } else {
+            partition.delete_before(before)
+        };
+        match checked {
+            Ok(before) => Ok((partition, before, needs_commit)),
             Err(failure) => Err(code_of(&partition, failure)),
         }
     }

@@ -12,6 +12,7 @@ mod nearest;
 mod pass;
 mod poll;
 mod read;
+mod remote;
 mod response;
 
 use std::time::Duration;
@@ -55,6 +56,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FetchRequest) -> Service
         due: Instant::now() + millis(request.max_wait_ms),
         min_bytes: usize::try_from(min_bytes).unwrap_or(0),
         led: Vec::new(),
+        remote_due: None,
     };
     fetch.start()
 }
@@ -80,6 +82,7 @@ fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
             ctx.quota
                 .map_or(usize::MAX, |quota| quota.fetch_bytes_max()),
         ),
+        is_one_shot: request.max_wait_ms <= 0,
         may_follow: ctx.version() >= FIRST_VERSION_WITH_RACK,
         // A copy: a slice would keep the connection's read buffer for as long as the fetch waits.
         rack: (is_by_rack && !request.rack_id.is_empty()).then(|| (*request.rack_id).into()),

@@ -1,23 +1,28 @@
 //! `ListOffsets` (2): the offset at a time, or at one of the named places of a partition.
 //!
 //! Named places are answered at once. A search by time reads files, so it is done by a worker; all
-//! partitions of the request then wait for it.
+//! partitions of the request then wait for it. For a tiered partition the search then continues in the bucket.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use futures_util::{StreamExt as _, stream};
+use metadata::TieringMode;
 use net::server::ServiceReply;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic, ListOffsetsTopicResponse,
 };
 use security::acl::Operation;
-use storage::{LogReader, ReadError, TimestampOffset};
+use storage::{ReadError, TimestampOffset};
 use tracing::warn;
 use types::{ErrorCode, LeaderEpoch, Offset, TimestampMs};
 
 use super::RequestContext;
 use super::lookup::{self, TopicRef};
 use crate::partition::{Partition, PartitionReadView};
+use crate::remote::read::{self as remote_read, TimestampQuery};
+use crate::state::BrokerState;
 
 /// What the timestamp field asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,11 +31,11 @@ enum Place {
     Earliest,
     /// The record with the largest timestamp.
     MaxTimestamp,
-    /// The first record on this machine's own disk, which is the first one: nothing is tiered.
+    /// The first record on this broker's disk.
     EarliestLocal,
-    /// The last record in tiered storage: there is none.
+    /// The last record in the bucket.
     LatestTiered,
-    /// The first record still to be tiered: there is none.
+    /// The first record that is not uploaded yet.
     EarliestPendingUpload,
     /// The first record at that time or later.
     At(TimestampMs),
@@ -62,6 +67,8 @@ const FIRST_VERSION_WITH_NOT_AVAILABLE: i16 = 5;
 
 /// A log that changes under a reader is looked at again, so many times in all.
 const LOOKS_MAX: usize = 3;
+/// How many partitions of a request are searched in the bucket at a time.
+const REMOTE_SEARCHES_MAX: usize = 16;
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: ListOffsetsRequest) -> ServiceReply {
     let identity = ClientIdentity {
@@ -81,45 +88,57 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: ListOffsetsRequest) -> S
     if searches.is_empty() {
         return ctx.respond(&response);
     }
-    search(ctx, response, searches)
+    search(ctx, response, searches, request.timeout_ms)
 }
 
 /// A search that reads files.
 struct Search {
     /// Its topic's place in the response, and its own within that.
     position: (usize, usize),
-    reader: LogReader,
-    sought: Sought,
+    view: PartitionReadView,
+    query: TimestampQuery,
     /// End (exclusive) of what the client may see.
     up_to: Offset,
-    high_watermark: Offset,
+    /// End (exclusive) of what is searched.
+    searched_end: Offset,
     /// The code while the end of what may be seen is not known.
     unless_known: Option<ErrorCode>,
     partition: Arc<Partition>,
 }
 
-#[derive(Clone, Copy)]
-enum Sought {
-    MaxTimestamp,
-    At(TimestampMs),
-}
+type SearchResult = Result<Option<TimestampOffset>, ErrorCode>;
 
 fn search(
     ctx: &RequestContext<'_>,
     mut response: ListOffsetsResponse,
     searches: Vec<Search>,
+    timeout_ms: i32,
 ) -> ServiceReply {
     let found = ctx.state.client_workers.run_if_wanted(move |is_wanted| {
-        let wanted = searches.iter().take_while(|_| is_wanted());
-        let answers = wanted.map(|search| (search.position, search.run()));
+        let wanted = searches.into_iter().take_while(|_| is_wanted());
+        let answers = wanted.map(|mut search| (search.run_local(), search));
         answers.collect::<Vec<_>>()
     });
     let Ok(found) = found else {
         return ServiceReply::Close("too many disk reads are queued");
     };
-    let responder = ctx.responder();
+    let timeout = match u64::try_from(timeout_ms) {
+        Ok(timeout_ms @ 1..) => Duration::from_millis(timeout_ms),
+        _ => remote_read::search_timeout(ctx.state),
+    };
+    let deadlines = remote_read::SearchDeadlines::after(ctx.state, timeout);
+    let (state, responder) = (Arc::clone(ctx.state), ctx.responder());
     ServiceReply::Later(Box::pin(async move {
-        for ((topic, partition), result) in found.await.ok()? {
+        let state = &*state;
+        let mut results = stream::iter(found.await.ok()?)
+            .map(|(local, search)| async move {
+                (
+                    search.position,
+                    search.complete(state, local, deadlines).await,
+                )
+            })
+            .buffer_unordered(REMOTE_SEARCHES_MAX);
+        while let Some(((topic, partition), result)) = results.next().await {
             let topic = response.topics.get_mut(topic)?;
             let answer = topic.partitions.get_mut(partition)?;
             *answer = of_result(answer.partition_index, responder.version, result);
@@ -129,30 +148,50 @@ fn search(
 }
 
 impl Search {
-    fn run(&self) -> Result<Option<TimestampOffset>, ErrorCode> {
-        let mut found = self.look(&self.reader);
+    /// Searches the local log, and keeps the view that the result is from.
+    fn run_local(&mut self) -> SearchResult {
+        let mut found = self.look();
         for _ in 1..LOOKS_MAX {
             // Compacted under the reader, most often.
             if !matches!(found, Err(ReadError::Changed)) {
                 break;
             }
-            found = self.look(&self.partition.log().lock().reader());
+            self.view = self
+                .partition
+                .inspect()
+                .ok_or(ErrorCode::NotLeaderOrFollower)?;
+            found = self.look();
         }
-        match (found, self.unless_known) {
-            (Ok(None), Some(code)) => Err(code),
-            (Ok(found), _) => Ok(found),
-            (Err(error), _) => Err(self.code_of(&error)),
+        found.map_err(|error| self.code_of(&error))
+    }
+
+    fn look(&self) -> Result<Option<TimestampOffset>, ReadError> {
+        let reader = self.view.visible_reader();
+        match self.query {
+            TimestampQuery::Largest => reader.max_timestamp_offset(self.searched_end),
+            TimestampQuery::AtOrAfter(timestamp) => {
+                reader.offset_for_timestamp(timestamp, self.searched_end)
+            }
         }
     }
 
-    fn look(&self, reader: &LogReader) -> Result<Option<TimestampOffset>, ReadError> {
-        match self.sought {
-            // As in Kafka, there is none for `read_committed` while that record is not stable.
-            Sought::MaxTimestamp => {
-                let found = reader.max_timestamp_offset(self.high_watermark)?;
-                Ok(found.filter(|it| it.offset < self.up_to))
-            }
-            Sought::At(timestamp) => reader.offset_for_timestamp(timestamp, self.up_to),
+    async fn complete(
+        &self,
+        state: &BrokerState,
+        local: SearchResult,
+        deadlines: remote_read::SearchDeadlines,
+    ) -> SearchResult {
+        let log = (&*self.partition, &self.view);
+        let found =
+            remote_read::search(state, log, self.query, self.searched_end, local?, deadlines)
+                .await?;
+        // As in Kafka, there is no largest timestamp for `read_committed` while its record is not stable.
+        match (
+            found.filter(|record| record.offset < self.up_to),
+            self.unless_known,
+        ) {
+            (None, Some(code)) => Err(code),
+            (found, _) => Ok(found),
         }
     }
 
@@ -224,28 +263,31 @@ impl ClientIdentity<'_> {
         };
         let readable = readable.map_err(lookup::code_of)?;
         let unless_known = (!readable.is_latest_known).then(|| self.not_available());
-        let sought = match asked {
+        let (query, searched_end) = match asked {
             Place::Latest => {
                 return match unless_known {
                     Some(code) => Err(code),
                     None => Ok(Some(at(self.end_of(&readable), readable.leader_epoch))),
                 };
             }
-            Place::Earliest | Place::EarliestLocal => {
-                let start = readable.log_start_offset;
-                let epoch = partition.log().lock().epoch_at(start);
-                return Ok(Some(at(start, epoch)));
+            Place::Earliest => return Ok(Some(earliest(&partition, &readable))),
+            Place::EarliestLocal => {
+                let start = readable.local_start_offset().max(readable.log_start_offset);
+                return Ok(Some(in_local_log(&partition, start)));
             }
-            Place::LatestTiered | Place::EarliestPendingUpload => return Ok(None),
-            Place::MaxTimestamp => Sought::MaxTimestamp,
-            Place::At(timestamp) => Sought::At(timestamp),
+            Place::LatestTiered => return Ok(latest_tiered(&partition)),
+            Place::EarliestPendingUpload => {
+                return Ok(earliest_pending_upload(&partition, &readable));
+            }
+            Place::MaxTimestamp => (TimestampQuery::Largest, readable.high_watermark),
+            Place::At(timestamp) => (TimestampQuery::AtOrAfter(timestamp), self.end_of(&readable)),
         };
         searches.push(Search {
             position,
             up_to: self.end_of(&readable),
-            high_watermark: readable.high_watermark,
-            reader: readable.reader,
-            sought,
+            searched_end,
+            view: readable,
+            query,
             unless_known,
             partition,
         });
@@ -254,11 +296,12 @@ impl ClientIdentity<'_> {
 
     /// End (exclusive) of what the client may see.
     fn end_of(&self, readable: &PartitionReadView) -> Offset {
-        if self.is_committed_only {
+        let end = if self.is_committed_only {
             readable.last_stable_offset
         } else {
             readable.high_watermark
-        }
+        };
+        end.max(readable.log_start_offset)
     }
 
     /// After an election, until the high watermark has caught up (KIP-207).
@@ -269,6 +312,40 @@ impl ClientIdentity<'_> {
             ErrorCode::LeaderNotAvailable
         }
     }
+}
+
+fn earliest(partition: &Partition, view: &PartitionReadView) -> TimestampOffset {
+    match &view.tiered {
+        Some(pointer) if view.has_remote() => at(pointer.start_offset, pointer.start_epoch),
+        _ => in_local_log(partition, view.log_start_offset),
+    }
+}
+
+fn latest_tiered(partition: &Partition) -> Option<TimestampOffset> {
+    let pointer = partition
+        .tiered_state()
+        .filter(|pointer| !pointer.is_empty())?;
+    Some(at(pointer.end_offset - 1, pointer.last_epoch))
+}
+
+fn earliest_pending_upload(
+    partition: &Partition,
+    view: &PartitionReadView,
+) -> Option<TimestampOffset> {
+    let is_enabled = |mode| mode != TieringMode::Disabled;
+    let uploaded_end = match partition.tiered_state() {
+        Some(pointer) if is_enabled(pointer.mode) => pointer.end_offset,
+        _ if partition.settings().tiering_mode.is_some_and(is_enabled) => 0,
+        _ => return None,
+    };
+    Some(in_local_log(
+        partition,
+        uploaded_end.max(view.log_start_offset),
+    ))
+}
+
+fn in_local_log(partition: &Partition, offset: Offset) -> TimestampOffset {
+    at(offset, partition.log().lock().epoch_at(offset))
 }
 
 /// A place that has no timestamp.

@@ -1,6 +1,12 @@
 //! `OffsetForLeaderEpoch`: where an epoch ends, so that a client or a replica finds out which of its
 //! records this leader does not have (KIP-101, KIP-320).
+//!
+//! An epoch that is older than the local log ends at the local start offset at the latest, and the manifest has its exact
+//! end. If the bucket is slow, the response has the upper bound, which never makes a consumer see a false truncation.
 
+use std::sync::Arc;
+
+use futures_util::{StreamExt as _, stream};
 use metadata::MetadataImage;
 use net::server::ServiceReply;
 use protocol::messages::offset_for_leader_epoch::{
@@ -8,14 +14,18 @@ use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderPartition, OffsetForLeaderTopicResult,
 };
 use security::acl::{CLUSTER, Operation, ResourceKind};
+use tokio::time::timeout;
 use types::{ErrorCode, LeaderEpoch, Offset};
 
 use super::RequestContext;
 use super::lookup::{self, TopicRef};
-use crate::partition::EpochEnd;
+use crate::partition::{EpochEnd, Partition};
+use crate::remote::read as remote_read;
 
 /// "No such offset", on the wire.
 const NO_OFFSET: Offset = -1;
+/// How many manifests a request waits for at a time.
+const MANIFEST_LOOKUPS_MAX: usize = 16;
 
 pub(crate) fn handle(
     ctx: &RequestContext<'_>,
@@ -28,22 +38,58 @@ pub(crate) fn handle(
         true => Ok(()),
         false => ctx.check_topic(Operation::Describe, TopicRef::Name(topic)),
     };
-    let topics = request
-        .topics
-        .into_iter()
-        .map(|topic| OffsetForLeaderTopicResult {
-            partitions: {
-                let checked = may_see(&topic.topic);
-                let end =
-                    |asked| checked.and_then(|()| epoch_end(ctx, &image, &topic.topic, asked));
-                let partitions = topic.partitions.iter();
-                partitions.map(|asked| answer(asked, end(asked))).collect()
-            },
+    let mut response = OffsetForLeaderEpochResponse::default();
+    let mut in_bucket = Vec::new();
+    for topic in request.topics {
+        let checked = may_see(&topic.topic);
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for asked in topic.partitions {
+            let found = checked.and_then(|()| epoch_end(ctx, &image, &topic.topic, &asked));
+            let position = (response.topics.len(), partitions.len());
+            let end = found.map(|(partition, end)| {
+                if may_end_in_bucket(&partition, LeaderEpoch(asked.leader_epoch), end) {
+                    in_bucket.push((position, partition, asked.clone()));
+                }
+                end
+            });
+            partitions.push(answer(&asked, end));
+        }
+        response.topics.push(OffsetForLeaderTopicResult {
             topic: topic.topic,
+            partitions,
         });
-    ctx.respond(&OffsetForLeaderEpochResponse {
-        throttle_time_ms: 0,
-        topics: topics.collect(),
+    }
+    if in_bucket.is_empty() {
+        return ctx.respond(&response);
+    }
+    let state = Arc::clone(ctx.state);
+    ctx.respond_later(async move {
+        let state = &*state;
+        let mut ends = stream::iter(in_bucket)
+            .map(|(position, partition, asked)| async move {
+                let end =
+                    remote_read::epoch_end(state, &partition, LeaderEpoch(asked.leader_epoch))
+                        .await?;
+                Some((position, answer(&asked, Ok(end))))
+            })
+            .buffer_unordered(MANIFEST_LOOKUPS_MAX);
+        let refining = async {
+            while let Some(found) = ends.next().await {
+                if let Some(((topic, partition), exact)) = found {
+                    response.topics[topic].partitions[partition] = exact;
+                }
+            }
+        };
+        let _elapsed = timeout(remote_read::fetch_max_wait(state), refining).await;
+        response
+    })
+}
+
+/// Whether the manifest may have an earlier end for the epoch than the local log has.
+fn may_end_in_bucket(partition: &Partition, epoch: LeaderEpoch, local: EpochEnd) -> bool {
+    partition.tiered_pointer().is_some_and(|pointer| {
+        (epoch < pointer.last_epoch || !pointer.last_epoch.is_known())
+            && (pointer.start_offset + 1..=partition.log_start_offset()).contains(&local.end_offset)
     })
 }
 
@@ -52,13 +98,12 @@ fn epoch_end(
     image: &MetadataImage,
     topic: &str,
     asked: &OffsetForLeaderPartition,
-) -> Result<EpochEnd, ErrorCode> {
+) -> Result<(Arc<Partition>, EpochEnd), ErrorCode> {
     let topic = TopicRef::Name(topic);
     let partition = lookup::find(ctx.state, image, topic, asked.partition)?;
     let current = LeaderEpoch(asked.current_leader_epoch);
-    partition
-        .epoch_end(current, LeaderEpoch(asked.leader_epoch))
-        .map_err(lookup::code_of)
+    let end = partition.epoch_end(current, LeaderEpoch(asked.leader_epoch));
+    Ok((partition, end.map_err(lookup::code_of)?))
 }
 
 fn answer(asked: &OffsetForLeaderPartition, end: Result<EpochEnd, ErrorCode>) -> EpochEndOffset {

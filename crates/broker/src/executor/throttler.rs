@@ -49,12 +49,16 @@ impl IoThrottler {
 
     /// Adds `bytes` to the debt and sleeps until it is paid off. Returns `Break` once the pacer is stopped.
     pub(crate) fn spend(&self, bytes: usize, bytes_per_second_max: f64) -> ControlFlow<()> {
-        let pause = if bytes_per_second_max < RATE_MAX {
+        self.wait(self.pause_for(bytes, bytes_per_second_max))
+    }
+
+    /// Adds `bytes` to the debt, and returns the time until it is paid off.
+    pub(crate) fn pause_for(&self, bytes: usize, bytes_per_second_max: f64) -> Duration {
+        if bytes_per_second_max < RATE_MAX {
             self.charge(bytes, bytes_per_second_max.max(1.0))
         } else {
             Duration::ZERO
-        };
-        self.wait(pause)
+        }
     }
 
     #[expect(clippy::cast_precision_loss, reason = "a rate")]

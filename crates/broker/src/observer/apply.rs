@@ -61,6 +61,7 @@ impl BrokerState {
                 coordinator.hold_loads(true);
             }
         }
+        self.apply_tiered_states(&image, delta);
         self.assign_partitions(&image, delta, &mut touched);
         self.apply_configs(&image, delta);
         let before = Arc::clone(&self.image());
@@ -80,6 +81,9 @@ impl BrokerState {
         }
         touched.tell(&self.replication.peers);
         self.log_dirs.finish_few_deletions();
+        if let Some(remote) = &self.remote {
+            remote.scheduler.on_image(self, &before, delta);
+        }
         // Last, because it walks the whole delta, and a failover waits for the rest.
         let leaderships = &self.metrics.leaderships;
         leaderships.on_image(self.node_id(), (&before, &self.image()), delta);
@@ -93,6 +97,17 @@ impl BrokerState {
         }
         self.replication.peers.on_brokers(delta.brokers.keys());
         self.replication.isr.add_all();
+    }
+
+    fn apply_tiered_states(&self, image: &MetadataImage, delta: &MetadataDelta) {
+        for &(topic_id, index) in &delta.tiered {
+            if let Some(pointer) = image.tiered_state(topic_id, index)
+                && let Some(partition) = self.partitions.get(topic_id, index)
+                && !self.is_on_failed_disk(&partition)
+            {
+                partition.set_tiered_state(pointer);
+            }
+        }
     }
 
     fn assign_partitions(
@@ -149,7 +164,8 @@ impl BrokerState {
             return;
         }
         self.unclaimed.take((topic.id(), index));
-        let Some(partition) = self.get_or_create(topic, index, local, taking_up.settings) else {
+        let Some(partition) = self.get_or_create(image, topic, index, local, taking_up.settings)
+        else {
             return;
         };
         if self.is_on_failed_disk(&partition) {
@@ -174,6 +190,15 @@ impl BrokerState {
         };
         match partition.assign(assignment) {
             Ok(nodes) => {
+                if self.remote.is_none()
+                    && partition.tiered_state().is_some()
+                    && partition.awaits_repair(registration.leader_epoch)
+                {
+                    error!(
+                        partition = %partition.topic_partition(),
+                        "the log lacks records that are in the bucket; set raudal.remote.url"
+                    );
+                }
                 touched.add(local, &nodes, &partition);
                 self.tell_coordinators(&partition);
             }
@@ -190,6 +215,7 @@ impl BrokerState {
     /// answered with a storage error.
     fn get_or_create(
         &self,
+        image: &MetadataImage,
         topic: &TopicImage,
         index: PartitionIndex,
         local: NodeId,
@@ -256,6 +282,9 @@ impl BrokerState {
                 events: Arc::clone(&self.events),
             },
         );
+        if let Some(pointer) = image.tiered_state(topic.id(), index) {
+            partition.set_tiered_state(pointer);
+        }
         let partition = Arc::new(partition);
         self.tell_of_missing(&partition, &partition.missing());
         self.partitions.insert(Arc::clone(&partition));
@@ -384,7 +413,7 @@ impl BrokerState {
                 != Some(ConfigValue::Boolean(false)),
         };
         let of_broker = self.with_broker_layers(image, of_broker);
-        let settings = TopicSettings::new(config, &of_broker);
+        let settings = TopicSettings::new(name, config, &of_broker);
         if settings.validates_schemas() {
             self.validator.on_validating_topic();
         }

@@ -19,6 +19,7 @@ use crate::state::BrokerState;
 /// Opens the logs that the image assigns to this broker, creates those that are missing, sets aside
 /// those that belong to no partition of its, and shows the image to requests.
 pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), BrokerError> {
+    state.require_bucket(&image)?;
     let local = state.node_id();
     state.recovery.on_start(&state.log_dirs, &image, local);
     if image.is_restore_pending() {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use metadata::{MetadataImage, PartitionRegistration, TopicImage};
+use replication::PartitionKey;
 use types::PartitionIndex;
 
 use super::apply::ReplicaOpenContext;
@@ -53,6 +54,33 @@ impl BrokerState {
         touched.tell(&self.replication.peers);
     }
 
+    /// Applies the partition's current assignment once more, after its log was repaired. May wait for the disk.
+    pub(crate) fn assign_again(&self, (topic_id, index): PartitionKey) {
+        let _applying = self.applying.lock();
+        let (image, mut touched) = (self.image(), ChangedPartitions::default());
+        if let Some(topic) = image.topic_by_id(topic_id) {
+            self.repeat_assignment(&image, topic, index, &mut touched);
+        }
+        touched.tell(&self.replication.peers);
+    }
+
+    fn repeat_assignment(
+        &self,
+        image: &MetadataImage,
+        topic: &TopicImage,
+        index: PartitionIndex,
+        touched: &mut ChangedPartitions,
+    ) {
+        let taking_up = ReplicaOpenContext {
+            settings: &|| self.topic_settings(image, topic.name()),
+            epoch_write: EpochWrite::AtOnce,
+        };
+        self.assign_partition(image, topic, index, taking_up, touched);
+        if let Some(remote) = &self.remote {
+            remote.scheduler.add([(topic.id(), index)]);
+        }
+    }
+
     /// Whether writes with `acks=all` continue while this broker replicates the partition again.
     fn is_dispensable(
         &self,
@@ -84,11 +112,7 @@ impl BrokerState {
             Some(it) => it.is_waiting_to_lead() && !it.stands_aside(),
         };
         if tries {
-            let taking_up = ReplicaOpenContext {
-                settings: &|| self.topic_settings(image, topic.name()),
-                epoch_write: EpochWrite::AtOnce,
-            };
-            self.assign_partition(image, topic, index, taking_up, touched);
+            self.repeat_assignment(image, topic, index, touched);
         }
         match partition() {
             Some(it) => it.check_health(),

@@ -86,6 +86,13 @@ impl Partition {
                 state.release_tail();
                 state.effects(moved, wakes)
             }
+            RoleTransition::Lead if !matches!(self.needed_repair(), Ok(None)) => {
+                if let Some(former) = state.replica.follow(registration.leader_epoch, None) {
+                    state.on_left(&former);
+                }
+                state.health.awaits_repair = true;
+                return Ok(nodes);
+            }
             RoleTransition::Lead => self.lead(&mut state, assignment).inspect_err(|error| {
                 self.shared.disk_space.on_failed_write(error);
                 let former = state.replica.cannot_lead(registration.leader_epoch);
@@ -118,12 +125,14 @@ impl Partition {
             log.note_missing_at_leader(&[]);
             (log_end_offset, log.recovery_point())
         };
+        // The bucket has only committed records, and clients must not see a start offset above the high watermark.
+        let tiered_end = self.tiered_end().min(log_end_offset);
         let (former, moved) = state.replica.lead(LeaderStart {
             local: assignment.local,
             leader_epoch,
             registration: assignment.to_registration(),
             log_end_offset,
-            high_watermark: state.replica.high_watermark(),
+            high_watermark: state.replica.high_watermark().max(tiered_end),
             durable_offset: state.syncs.counted(recovery_point),
         });
         state.on_left(&former);
@@ -203,6 +212,7 @@ impl State {
             ReplicaRole::Stopped(ReplicaStopReason::CannotLead(_))
         );
         self.health.stands_aside = false;
+        self.health.awaits_repair = false;
         self.is_isr_queued = false;
         self.watchers.wake_all();
         self.stable_watchers.wake_all();

@@ -68,20 +68,42 @@ impl Partition {
         &self,
         before: Option<Offset>,
     ) -> Result<Offset, DeleteRecordsError> {
-        if !self.settings().may_delete_records() {
-            return Err(DeleteRecordsError::OnlyCompacted);
-        }
         let state = self.state.lock();
-        state.leader().map_err(DeleteRecordsError::Denied)?;
-        let before = before.unwrap_or(state.replica.high_watermark());
-        if before < 0 || before > state.replica.high_watermark() {
-            return Err(DeleteRecordsError::OutOfRange);
-        }
+        let before = self.deletion_end(&state, before)?;
         let mut log = self.log.lock();
-        log.increment_log_start(before)
+        log.increment_log_start(before.min(state.replica.high_watermark()))
             .map_err(DeleteRecordsError::Log)?;
         drop((log, state));
         self.on_log_start();
+        Ok(before)
+    }
+
+    /// What [`delete_before`](Self::delete_before) would return, without deleting anything.
+    ///
+    /// # Errors
+    /// See [`DeleteRecordsError`].
+    pub(crate) fn check_deletion(
+        &self,
+        before: Option<Offset>,
+    ) -> Result<Offset, DeleteRecordsError> {
+        self.deletion_end(&self.state.lock(), before)
+    }
+
+    fn deletion_end(
+        &self,
+        state: &State,
+        before: Option<Offset>,
+    ) -> Result<Offset, DeleteRecordsError> {
+        if !self.settings().may_delete_records() {
+            return Err(DeleteRecordsError::OnlyCompacted);
+        }
+        state.leader().map_err(DeleteRecordsError::Denied)?;
+        // The high watermark of a new leader may be below a start offset that its predecessor has committed.
+        let committed_end = state.replica.high_watermark().max(self.visible_start(0));
+        let before = before.unwrap_or(committed_end);
+        if before < 0 || before > committed_end {
+            return Err(DeleteRecordsError::OutOfRange);
+        }
         Ok(before)
     }
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use metadata::{TieredState, TieringMode};
 use replication::{LeaderState, ReplicaRole};
 use storage::{LogReader, ProducerDescription};
 use types::{LeaderEpoch, NodeId, Offset};
@@ -26,6 +27,9 @@ pub(crate) enum PartitionAccessError {
 #[derive(Clone, Debug)]
 pub(crate) struct PartitionReadView {
     pub(crate) reader: LogReader,
+    /// See [`Partition::tiered_pointer`].
+    pub(crate) tiered: Option<Arc<TieredState>>,
+    /// The log start offset that clients see. That of a tiered partition may briefly exceed the high watermark.
     pub(crate) log_start_offset: Offset,
     pub(crate) last_stable_offset: Offset,
     pub(crate) high_watermark: Offset,
@@ -38,6 +42,28 @@ pub(crate) struct PartitionReadView {
     pub(crate) is_leader: bool,
 }
 
+impl PartitionReadView {
+    /// Where the log on this broker's disk starts.
+    pub(crate) fn local_start_offset(&self) -> Offset {
+        self.reader.log_start_offset()
+    }
+
+    /// Whether this offset has to be read from the bucket.
+    pub(crate) fn is_remote(&self, offset: Offset) -> bool {
+        (self.log_start_offset..self.local_start_offset()).contains(&offset)
+    }
+
+    /// Whether any offset has to be read from the bucket.
+    pub(crate) fn has_remote(&self) -> bool {
+        self.is_remote(self.log_start_offset)
+    }
+
+    /// A reader without the deleted records that are still on the disk.
+    pub(crate) fn visible_reader(&self) -> LogReader {
+        self.reader.clone().starting_at(self.log_start_offset)
+    }
+}
+
 /// The largest epoch that is not above the one asked for, and where it ends (exclusive).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EpochEnd {
@@ -46,6 +72,18 @@ pub(crate) struct EpochEnd {
 }
 
 impl Partition {
+    /// The pointer into the bucket, if its mode is [`TieringMode::Tiered`]. Clients never read a copy.
+    pub(crate) fn tiered_pointer(&self) -> Option<Arc<TieredState>> {
+        self.tiered_state()
+            .filter(|pointer| pointer.mode == TieringMode::Tiered)
+    }
+
+    /// The log start offset that clients see, given the local one.
+    pub(crate) fn visible_start(&self, local_start_offset: Offset) -> Offset {
+        self.tiered_pointer()
+            .map_or(local_start_offset, |pointer| pointer.start_offset)
+    }
+
     /// The partition's offsets, if this broker leads it. `current` is the epoch that the client believes
     /// in, `NONE` if it does not care.
     ///
@@ -138,9 +176,14 @@ impl Partition {
             return Err(PartitionAccessError::NotLeader);
         }
         let log = self.log.lock();
+        // A leader raises the local start offset after the commit, so a pointer that is read under the lock covers it.
+        let tiered = self.tiered_pointer();
         Ok(PartitionReadView {
             reader: log.reader(),
-            log_start_offset: log.log_start_offset(),
+            log_start_offset: tiered
+                .as_ref()
+                .map_or(log.log_start_offset(), |pointer| pointer.start_offset),
+            tiered,
             last_stable_offset: log.last_stable_offset(state.replica.high_watermark()),
             high_watermark: state.replica.high_watermark(),
             log_end_offset: log.log_end_offset(),

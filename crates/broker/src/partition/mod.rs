@@ -40,6 +40,7 @@ mod stats;
 mod streams;
 pub(crate) mod sync_queue;
 mod tail;
+mod tiered;
 pub(crate) mod traffic;
 mod transaction;
 pub(crate) mod unclaimed;
@@ -48,7 +49,8 @@ mod waits;
 use std::fmt;
 use std::sync::Arc;
 
-use arc_swap::{ArcSwap, Guard};
+use arc_swap::{ArcSwap, ArcSwapOption, Guard};
+use metadata::TieredState;
 use parking_lot::Mutex;
 use replication::{HighWatermarkAdvance, IsrWatch, LocalReplica, LogExtent, PartitionKey};
 use storage::{Log, SharedLog};
@@ -77,6 +79,7 @@ pub(crate) use settings::{BrokerTopicSettings, DECOMPRESSED_BYTES_MAX, TopicSett
 pub(crate) use stats::PartitionLogStats;
 pub(crate) use streams::{AckRoute, FollowerConnection, LateAcks, TaskWakeup};
 pub(crate) use tail::TailBudget;
+pub(crate) use tiered::ArchiveSource;
 pub(crate) use transaction::{UnverifiedPartition, VerificationGuard};
 pub(crate) use waits::{AckOutcome, DeletionWait, FetchWait, HighWatermarkListener, PendingAcks};
 
@@ -86,6 +89,7 @@ pub(crate) struct Partition {
     topic_id: TopicId,
     log: SharedLog,
     settings: ArcSwap<TopicSettings>,
+    tiered_state: ArcSwapOption<TieredState>,
     shared: PartitionDeps,
     state: Mutex<State>,
 }
@@ -134,6 +138,8 @@ struct Health {
     is_unfit: bool,
     /// Another leader was asked for, and may be there already: nothing is served.
     stands_aside: bool,
+    /// Whether the replica is elected, but its log has to be repaired from the bucket before it leads.
+    awaits_repair: bool,
 }
 
 impl fmt::Debug for Partition {
@@ -182,6 +188,7 @@ impl Partition {
             topic_id,
             log,
             settings: ArcSwap::new(settings),
+            tiered_state: ArcSwapOption::empty(),
             shared,
             state: Mutex::new(state),
         }
@@ -221,8 +228,8 @@ impl Partition {
     /// The topic's configuration changed.
     pub(crate) fn set_settings(&self, settings: Arc<TopicSettings>) {
         let rule = settings.sync;
-        self.log.lock().set_config(settings.log.clone());
         self.settings.store(settings);
+        self.configure_log();
         self.set_sync_rule(rule);
     }
 }

@@ -161,7 +161,7 @@ impl Partition {
                     state.health.is_unfit |= self.is_unfit_after(&error);
                     return Err(PartitionAppendError::Log {
                         error,
-                        log_start_offset: log.log_start_offset(),
+                        log_start_offset: self.visible_start(log.log_start_offset()),
                     });
                 }
             };
@@ -191,7 +191,7 @@ impl Partition {
             base_offset: info.base_offset,
             end_offset,
             log_append_time: info.log_append_time,
-            log_start_offset: info.log_start_offset,
+            log_start_offset: self.visible_start(info.log_start_offset),
             leader_epoch,
             is_committed,
             is_counted,

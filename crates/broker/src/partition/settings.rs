@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use config::topic::{CompressionType, MessageTimestampType, TopicConfig};
+use metadata::TieringMode;
 use protocol::records::{
     self, BatchValidationRules, Compression, CompressionLevels, TopicCompression,
 };
 use storage::LogConfig;
 use types::TimestampMs;
+use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC, SHARE_STATE_TOPIC};
 
 use super::disk_work::SyncRule;
 
@@ -20,6 +22,8 @@ pub(crate) struct TopicSettings {
     pub(crate) verifies_transactions: bool,
     pub(crate) config: TopicConfig,
     pub(crate) log: LogConfig,
+    /// The role of the bucket that the configuration asks for; `None` if it asks for no change.
+    pub(crate) tiering_mode: Option<TieringMode>,
     pub(super) sync: SyncRule,
     rules: BatchValidationRules,
 }
@@ -36,9 +40,14 @@ pub(crate) struct BrokerTopicSettings {
 }
 
 impl TopicSettings {
-    pub(crate) fn new(config: TopicConfig, of_broker: &BrokerTopicSettings) -> Self {
+    pub(crate) fn new(name: &str, config: TopicConfig, of_broker: &BrokerTopicSettings) -> Self {
+        let tiering_mode = tiering_mode(name, &config);
         Self {
-            log: log_config(&config, of_broker.producer_id_expiration),
+            tiering_mode,
+            log: LogConfig {
+                is_tiered: tiering_mode == Some(TieringMode::Tiered),
+                ..log_config(&config, of_broker.producer_id_expiration)
+            },
             sync: SyncRule::new(config.flush_messages, config.flush_ms),
             verifies_transactions: of_broker.verifies_transactions,
             rules: rules(&config, of_broker.checks_compressed),
@@ -74,6 +83,19 @@ impl TopicSettings {
     /// Whether old records may be deleted at all, which a topic that is only compacted refuses.
     pub(crate) fn may_delete_records(&self) -> bool {
         self.config.cleanup_delete || !self.config.cleanup_compact
+    }
+}
+
+fn tiering_mode(name: &str, config: &TopicConfig) -> Option<TieringMode> {
+    let remote = &config.remote;
+    // A restore needs these topics, and their coordinators replay the whole local log.
+    let is_always_copied = [OFFSETS_TOPIC, SCHEMAS_TOPIC, SHARE_STATE_TOPIC].contains(&name);
+    if remote.delete_on_disable && !remote.storage_enable {
+        Some(TieringMode::Disabled)
+    } else if is_always_copied || (remote.storage_enable && config.cleanup_compact) {
+        Some(TieringMode::Copied)
+    } else {
+        remote.storage_enable.then_some(TieringMode::Tiered)
     }
 }
 

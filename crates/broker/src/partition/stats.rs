@@ -79,7 +79,7 @@ impl Partition {
         let log = self.log.try_lock_for(LOCK_WAIT_MAX)?;
         Some(PartitionLogStats {
             size_bytes: log.size_bytes(),
-            start_offset: log.log_start_offset(),
+            start_offset: self.visible_start(log.log_start_offset()),
             end_offset: log.log_end_offset(),
             last_stable_offset: log.last_stable_offset(high_watermark),
             oldest_transaction_ms: log.oldest_transaction_ms(),

@@ -318,7 +318,7 @@ fn on_disk(node_id: NodeId, disk: &FaultDisk, config: TopicConfig) -> Partition 
         foreign_names: Vec::new(),
     };
     let dirs = LogDirs::open(options, deps).expect("an empty disk");
-    let settings = TopicSettings::new(config, &OF_BROKER);
+    let settings = TopicSettings::new("t", config, &OF_BROKER);
     let (name, id) = (TopicPartition::new("t", 0), TopicId(Uuid::ONE));
     let log = dirs
         .create_log(&name, id, settings.log.clone(), None)

@@ -78,8 +78,8 @@ pub(super) async fn answer(
             // Replaying the change now spares a much later call from replaying the whole log.
             let state = Arc::clone(state);
             drop(registry.thread.run(move || {
-                let (registry, now) = (&state.schema_registry, state.clock.monotonic());
-                drop(registry.catch_up(&mut registry.loaded.lock(), &partition, now));
+                let registry = &state.schema_registry;
+                drop(registry.catch_up(&mut registry.loaded.lock(), &partition, &state));
             }));
             Ok(reply)
         }
@@ -95,18 +95,17 @@ fn decide(
     is_patient: bool,
 ) -> Result<(Bytes, Option<PendingRegistryChange>), RegistryCallError> {
     let mut slot = state.schema_registry.loaded.lock();
-    let loaded =
-        match (state.schema_registry).catch_up(&mut slot, partition, state.clock.monotonic()) {
-            Ok(loaded) => loaded,
-            Err(ShardLoadError::Resigned) => return Err(RegistryCallError::NotNow),
-            Err(failure) => {
-                error!(%failure, "the topic of the schema registry cannot be read");
-                return Ok((
-                    refusal(50001, format_args!("{TOPIC} cannot be read: {failure}")),
-                    None,
-                ));
-            }
-        };
+    let loaded = match (state.schema_registry).catch_up(&mut slot, partition, state) {
+        Ok(loaded) => loaded,
+        Err(ShardLoadError::Resigned) => return Err(RegistryCallError::NotNow),
+        Err(failure) => {
+            error!(%failure, "the topic of the schema registry cannot be read");
+            return Ok((
+                refusal(50001, format_args!("{TOPIC} cannot be read: {failure}")),
+                None,
+            ));
+        }
+    };
     let elected_epoch = loaded.elected_epoch;
     let is_sure = loaded.is_complete() && state.coordinator_deps.has_leader_lease(partition);
     if !is_sure && is_patient {

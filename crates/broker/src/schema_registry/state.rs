@@ -23,6 +23,8 @@ const CHUNK_BYTES: usize = 1 << 20;
 /// What other writers have appended is replayed at the next call. If that is later than this, compaction may have removed
 /// a tombstone meanwhile, so the whole log is replayed again.
 const BEHIND_MAX: Duration = Duration::from_mins(1);
+/// Restored records may use schemas that the restore has lost. So many IDs stay unused, so that no other schema gets theirs.
+const IDS_SKIPPED_BY_RESTORE: i32 = 10_000;
 
 /// What a broker needs to serve the registry as the leader of its topic.
 #[derive(Debug)]
@@ -53,8 +55,9 @@ impl SchemaRegistryLeader {
         &self,
         slot: &'s mut Option<LoadedRegistry>,
         partition: &Arc<Partition>,
-        now: Duration,
+        broker: &BrokerState,
     ) -> Result<&'s mut LoadedRegistry, ShardLoadError> {
+        let now = broker.clock.monotonic();
         let mut loaded = match slot.take().filter(|loaded| loaded.is_current(partition)) {
             Some(loaded) => loaded,
             None => {
@@ -65,6 +68,8 @@ impl SchemaRegistryLeader {
                     partition: Arc::downgrade(partition),
                     elected_epoch,
                     first_end_offset: listening.log_end_offset,
+                    restored_ends: restored_ends(broker),
+                    passed_restore_count: 0,
                     replayed: 0,
                     replayed_at: now,
                     state: RegistryState::default(),
@@ -84,6 +89,14 @@ impl SchemaRegistryLeader {
     pub(crate) fn is_loaded(&self) -> bool {
         self.loaded.lock().is_some()
     }
+}
+
+fn restored_ends(broker: &BrokerState) -> Vec<Offset> {
+    // Unlike the published image, this one is never older than the election.
+    let image = broker.metadata_cache.coming();
+    let partition = (image.topic(registry::TOPIC)).and_then(|topic| topic.partition(0));
+    let ends = partition.iter().flat_map(|found| &found.restored_ends);
+    ends.map(|end| end.end_offset).collect()
 }
 
 #[derive(Debug, Default)]
@@ -124,6 +137,9 @@ pub(super) struct LoadedRegistry {
     pub(super) elected_epoch: LeaderEpoch,
     /// The log's end offset at the load. A former leader may have committed up to here.
     first_end_offset: Offset,
+    /// The offsets at which restores have cut the log, and how many of them the replay has passed.
+    restored_ends: Vec<Offset>,
+    passed_restore_count: usize,
     /// The end (exclusive) of what is replayed.
     pub(super) replayed: Offset,
     /// The monotonic time of the last replay.
@@ -143,6 +159,7 @@ impl LoadedRegistry {
         let high_watermark = partition.high_watermark();
         if high_watermark > self.replayed && now > self.replayed_at + BEHIND_MAX {
             (self.replayed, self.state) = (0, RegistryState::default());
+            self.passed_restore_count = 0;
         }
         partition.scan(self.replayed..high_watermark, CHUNK_BYTES, |batch, from| {
             if batch.header.is_control() {
@@ -151,6 +168,7 @@ impl LoadedRegistry {
             for record in batch.records(DECOMPRESSED_BYTES_MAX)? {
                 let record = record?;
                 let offset = batch.header.offset_at(record.offset_delta);
+                self.pass_restores(offset);
                 if offset >= from
                     && !self
                         .state
@@ -162,7 +180,16 @@ impl LoadedRegistry {
             Ok::<_, ShardLoadError>(())
         })?;
         (self.replayed, self.replayed_at) = (self.replayed.max(high_watermark), now);
+        self.pass_restores(self.replayed);
         Ok(())
+    }
+
+    fn pass_restores(&mut self, offset: Offset) {
+        let passed = self.restored_ends.iter().filter(|end| **end <= offset);
+        for _ in passed.skip(self.passed_restore_count) {
+            self.state.skip_ids(IDS_SKIPPED_BY_RESTORE);
+            self.passed_restore_count += 1;
+        }
     }
 
     /// Whether the state has everything that former leaders have acknowledged.

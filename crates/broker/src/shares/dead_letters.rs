@@ -24,7 +24,7 @@ use protocol::messages::produce::{
 use protocol::records::{
     BatchBuilder, Compression, HEADER_LEN, Record, RecordHeader, split_batches,
 };
-use storage::ReadError;
+use storage::{ReadError, ReadResult};
 use thiserror::Error;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -35,6 +35,7 @@ use crate::auto_create;
 use crate::partition::{
     AckOutcome, CommitWait, DECOMPRESSED_BYTES_MAX, PartitionAppendError, PendingAcks,
 };
+use crate::remote::read::{self as remote_read, RemoteCacheMiss, RemoteReadParams};
 use crate::state::BrokerState;
 
 const ENABLE_KEY: &str = "errors.deadletterqueue.group.enable";
@@ -61,6 +62,8 @@ enum DeadLetterError {
     Rejected(i16),
     #[error("the records cannot be read")]
     Unreadable,
+    #[error("the records cannot be read from the bucket")]
+    NotDownloaded(RemoteCacheMiss),
 }
 
 impl From<ReadError> for DeadLetterError {
@@ -114,6 +117,7 @@ async fn write_all(
         state.clock.wall_ms(),
     );
     let mut builder = DeadLetterBuilder {
+        state: Arc::clone(state),
         share: Arc::clone(share),
         ranges: ranges.into(),
         copies_records: settings.copies_dead_records,
@@ -131,6 +135,11 @@ async fn write_all(
         (built, builder) = async { building.ok()?.await.ok() }
             .await
             .ok_or(DeadLetterError::Unreadable)?;
+        if let Err(DeadLetterError::NotDownloaded(miss)) = &built
+            && timeout(COMMIT_TIMEOUT, miss.clone().wait()).await == Ok(Ok(()))
+        {
+            continue;
+        }
         let (batch, count) = built?;
         produce(state, topic, share.key.partition, batch).await?;
         if let Some(rest) = builder.ranges.front() {
@@ -334,6 +343,7 @@ fn append(
 
 /// Turns ranges of offsets into batches of dead letters. It reads the log, so it runs on a worker.
 struct DeadLetterBuilder {
+    state: Arc<BrokerState>,
     share: Arc<LedSharePartition>,
     /// What is left, in ascending order.
     ranges: VecDeque<DeadLetterRange>,
@@ -355,7 +365,11 @@ impl DeadLetterBuilder {
         while let Some(range) = self.ranges.front().copied() {
             let mut headers = self.headers(&range);
             let (mut timestamp, mut key, mut value) = (self.now_ms, None, None);
-            if let Some((written_at, record)) = self.original(range.first_offset)? {
+            let original = match self.original(range.first_offset) {
+                Err(DeadLetterError::NotDownloaded(_)) if !batch.is_empty() => break,
+                original => original?,
+            };
+            if let Some((written_at, record)) = original {
                 let all_headers = [&record.headers[..], &headers[..]].concat();
                 let fits = |value: Option<&[u8]>| {
                     HEADER_LEN
@@ -398,11 +412,9 @@ impl DeadLetterBuilder {
             return Ok(None);
         }
         if offset >= self.read_end {
-            let reader = self.share.partition.log().lock().reader().without_crc();
-            if offset < reader.log_start_offset() {
+            let Some(read) = self.read_batch(offset)? else {
                 return Ok(None);
-            }
-            let read = reader.read(offset, 1, reader.log_end_offset(), true)?;
+            };
             self.read_end = read.next_offset;
             self.originals.clear();
             if let Some(Ok(batch)) = split_batches(read.bytes).next()
@@ -430,6 +442,31 @@ impl DeadLetterBuilder {
             .front()
             .filter(|(found, ..)| *found == offset);
         Ok(found.map(|(_, timestamp, record)| (*timestamp, record.clone())))
+    }
+
+    /// The batch at this offset; `None` if it was deleted.
+    fn read_batch(&self, offset: Offset) -> Result<Option<ReadResult>, DeadLetterError> {
+        let partition = &self.share.partition;
+        let view = partition.inspect().ok_or(DeadLetterError::Unreadable)?;
+        let up_to = view.log_end_offset;
+        if offset < view.log_start_offset {
+            return Ok(None);
+        }
+        if !view.is_remote(offset) {
+            return Ok(Some(
+                view.reader.without_crc().read(offset, 1, up_to, true)?,
+            ));
+        }
+        let params = RemoteReadParams {
+            offset,
+            max_bytes: 1,
+            up_to,
+            min_one_batch: true,
+        };
+        let found = remote_read::records(&self.state, partition, &view, params);
+        Ok(found
+            .map_err(DeadLetterError::NotDownloaded)?
+            .map(|records| records.read))
     }
 
     /// The headers for the first offset of the range. The topic ID is Raudal's addition, by which a redrive recognizes the

@@ -14,6 +14,7 @@ use super::led_partition::{FetchWaiter, LedSharePartition};
 use super::log_chunk::{ChunkRead, LogChunk};
 use super::sessions::ShareSession;
 use crate::partition::{FetchWait, PartitionReadView};
+use crate::remote::read::RemoteCacheMiss;
 use crate::state::BrokerState;
 
 /// A larger read is not kept for the next fetch.
@@ -72,6 +73,8 @@ pub(crate) struct FetchTurn {
     supplied: Option<Arc<LogChunk>>,
     /// The visible end of the log at that probe.
     probed_end: Option<Offset>,
+    /// Keeps the download queued that the latest attempt needs.
+    awaited_download: Option<RemoteCacheMiss>,
 }
 
 impl FetchTurn {
@@ -92,6 +95,7 @@ impl FetchTurn {
             is_watching: false,
             supplied: None,
             probed_end: None,
+            awaited_download: None,
         }
     }
 
@@ -108,7 +112,7 @@ impl FetchTurn {
         allowance: FetchAllowance,
     ) -> TurnOutcome {
         self.unwatch();
-        self.log_end = None;
+        (self.log_end, self.awaited_download) = (None, None);
         let (state, share, member) = (&self.state, &self.share, &self.session.key.member);
         let view = share.view(state);
         let mut guard = share.phase.lock();
@@ -193,9 +197,10 @@ impl FetchTurn {
         }
 
         let wanted_count = allowance.request.max_records.min(max_locks);
-        let read = ChunkRead {
+        let mut read = ChunkRead {
             partition: Arc::clone(&share.partition),
-            reader: view.reader,
+            view,
+            remote: None,
             plan,
             wanted_end: plan.offset.saturating_add(wanted_count).min(visible_end),
             visible_end,
@@ -205,7 +210,19 @@ impl FetchTurn {
         };
         let kept = kept.filter(|chunk| chunk.offsets.end >= read.wanted_end);
         let mut at_hand = self.supplied.take().into_iter().chain(kept);
-        let chunk = match at_hand.find(|chunk| chunk.serves(plan, is_read_committed)) {
+        let at_hand = at_hand.find(|chunk| chunk.serves(plan, is_read_committed));
+        if at_hand.is_none()
+            && let Err(miss) = read.prepare(state)
+        {
+            if state.remote.is_none() {
+                return TurnOutcome::Failed(ErrorCode::KafkaStorageError);
+            }
+            // A failed download gives an empty response too, because members repeat a failed fetch without a pause.
+            miss.wake_after_download(wait);
+            (self.log_end, self.awaited_download) = (None, Some(miss));
+            return TurnOutcome::Empty;
+        }
+        let chunk = match at_hand {
             Some(chunk) => chunk,
             None => match read.try_cached() {
                 Ok(Some(chunk)) => Arc::new(chunk),

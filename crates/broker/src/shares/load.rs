@@ -10,6 +10,7 @@ use types::{ErrorCode, Offset};
 use super::led_partition::{LedSharePartition, LoadedShare};
 use super::settings::CachedSettings;
 use crate::coordinators::share_state::persister;
+use crate::remote::read::{self as remote_read, SearchDeadlines, TimestampQuery};
 use crate::state::BrokerState;
 
 /// How often a new leader checks whether its high watermark is known.
@@ -82,11 +83,19 @@ async fn reset_offset(
     };
     let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
     let timestamp = state.clock.wall_ms().saturating_sub(age_ms).max(0);
-    let end = view.high_watermark;
-    let search = (state.client_workers)
-        .run_if_wanted(move |_| view.reader.offset_for_timestamp(timestamp, end));
+    let (end, reader) = (view.high_watermark, view.visible_reader());
+    let search =
+        (state.client_workers).run_if_wanted(move |_| reader.offset_for_timestamp(timestamp, end));
     let found = async { search.ok()?.await.ok()?.ok() }.await;
-    let found = found.ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let local = found.ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let deadlines = SearchDeadlines::after(state, remote_read::search_timeout(state));
+    let (log, query) = (
+        (&*share.partition, &view),
+        TimestampQuery::AtOrAfter(timestamp),
+    );
+    let found = remote_read::search(state, log, query, end, local, deadlines).await;
+    // With this code the fetches stay empty, and the next one loads the share partition again.
+    let found = found.or(Err(ErrorCode::CoordinatorNotAvailable))?;
     Ok(found.map_or(end, |record| record.offset))
 }
 

@@ -7,11 +7,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use delivery::{AbortedRange, AcquiredRange, LogBatch, LogBatchKind, ShareFetchPlan};
 use protocol::records::{BatchHeader, split_batches};
-use storage::{AbortedTransaction, LogReader, ReadError, ReadResult};
+use storage::{AbortedTransaction, ReadError, ReadResult};
 use tracing::warn;
 use types::{ErrorCode, Offset};
 
-use crate::partition::{DECOMPRESSED_BYTES_MAX, Partition};
+use crate::partition::{DECOMPRESSED_BYTES_MAX, Partition, PartitionReadView};
+use crate::remote::read::{self as remote_read, RemoteCacheMiss, RemoteReadParams, RemoteRecords};
+use crate::state::BrokerState;
 
 /// A smaller read is not cheaper, and the rest of it serves the next fetches.
 const READ_BYTES_MIN: usize = 32 * 1024;
@@ -36,7 +38,9 @@ pub(crate) struct LogChunk {
 #[derive(Debug)]
 pub(crate) struct ChunkRead {
     pub(super) partition: Arc<Partition>,
-    pub(super) reader: LogReader,
+    pub(super) view: PartitionReadView,
+    /// The batches, if they are from the bucket.
+    pub(super) remote: Option<RemoteRecords>,
     pub(super) plan: ShareFetchPlan,
     /// The read should reach this offset.
     pub(super) wanted_end: Offset,
@@ -49,6 +53,27 @@ pub(crate) struct ChunkRead {
 }
 
 impl ChunkRead {
+    /// Takes the batches from the remote cache if they are below the local start offset. Must precede the read.
+    pub(super) fn prepare(&mut self, state: &BrokerState) -> Result<(), RemoteCacheMiss> {
+        if self.view.is_remote(self.plan.offset) {
+            let is_size_known = self.bytes_per_offset > 0;
+            let params = RemoteReadParams {
+                offset: self.plan.offset,
+                max_bytes: if is_size_known {
+                    self.estimated_bytes()
+                } else {
+                    self.max_bytes
+                },
+                up_to: self.visible_end,
+                min_one_batch: true,
+            };
+            self.remote = remote_read::records(state, &self.partition, &self.view, params)?;
+            let finished = self.remote.iter().filter(|remote| remote.ends_chunk);
+            remote_read::release(state, finished.map(|remote| remote.chunk));
+        }
+        Ok(())
+    }
+
     /// Reads from the page cache. `None` if the read needs a worker, for the disk or for keys.
     pub(super) fn try_cached(&self) -> Result<Option<LogChunk>, ErrorCode> {
         if self
@@ -90,11 +115,26 @@ impl ChunkRead {
         })
     }
 
-    fn read(&self, may_block: bool) -> Result<LogChunk, ReadError> {
-        let (offset, reader) = (self.plan.offset, &self.reader);
-        let wanted_count = usize::try_from(self.wanted_end - offset).unwrap_or(0);
+    fn estimated_bytes(&self) -> usize {
+        let wanted_count = usize::try_from(self.wanted_end - self.plan.offset).unwrap_or(0);
         let estimate = wanted_count.saturating_mul(self.bytes_per_offset);
-        let mut size = estimate.saturating_add(READ_BYTES_MIN).min(self.max_bytes);
+        estimate.saturating_add(READ_BYTES_MIN).min(self.max_bytes)
+    }
+
+    fn read(&self, may_block: bool) -> Result<LogChunk, ReadError> {
+        if let Some(remote) = &self.remote {
+            let aborted = remote.aborted.iter().filter(|_| self.is_read_committed);
+            let aborted = aborted.map(|transaction| AbortedTransaction {
+                producer_id: transaction.producer_id,
+                first_offset: transaction.first_offset,
+                last_offset: transaction.last_offset,
+                last_stable_offset: 0,
+            });
+            return Ok(self.parse(remote.read.clone(), aborted.collect()));
+        }
+        // If the plan is below the local start offset, the bucket has no record between the two.
+        let offset = self.plan.offset.max(self.view.local_start_offset());
+        let (reader, mut size) = (&self.view.reader, self.estimated_bytes());
         let mut reached = offset;
         let read = loop {
             let read = if may_block {

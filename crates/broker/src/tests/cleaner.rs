@@ -37,7 +37,7 @@ async fn a_panic_of_the_cleaner_ends_the_broker() {
     let (sender, failed) = oneshot::channel();
     let on_failure = move |error| sender.send(error).expect("awaited");
     let cleaner = LogCleanerThreads::start(
-        &BrokerState::new(options),
+        &BrokerState::new(options, None),
         ThreadFailureHandler::new(on_failure),
     );
     let cleaner = cleaner.expect("started");

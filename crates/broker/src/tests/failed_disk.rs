@@ -147,7 +147,7 @@ async fn of_two_logs_a_start_opens_the_one_in_the_directory_that_the_metadata_na
     let (image, _) = replay(&MetadataImage::empty(), 0, &records).expect("replays");
     let mut options = options(&[], &disk, &clock);
     options.log_dirs = Arc::new(open(0..2));
-    let state = BrokerState::new(options);
+    let state = BrokerState::new(options, None);
     load(&state, image).expect("loaded");
     assert_eq!(state.log_dirs.directory_of(&name), Some(ids[1]));
     let log = state.log_dirs.log(&name).expect("open");

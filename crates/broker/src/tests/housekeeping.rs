@@ -41,7 +41,7 @@ async fn a_panic_of_the_housekeeping_ends_the_broker() {
     let (sender, failed) = oneshot::channel();
     let on_failure = move |error| sender.send(error).expect("awaited");
     let thread = HousekeepingThreads::start(
-        &BrokerState::new(options),
+        &BrokerState::new(options, None),
         &Arc::new(BrokerLifecycleState::new()),
         &ThreadFailureHandler::new(on_failure),
     );

@@ -29,6 +29,8 @@ mod read_committed;
 mod replicas;
 mod settings;
 mod share_state;
+mod tiered_reads;
+mod tiered_replicas;
 mod transactions;
 mod validation;
 mod who_leads;
@@ -115,7 +117,7 @@ impl TestBroker {
     ) -> Self {
         let clock = Arc::new(ManualClock::at(START_MS));
         let disk = FaultDisk::new(clock.clone());
-        let mut state = BrokerState::new(options(properties, &disk, &clock));
+        let mut state = BrokerState::new(options(properties, &disk, &clock), None);
         change(Arc::get_mut(&mut state).expect("not shared yet"));
         let listener = bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("bound");
         let address = listener.local_addr().expect("bound");

@@ -41,7 +41,7 @@ impl Node {
         let clock = Arc::new(ManualClock::at(START_MS));
         let disk = FaultDisk::new(clock.clone());
         let id = id.to_string();
-        let state = BrokerState::new(options(&[("node.id", &id)], &disk, &clock));
+        let state = BrokerState::new(options(&[("node.id", &id)], &disk, &clock), None);
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
         let flusher = LogFlusherThreads::start(
             &state,

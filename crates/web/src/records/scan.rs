@@ -261,16 +261,14 @@ impl RecordScan {
         self.resume_at = self.resume_at.max(Instant::now() + outcome.pause);
         let slices = outcome.slices.into_iter();
         let mut slices: HashMap<_, _> = slices.map(|(key, it)| (key.partition, it)).collect();
-        let (mut failed, mut has_batches) = (Vec::new(), false);
+        let has_batches = slices.values().flatten().any(|slice| slice.span.is_some());
+        let mut failed = Vec::new();
         for index in cursors.iter().copied() {
             let cursor = &mut self.merge.cursors[index];
             match slices.remove(&cursor.partition) {
-                // Only the first batch of a response comes whatever its size.
+                // Only the first batch of a response comes whatever its size, and a tiered partition may still be downloading.
                 Some(Ok(slice)) if slice.span.is_none() && has_batches => cursor.widen_slices(),
-                Some(Ok(slice)) => {
-                    has_batches |= slice.span.is_some();
-                    self.read(index, slice).await?;
-                }
+                Some(Ok(slice)) => self.read(index, slice).await?,
                 Some(Err(error)) if error.is_retriable() || is_out_of_range(&error) => {
                     failed.push(index);
                 }

@@ -14,6 +14,7 @@ use types::{ErrorCode, LeaderEpoch, NodeId, Offset};
 
 use super::nearest;
 use super::read::{FetchReadMode, FetchReadParams};
+use super::remote::{self, RemoteFetchOutcome, RemoteFetchProgress};
 use crate::access::ClientIdentity;
 use crate::api::leader_hints::ResponseLeaderHints;
 use crate::api::lookup::{self, TopicRef};
@@ -40,6 +41,8 @@ pub(super) struct FetchParams {
     pub(super) is_committed_only: bool,
     /// Soft bound on the bytes of the response.
     pub(super) max_bytes: usize,
+    /// The fetch does not wait for new records, which is typical of tools that browse a log.
+    pub(super) is_one_shot: bool,
     /// Whether a follower may serve the fetch (KIP-392).
     pub(super) may_follow: bool,
     /// The consumer's rack, if a preferred read replica is to be selected.
@@ -62,6 +65,8 @@ pub(super) struct FetchPartitionStatus {
     pub(super) is_leader: bool,
     /// More can be read than the limits, or the end of a segment, let it return.
     pub(super) has_more: bool,
+    /// The next records have to be downloaded, so appends do not concern the fetch.
+    pub(super) awaits_bucket: bool,
     pub(super) record_bytes: usize,
 }
 
@@ -78,6 +83,7 @@ pub(super) struct FetchPass {
     pub(super) is_urgent: bool,
     /// There is more to read, and the budget for responses has allowed less than the request.
     pub(super) is_cut_short: bool,
+    pub(super) remote: RemoteFetchProgress,
 }
 
 impl FetchPass {
@@ -119,6 +125,12 @@ impl FetchPass {
             let must_lead = !params.may_follow || led.get(i).is_some_and(|led| *led);
             round.visit(look, hints, requested_partition, must_lead)?;
         }
+        // Such a client would take a response without any record for the end of the log.
+        if params.is_one_shot && round.record_bytes == 0 {
+            for index in round.remote.downloading.drain(..) {
+                round.answers[index] = bucket_error(params, hints, &requested_partitions[index]);
+            }
+        }
         round.is_cut_short = memory.has_cut_short.get();
         Ok(round)
     }
@@ -135,11 +147,28 @@ impl FetchPass {
         let mut looks_left = LOOKS_MAX;
         let mut answer = loop {
             looks_left -= 1;
-            match look.at(requested_partition, must_lead, max_bytes, is_first) {
+            match look.at(
+                requested_partition,
+                must_lead,
+                max_bytes,
+                is_first,
+                &mut self.remote,
+            ) {
                 Ok((answer, seen)) => {
                     self.is_urgent |= seen.has_more;
+                    if seen.awaits_bucket {
+                        self.remote.downloading.push(self.answers.len());
+                    }
                     self.seen.push(seen);
                     break answer;
+                }
+                // This error does not end the wait, or the client would repeat the fetch in a busy loop.
+                Err(Refusal::Bucket(seen)) => {
+                    seen.partition.traffic().on_failed_fetch();
+                    self.seen.push(seen);
+                    self.answers
+                        .push(bucket_error(look.params, hints, requested_partition));
+                    return Ok(());
                 }
                 Err(Refusal::Cold) => return Err(PageCacheMiss),
                 Err(Refusal::Changed) if looks_left > 0 => {}
@@ -166,6 +195,8 @@ enum Refusal {
     Cold,
     /// The log was compacted, truncated or deleted under the reader.
     Changed,
+    /// The records cannot be read from the bucket.
+    Bucket(FetchPartitionStatus),
     Code(ErrorCode),
 }
 
@@ -210,6 +241,7 @@ impl Look<'_> {
         must_lead: bool,
         max_bytes: usize,
         is_first: bool,
+        remote: &mut RemoteFetchProgress,
     ) -> Result<(PartitionData, FetchPartitionStatus), Refusal> {
         let topic = topic_ref(&requested_partition.topic);
         self.check_access(topic)?;
@@ -231,12 +263,13 @@ impl Look<'_> {
             up_to: self.up_to(&readable),
             is_leader: readable.is_leader,
             has_more: false,
+            awaits_bucket: false,
             record_bytes: 0,
             partition,
         };
         let mut answer = PartitionData {
-            high_watermark: readable.high_watermark,
-            last_stable_offset: readable.last_stable_offset,
+            high_watermark: readable.high_watermark.max(readable.log_start_offset),
+            last_stable_offset: readable.last_stable_offset.max(readable.log_start_offset),
             log_start_offset: readable.log_start_offset,
             aborted_transactions: None,
             records: Some(RecordSet::new()),
@@ -247,9 +280,12 @@ impl Look<'_> {
             answer.preferred_read_replica = replica.0;
             return Ok((answer, seen));
         }
-        if let Some(diverging) = self.diverging(requested_partition, &seen.partition)? {
+        if let Some(diverging) = self.diverging(requested_partition, &seen.partition, &readable)? {
             answer.diverging_epoch = diverging;
             return Ok((answer, seen));
+        }
+        if remote::is_pointer_behind(&seen.partition, &readable, requested_partition.fetch_offset) {
+            return Err(ErrorCode::NotLeaderOrFollower.into());
         }
         self.check_range(requested_partition.fetch_offset, &readable)?;
         let partition_bytes = usize::try_from(requested_partition.max_bytes).unwrap_or(0);
@@ -260,10 +296,16 @@ impl Look<'_> {
             is_first,
             is_committed_only: self.params.is_committed_only,
         };
-        let (records, next_offset, aborted) = self.read(&readable.reader, read, &seen.partition)?;
+        let (records, next_offset, aborted) = if readable.is_remote(read.offset) {
+            self.read_remote(&readable, read, &mut seen, remote)?
+        } else {
+            self.read(&readable.reader, read, &seen.partition)?
+        };
         answer.aborted_transactions = read.is_committed_only.then_some(aborted);
         // What does not fit behind other partitions' records comes first the next time.
-        seen.has_more = next_offset < read.up_to && (!records.is_empty() || !read.is_first);
+        seen.has_more = !seen.awaits_bucket
+            && next_offset < read.up_to
+            && (!records.is_empty() || !read.is_first);
         seen.record_bytes = records.len();
         answer.records = Some(records);
         Ok((answer, seen))
@@ -319,6 +361,7 @@ impl Look<'_> {
         self,
         requested_partition: &FetchPartitionParams,
         partition: &Partition,
+        readable: &PartitionReadView,
     ) -> Result<Option<EpochEndOffset>, ErrorCode> {
         if !requested_partition.last_fetched_epoch.is_known() {
             return Ok(None);
@@ -332,7 +375,7 @@ impl Look<'_> {
         if !ours.leader_epoch.is_known() || ours.end_offset < 0 {
             return Err(self.out_of_range());
         }
-        if requested_partition.fetch_offset < partition.log_start_offset() {
+        if requested_partition.fetch_offset < readable.log_start_offset {
             return Err(self.out_of_range());
         }
         let is_diverging = ours.leader_epoch < requested_partition.last_fetched_epoch
@@ -365,6 +408,47 @@ impl Look<'_> {
         {
             true => ErrorCode::OffsetOutOfRange,
             false => ErrorCode::NotLeaderOrFollower,
+        }
+    }
+
+    /// Like [`read`](Self::read), below the local start offset.
+    fn read_remote(
+        self,
+        readable: &PartitionReadView,
+        read: FetchReadParams,
+        seen: &mut FetchPartitionStatus,
+        remote: &mut RemoteFetchProgress,
+    ) -> Result<(RecordSet, Offset, Vec<AbortedTransaction>), Refusal> {
+        let max_bytes = read.max_bytes.min(self.memory.left_bytes.get());
+        let limited = FetchReadParams { max_bytes, ..read };
+        match remote.read(
+            self.state,
+            &seen.partition,
+            readable,
+            limited,
+            self.params.is_one_shot,
+        ) {
+            RemoteFetchOutcome::Records(found) => {
+                self.memory
+                    .count_read(found.0.len(), max_bytes < read.max_bytes);
+                Ok(found)
+            }
+            RemoteFetchOutcome::Local => {
+                let offset = readable.local_start_offset();
+                self.read(
+                    &readable.reader,
+                    FetchReadParams { offset, ..read },
+                    &seen.partition,
+                )
+            }
+            RemoteFetchOutcome::Downloading => {
+                seen.awaits_bucket = true;
+                Ok((RecordSet::new(), read.offset, Vec::new()))
+            }
+            RemoteFetchOutcome::Failed => {
+                seen.awaits_bucket = true;
+                Err(Refusal::Bucket(seen.clone()))
+            }
         }
     }
 
@@ -418,6 +502,22 @@ pub(super) fn topic_ref(topic: &FetchTopicKey) -> TopicRef<'_> {
     match topic {
         FetchTopicKey::Name(name) => TopicRef::Name(name),
         FetchTopicKey::Id(id) => TopicRef::Id(*id),
+    }
+}
+
+fn bucket_error(
+    params: &FetchParams,
+    hints: &mut ResponseLeaderHints<'_>,
+    requested_partition: &FetchPartitionParams,
+) -> PartitionData {
+    PartitionData {
+        partition_index: requested_partition.partition,
+        ..failed(
+            params,
+            hints,
+            requested_partition,
+            ErrorCode::KafkaStorageError,
+        )
     }
 }
 

@@ -17,6 +17,7 @@ use crate::api::leader_hints::ResponseLeaderHints;
 use crate::executor::purgatory::PurgatoryGuard;
 use crate::fetch_session::FetchContext;
 use crate::partition::FetchWait;
+use crate::remote::read::{self as remote_read, RemoteCacheMiss};
 use crate::state::BrokerState;
 
 /// Less time than this is not worth another wait: the timer is no finer.
@@ -36,6 +37,8 @@ pub(super) struct DelayedFetch {
     /// Which of the partitions were led here when the wait began, in the order of the plan: a client that
     /// waits at a leader is told when that is over, instead of waiting on at a follower.
     pub(super) led: Vec<bool>,
+    /// When `remote.fetch.max.wait.ms` ends, once the fetch has waited for the bucket.
+    pub(super) remote_due: Option<Instant>,
 }
 
 /// A round's answers with the addresses of the leaders they name.
@@ -49,9 +52,11 @@ impl DelayedFetch {
                 Some(answer) => ServiceReply::Now(answer),
                 None => ServiceReply::Close("response cannot be encoded"),
             },
-            Ok((round, _)) => {
-                ServiceReply::Later(Box::pin(self.wait(round.seen, round.record_bytes)))
-            }
+            Ok((round, _)) => ServiceReply::Later(Box::pin(self.wait(
+                round.seen,
+                round.record_bytes,
+                round.remote.misses,
+            ))),
             Err(PageCacheMiss) => {
                 // It is under way before the reply is polled for.
                 let reading = self.read_on_worker();
@@ -85,10 +90,23 @@ impl DelayedFetch {
     }
 
     fn is_enough(&self, round: &FetchPass) -> bool {
+        let awaits_bucket = !round.remote.misses.is_empty();
         round.is_urgent
-            || round.record_bytes >= self.min_bytes
+            || round.record_bytes >= self.min_bytes.max(awaits_bucket.into())
             || self.plan.requested_partitions.is_empty()
-            || Instant::now() + TIMER_GRAIN > self.due
+            || self
+                .deadline(awaits_bucket, round.record_bytes)
+                .is_some_and(|due| Instant::now() + TIMER_GRAIN > due)
+    }
+
+    /// When the response is due; `None` before the first wait for the bucket. As in Kafka that wait may outlast the
+    /// request's own, but only while the response would be empty.
+    fn deadline(&self, awaits_bucket: bool, record_bytes: usize) -> Option<Instant> {
+        match self.remote_due {
+            remote_due if awaits_bucket && record_bytes == 0 => remote_due,
+            Some(remote_due) if awaits_bucket => Some(remote_due.min(self.due)),
+            _ => Some(self.due),
+        }
     }
 
     /// A round where waiting for the disk is allowed. `None` if too many wait already.
@@ -118,7 +136,9 @@ impl DelayedFetch {
         if self.is_enough(&found.0) {
             return self.finish(found);
         }
-        self.wait(found.0.seen, found.0.record_bytes).await
+        drop(found.0.answers);
+        self.wait(found.0.seen, found.0.record_bytes, found.0.remote.misses)
+            .await
     }
 
     /// Waits for more, looks again, and so on.
@@ -126,14 +146,30 @@ impl DelayedFetch {
         mut self,
         mut seen: Vec<FetchPartitionStatus>,
         mut record_bytes: usize,
+        mut misses: Vec<RemoteCacheMiss>,
     ) -> Option<ResponseFrame> {
-        // Errors do not wait, so there is one for each of the plan's interests.
+        // Only errors of the bucket wait, so every partition of the plan has a status.
         self.led = seen.iter().map(|one| one.is_leader).collect();
         loop {
-            let missing_bytes = self.min_bytes.saturating_sub(record_bytes);
+            let awaits_bucket = !misses.is_empty();
+            if awaits_bucket && self.remote_due.is_none() {
+                self.remote_due = Some(Instant::now() + remote_read::fetch_max_wait(&self.state));
+            }
+            // The first local record may bring the deadline forward.
+            let missing_bytes = if awaits_bucket && record_bytes == 0 {
+                1
+            } else {
+                self.min_bytes.saturating_sub(record_bytes)
+            };
             let (wait, woken) = FetchWait::new(missing_bytes);
+            misses
+                .iter()
+                .for_each(|miss| miss.wake_after_download(&wait));
             let watching = Watching::begin(seen, wait, self.params.is_committed_only);
-            let left = self.due.saturating_duration_since(Instant::now());
+            let due = self
+                .deadline(awaits_bucket, record_bytes)
+                .unwrap_or(self.due);
+            let left = due.saturating_duration_since(Instant::now());
             let deadline = PurgatoryGuard::new(&self.state.timers, left, watching.wait.clone());
             // The sender lives as long as `watching`.
             woken.await.ok()?;
@@ -146,6 +182,7 @@ impl DelayedFetch {
                 return self.finish(found);
             }
             (seen, record_bytes) = (found.0.seen, found.0.record_bytes);
+            misses = found.0.remote.misses;
         }
     }
 
@@ -154,6 +191,7 @@ impl DelayedFetch {
         if round.is_cut_short {
             self.state.response_budget.on_cut_short();
         }
+        remote_read::release(&self.state, round.remote.finished_chunks);
         for seen in &round.seen {
             seen.partition.traffic().on_fetched(seen.record_bytes);
         }
@@ -184,6 +222,9 @@ impl Watching {
         is_committed_only: bool,
     ) -> Self {
         seen.retain(|one| {
+            if one.awaits_bucket {
+                return false;
+            }
             let (partition, epoch) = (&one.partition, one.leader_epoch);
             let is_watched = match is_committed_only {
                 true => partition.watch_stable(&wait, epoch, one.up_to),

@@ -123,7 +123,7 @@ pub(super) fn of_schema_validation(
         message: Some(format!(
             "Record {index} of the batch was rejected. {message}"
         )),
-        ..ProducePartitionError::at(ErrorCode::InvalidRecord, partition.log_start_offset())
+        ..ProducePartitionError::at(ErrorCode::InvalidRecord, log_start_of(partition))
     }
 }
 
@@ -135,7 +135,7 @@ pub(super) fn of(partition: &Partition, failure: PartitionAppendError) -> Produc
         PartitionAppendError::NotLeader => ErrorCode::NotLeaderOrFollower.into(),
         PartitionAppendError::Stopped => ErrorCode::KafkaStorageError.into(),
         PartitionAppendError::TooFewInSync => {
-            ProducePartitionError::at(ErrorCode::NotEnoughReplicas, partition.log_start_offset())
+            ProducePartitionError::at(ErrorCode::NotEnoughReplicas, log_start_of(partition))
         }
         PartitionAppendError::Transactional => ErrorCode::TransactionalIdAuthorizationFailed.into(),
         PartitionAppendError::Invalid(invalid) => of_invalid(partition, &invalid),
@@ -182,8 +182,12 @@ fn of_invalid(partition: &Partition, invalid: &BatchValidationError) -> ProduceP
     ProducePartitionError {
         message: (!record_errors.is_empty()).then(|| invalid.to_string()),
         record_errors,
-        ..ProducePartitionError::at(code, partition.log_start_offset())
+        ..ProducePartitionError::at(code, log_start_of(partition))
     }
+}
+
+fn log_start_of(partition: &Partition) -> Offset {
+    partition.visible_start(partition.log_start_offset())
 }
 
 fn of_log(

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use types::{Offset, TimestampMs};
 
 use crate::executor::workers::run_blocking;
+use crate::remote::read::estimate_timestamp;
 use crate::state::BrokerState;
 
 /// The most timestamps read for one request. Each costs an index lookup and a read of the log.
@@ -99,20 +100,31 @@ fn high_watermarks(state: &BrokerState, positions: &[LagPosition]) -> (Vec<End>,
             .entry((position.topic_id, position.partition))
             .or_insert_with(|| {
                 let partition = state.partitions.get(position.topic_id, position.partition);
-                partition
-                    .filter(|it| !state.is_on_failed_disk(it))?
-                    .led_end()
+                let partition =
+                    partition.filter(|partition| !state.is_on_failed_disk(partition))?;
+                Some((partition.led_end()?, partition.tiered_pointer()))
             });
-        let Some((high_watermark, reader)) = end else {
+        let Some(((high_watermark, reader), pointer)) = end else {
             continue;
         };
         ends[index].high_watermark = Some(*high_watermark);
         let lag = high_watermark.saturating_sub(position.offset);
-        if position.wants_timestamp && lag > 0 {
+        if !position.wants_timestamp || lag <= 0 {
+            continue;
+        }
+        let offset = position
+            .offset
+            .max(pointer.as_ref().map_or(0, |pointer| pointer.start_offset));
+        if let Some(pointer) = pointer
+            && offset < reader.log_start_offset()
+        {
+            ends[index].timestamp_ms =
+                estimate_timestamp(state, pointer, position.partition, offset);
+        } else {
             wanted.push(Wanted {
                 index,
                 lag,
-                offset: position.offset,
+                offset,
                 reader: reader.clone(),
             });
         }

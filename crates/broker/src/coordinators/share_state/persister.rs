@@ -43,6 +43,7 @@ pub(crate) async fn read(
         let partition = state.partitions.get(key.topic_id, key.partition);
         let partition = partition.ok_or(ErrorCode::NotLeaderOrFollower)?;
         let end_offset = epoch_end(&partition, leader_epoch, summary.leader_epoch)?;
+        let end_offset = end_offset.min(restored_end(state, key, summary.leader_epoch));
         let truncation = ShareStateTruncation {
             state_epoch: summary.state_epoch,
             previous_leader_epoch: summary.leader_epoch,
@@ -85,6 +86,15 @@ fn epoch_end(
     } else {
         end.end_offset
     })
+}
+
+/// Where the restores since `stored_epoch` have cut the partition. The local log may start later, and so not show that.
+fn restored_end(state: &BrokerState, key: &SharePartitionKey, stored_epoch: i32) -> Offset {
+    let image = state.metadata_cache.coming();
+    let partition = image.partition(key.topic_id, key.partition);
+    (partition.iter().flat_map(|found| &found.restored_ends))
+        .filter(|end| (0..end.leader_epoch.0).contains(&stored_epoch))
+        .fold(Offset::MAX, |offset, end| offset.min(end.end_offset))
 }
 
 /// Merges a start offset and state batches into the state.

@@ -44,7 +44,7 @@ impl Bench {
     }
 
     fn set(&self, config: TopicConfig) {
-        let settings = TopicSettings::new(config, &OF_BROKER);
+        let settings = TopicSettings::new("t", config, &OF_BROKER);
         self.partition.set_settings(Arc::new(settings));
     }
 }

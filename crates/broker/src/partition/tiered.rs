@@ -1,0 +1,165 @@
+//! A partition's side of tiered storage: its pointer into the bucket, the log as the archiver sees it, and the repair of
+//! a log that lacks what the bucket has. Until that repair is done, the elected replica is a follower without a leader.
+
+use std::sync::Arc;
+
+use metadata::{TieredState, TieringMode};
+use protocol::records::BatchHeader;
+use storage::{Log, LogReader, ReadError};
+use tiering::{ElectedLog, LocalLogView, LocalSegment, LogRepair, log_repair};
+use types::{LeaderEpoch, Offset, TimestampMs};
+
+use super::{FollowPartitionError, Partition};
+
+/// A leader's log at one moment.
+#[derive(Debug)]
+pub(crate) struct ArchiveSource {
+    pub(crate) view: LocalLogView,
+    pub(crate) reader: LogReader,
+    /// Whether missing segment files prevent uploads.
+    pub(crate) lacks_records: bool,
+}
+
+impl Partition {
+    /// The committed pointer into the bucket. It takes no lock.
+    pub(crate) fn tiered_state(&self) -> Option<Arc<TieredState>> {
+        self.tiered_state.load_full()
+    }
+
+    /// The end of the records that may be only in the bucket; 0 if the partition is not tiered.
+    pub(super) fn tiered_end(&self) -> Offset {
+        let pointer = self.tiered_state();
+        let tiered = pointer.filter(|pointer| pointer.mode == TieringMode::Tiered);
+        tiered.map_or(0, |pointer| pointer.end_offset)
+    }
+
+    /// Takes the pointer of a new image, before the partition takes its role from that image.
+    pub(crate) fn set_tiered_state(&self, pointer: &Arc<TieredState>) {
+        let former = self.tiered_state.swap(Some(Arc::clone(pointer)));
+        if former.map(|former| former.mode) != Some(pointer.mode) {
+            self.configure_log();
+        }
+    }
+
+    /// While records are only in the bucket, the log neither deletes nor compacts by itself, whatever the topic's
+    /// configuration says.
+    pub(super) fn configure_log(&self) {
+        let mut config = self.settings().log.clone();
+        if self
+            .tiered_state()
+            .is_some_and(|pointer| pointer.mode == TieringMode::Tiered)
+        {
+            config.is_tiered = true;
+            config.compact = false;
+        }
+        self.log.lock().set_config(config);
+    }
+
+    /// The log for the archiver; `None` unless this broker leads in that epoch. May wait for the disk.
+    pub(crate) fn archive_source(
+        &self,
+        epoch: LeaderEpoch,
+        now_ms: TimestampMs,
+    ) -> Result<Option<ArchiveSource>, storage::Error> {
+        let needed_from = self.tiered_end();
+        self.with_led_log(epoch, |log, high_watermark| {
+            let summaries = log.segment_summaries()?;
+            // A missing segment may also have had the markers of earlier records.
+            let lacks_records = log
+                .missing()
+                .iter()
+                .any(|missing| missing.end > needed_from);
+            let stable_offset = log
+                .last_stable_offset(high_watermark)
+                .min(log.first_open_transaction().unwrap_or(Offset::MAX));
+            let segments = summaries.iter().map(|summary| LocalSegment {
+                base_offset: summary.base_offset,
+                end_offset: summary.end_offset,
+                bytes: summary.bytes,
+                newest_ms: summary.times.newest(now_ms),
+            });
+            let view = LocalLogView {
+                start_offset: log.log_start_offset(),
+                stable_offset: if lacks_records { 0 } else { stable_offset },
+                high_watermark,
+                segments: segments.collect(),
+                modified_ms: summaries
+                    .last()
+                    .map_or(now_ms, |active| active.times.modified),
+            };
+            Ok(ArchiveSource {
+                view,
+                reader: log.reader(),
+                lacks_records,
+            })
+        })
+    }
+
+    /// Calls `act` with the log and the high watermark, if this broker leads in that epoch.
+    pub(crate) fn with_led_log<T>(
+        &self,
+        epoch: LeaderEpoch,
+        act: impl FnOnce(&mut Log, Offset) -> Result<T, storage::Error>,
+    ) -> Result<Option<T>, storage::Error> {
+        let state = self.state.lock();
+        if !state
+            .leader()
+            .is_ok_and(|leader| leader.leader_epoch() == epoch)
+        {
+            return Ok(None);
+        }
+        act(&mut self.log.lock(), state.replica.high_watermark()).map(Some)
+    }
+
+    /// What the log needs before this replica may lead. May wait for the disk.
+    pub(crate) fn needed_repair(&self) -> Result<Option<LogRepair>, ReadError> {
+        let Some(pointer) = self.tiered_state() else {
+            return Ok(None);
+        };
+        let log = self.log.lock();
+        let elected = ElectedLog {
+            end_offset: log.log_end_offset(),
+            border_batch: border_batch(&log, &pointer)?,
+            open_transaction: log.first_open_transaction(),
+        };
+        Ok(log_repair(&pointer, &elected))
+    }
+
+    /// Whether this replica was elected in that epoch, and does not lead yet because its log needs a repair.
+    pub(crate) fn awaits_repair(&self, epoch: LeaderEpoch) -> bool {
+        let state = self.state.lock();
+        state.health.awaits_repair && state.replica.leader_epoch() == epoch
+    }
+
+    /// One step of that repair, after which the log is committed up to `tiered_end`. Waits for the disk.
+    pub(crate) fn repair(
+        &self,
+        epoch: LeaderEpoch,
+        tiered_end: Offset,
+        step: impl FnOnce(&mut Log) -> Result<(), storage::Error>,
+    ) -> Result<(), FollowPartitionError> {
+        let state = self.state_after_cut();
+        let current = state.replica.leader_epoch();
+        if !state.health.awaits_repair || current != epoch {
+            return Err(FollowPartitionError::Stale { current });
+        }
+        self.cut(state, self.log.lock(), tiered_end, step).map(drop)
+    }
+}
+
+/// See [`ElectedLog::border_batch`]. The log is read only if its epochs disagree with the pointer.
+fn border_batch(
+    log: &Log,
+    pointer: &TieredState,
+) -> Result<Option<(Offset, LeaderEpoch)>, ReadError> {
+    let (last, log_end) = (pointer.end_offset - 1, log.log_end_offset());
+    if !pointer.last_epoch.is_known() || !(log.log_start_offset()..log_end).contains(&last) {
+        return Ok(None);
+    }
+    if log.epoch_at(last) == pointer.last_epoch {
+        return Ok(Some((last, pointer.last_epoch)));
+    }
+    let read = log.reader().read(last, 0, log_end, true)?;
+    let header = BatchHeader::parse(&read.bytes).ok();
+    Ok(header.map(|header| (header.base_offset, header.partition_leader_epoch)))
+}

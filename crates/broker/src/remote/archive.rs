@@ -1,0 +1,341 @@
+//! Carries out the steps of a partition's [`tiering::PartitionArchiver`].
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::{RemoteGeneration, TieredState, TieringMode};
+use protocol::records::BatchError;
+use storage::ReadError;
+use tiering::{ArchiverAction, ArchiverInput, PartitionFolder, RemoteObject, TieringPolicy};
+use tokio::time::sleep;
+use tracing::warn;
+use types::{ErrorCode, TimestampMs};
+
+use super::scheduler::ArchivedPartition;
+use super::{RemoteLogManager, policy};
+use crate::partition::{ArchiveSource, FollowPartitionError, Partition};
+use crate::state::BrokerState;
+
+/// Why a step of the archiver or of a repair failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ArchiveError {
+    #[error("this broker no longer leads the partition")]
+    NotLeader,
+    #[error("the controller did not commit the change: {0:?}")]
+    Controller(ErrorCode),
+    #[error("segment files of the leader's log are missing")]
+    MissingSegments,
+    #[error(transparent)]
+    Bucket(#[from] bucket::Error),
+    #[error(transparent)]
+    Storage(#[from] storage::Error),
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error(transparent)]
+    Batch(#[from] BatchError),
+    #[error(transparent)]
+    Repair(#[from] FollowPartitionError),
+}
+
+/// Everything from which one step is decided.
+struct Snapshot {
+    pointer: Option<TieredState>,
+    generation: RemoteGeneration,
+    source: ArchiveSource,
+    policy: TieringPolicy,
+    now_ms: TimestampMs,
+}
+
+impl Snapshot {
+    fn input(&self) -> ArchiverInput<'_> {
+        ArchiverInput {
+            state: self.pointer.as_ref(),
+            log: &self.source.view,
+            policy: &self.policy,
+            owns_ancestors: self.generation.owns_ancestors,
+            now_ms: self.now_ms,
+        }
+    }
+}
+
+/// The work on one partition, until nothing is due.
+#[derive(Clone, Copy)]
+pub(super) struct ArchiveTurn<'a> {
+    pub(super) state: &'a Arc<BrokerState>,
+    pub(super) remote: &'a RemoteLogManager,
+    pub(super) led: &'a ArchivedPartition,
+}
+
+impl<'a> ArchiveTurn<'a> {
+    pub(super) async fn run(self) {
+        let result = tokio::select! {
+            result = self.run_steps() => result,
+            never = self.measure_lag() => match never {},
+        };
+        self.report("archive the log", result);
+    }
+
+    /// Keeps the lag current while a request hangs.
+    async fn measure_lag(self) -> Infallible {
+        loop {
+            sleep(self.remote.config.task_interval).await;
+            drop(self.snapshot().await);
+        }
+    }
+
+    async fn run_steps(self) -> Result<(), ArchiveError> {
+        let epoch = self.led.epoch;
+        if self
+            .on_disk(move |partition| partition.awaits_repair(epoch))
+            .await?
+        {
+            Box::pin(self.repair()).await?;
+        }
+        let permits = &self.remote.scheduler.permits;
+        let (mut permit, mut queued) = (None, None);
+        loop {
+            let snapshot = self.snapshot().await?;
+            let action = self.led.archiver.lock().next_action(&snapshot.input());
+            let Some(action) = action else {
+                (permit, queued) = (None, None);
+                let backoff = self.led.archiver.lock().backoff_left_ms(snapshot.now_ms);
+                match backoff {
+                    Some(ms) => sleep(Duration::from_millis(ms.unsigned_abs())).await,
+                    None => return self.on_idle(&snapshot),
+                }
+                continue;
+            };
+            if action.needs_bucket() && permit.is_none() {
+                // The step is decided again after the wait, and at intervals during it, so that retention continues
+                // while other partitions hold all permits.
+                let waiting = queued.get_or_insert_with(|| Box::pin(permits.acquire()));
+                tokio::select! {
+                    granted = waiting => (permit, queued) = (granted.ok(), None),
+                    () = sleep(self.remote.config.task_interval) => {}
+                }
+                continue;
+            }
+            let result = Box::pin(self.execute(&action, &snapshot)).await;
+            // The manifest follows its upload without another wait.
+            permit.take_if(|_| !matches!(action, ArchiverAction::Upload(_)));
+            match &result {
+                Err(_) if !action.needs_bucket() => return result,
+                Err(_) => {
+                    let now_ms = self.state.clock.wall_ms();
+                    self.led
+                        .archiver
+                        .lock()
+                        .on_failed(&action, &snapshot.policy, now_ms);
+                }
+                Ok(()) => {}
+            }
+            self.report(describe(&action), result);
+        }
+    }
+
+    fn on_idle(self, snapshot: &Snapshot) -> Result<(), ArchiveError> {
+        if snapshot.source.lacks_records && snapshot.policy.uploads {
+            return Err(ArchiveError::MissingSegments);
+        }
+        if !snapshot
+            .pointer
+            .is_some_and(|pointer| pointer.needs_cleanup)
+        {
+            self.led.status.lock().error = None;
+        }
+        Ok(())
+    }
+
+    /// Shows a failure in the status until the same kind of step succeeds. It is logged when it begins.
+    pub(super) fn report(self, step: &'static str, result: Result<(), ArchiveError>) {
+        let mut failed_step = self.led.failed_step.lock();
+        let mut status = self.led.status.lock();
+        match result {
+            Ok(()) if *failed_step == step => status.error = None,
+            // Elections, retention and the cleaner may overtake any step.
+            Ok(()) | Err(ArchiveError::NotLeader | ArchiveError::Read(ReadError::Changed)) => {}
+            Err(error) => {
+                *failed_step = step;
+                if status
+                    .error
+                    .replace(format!("cannot {step}: {error}"))
+                    .is_none()
+                {
+                    let partition = self.led.partition.topic_partition();
+                    warn!(%partition, step, %error, "a step of tiered storage failed and will be retried");
+                }
+            }
+        }
+    }
+
+    /// The pointer and the generation, from an image in which this broker leads.
+    pub(super) fn committed(self) -> Result<(Option<TieredState>, RemoteGeneration), ArchiveError> {
+        let (image, (topic_id, index)) = (self.state.image(), self.led.partition.key());
+        let leads = image
+            .partition(topic_id, index)
+            .is_some_and(|registration| registration.leader_epoch == self.led.epoch);
+        let generation = image
+            .remote_generation()
+            .filter(|_| leads)
+            .ok_or(ArchiveError::NotLeader)?;
+        let pointer = image.tiered_state(topic_id, index);
+        Ok((pointer.map(|pointer| **pointer), generation.clone()))
+    }
+
+    async fn snapshot(self) -> Result<Snapshot, ArchiveError> {
+        let (epoch, now_ms) = (self.led.epoch, self.state.clock.wall_ms());
+        let source = self.on_disk(move |partition| partition.archive_source(epoch, now_ms));
+        let source = source.await??.ok_or(ArchiveError::NotLeader)?;
+        let (pointer, generation) = self.committed()?;
+        let policy = policy::of_partition(&self.led.partition, &self.remote.config);
+        let mut waiting = source
+            .view
+            .closed_from(pointer.map_or(0, |pointer| pointer.end_offset));
+        if !policy.uploads || policy.mode == Some(TieringMode::Disabled) {
+            waiting = &[];
+        }
+        let mut status = self.led.status.lock();
+        status.lag_bytes = waiting.iter().map(|segment| segment.bytes).sum();
+        status.lag_segments = waiting.len() as u64;
+        Ok(Snapshot {
+            pointer,
+            generation,
+            source,
+            policy,
+            now_ms,
+        })
+    }
+
+    async fn execute(
+        self,
+        action: &ArchiverAction,
+        snapshot: &Snapshot,
+    ) -> Result<(), ArchiveError> {
+        let (bucket, archiver, epoch) = (&self.remote.bucket, &self.led.archiver, self.led.epoch);
+        // Only the first proposal has no pointer, and it needs no folder.
+        let folder = self.folder(&snapshot.pointer.unwrap_or_default());
+        match action {
+            ArchiverAction::Propose(next) => self.propose(*next).await?,
+            ArchiverAction::Roll => {
+                self.on_disk(move |partition| {
+                    partition.with_led_log(epoch, |log, _| log.roll_active())
+                })
+                .await??;
+            }
+            &ArchiverAction::TrimLocal(offset) => {
+                self.on_disk(move |partition| {
+                    let trimmed =
+                        partition.with_led_log(epoch, |log, _| log.increment_log_start(offset));
+                    trimmed.map(|_| partition.on_log_start())
+                })
+                .await??;
+            }
+            ArchiverAction::LoadManifest(id) => {
+                let manifest = bucket.manifest(&folder, *id).await?;
+                archiver.lock().on_manifest_loaded(manifest);
+            }
+            ArchiverAction::Upload(uploads) => {
+                let uploaded = self
+                    .upload(&folder, &snapshot.source.reader, uploads)
+                    .await?;
+                if snapshot.policy.mode == Some(TieringMode::Tiered)
+                    && uploaded.iter().any(|segment| segment.has_gaps)
+                {
+                    let partition = self.led.partition.topic_partition();
+                    let offsets = &uploads[0].offsets;
+                    warn!(%partition, ?offsets, "some uploaded offsets have no records; they were compacted, deleted or lost before the upload");
+                }
+                archiver.lock().on_uploaded(&uploaded, &snapshot.input());
+            }
+            ArchiverAction::WriteManifest(objects) => {
+                for (object, bytes) in objects {
+                    bucket.put(&folder.name(*object), bytes.clone()).await?;
+                }
+                archiver.lock().on_manifest_written();
+            }
+            ArchiverAction::List => {
+                let objects = self.list(&folder, &snapshot.generation).await?;
+                archiver.lock().on_listed(&objects, &snapshot.input());
+            }
+            ArchiverAction::Delete(objects) => {
+                let names: Vec<_> = objects.iter().map(|object| folder.name(*object)).collect();
+                bucket.delete(&names).await?;
+                archiver.lock().on_deleted(objects);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns once the pointer has moved on, through this proposal or through another one.
+    pub(super) async fn propose(self, next: TieredState) -> Result<(), ArchiveError> {
+        let (key, epoch) = (self.led.partition.key(), self.led.epoch);
+        let Err(code) = self.state.propose_tiered_state(key, epoch, next).await else {
+            return Ok(());
+        };
+        // The image may not show the election or the `DeleteRecords` request that came first yet.
+        sleep(self.remote.config.retry_backoff).await;
+        match self.committed()? {
+            (Some(pointer), _) if pointer.sequence >= next.sequence => Ok(()),
+            _ => Err(ArchiveError::Controller(code)),
+        }
+    }
+
+    async fn list(
+        self,
+        folder: &PartitionFolder<'_>,
+        generation: &RemoteGeneration,
+    ) -> Result<Vec<RemoteObject>, ArchiveError> {
+        let ancestors = if generation.owns_ancestors {
+            &generation.ancestors[..]
+        } else {
+            &[]
+        };
+        let mut objects = Vec::new();
+        for owned in [ancestors, &[generation.current]].concat() {
+            let listed = self.remote.bucket.list(&folder.prefix(owned)).await?;
+            objects.extend(
+                listed
+                    .iter()
+                    .filter_map(|object| folder.parse(owned, &object.name)),
+            );
+        }
+        Ok(objects)
+    }
+
+    pub(super) fn folder(self, pointer: &TieredState) -> PartitionFolder<'a> {
+        self.state
+            .remote_folder(pointer, self.led.partition.topic_partition().partition)
+    }
+
+    /// Runs a job that may wait for the partition's locks or for its disk.
+    pub(super) async fn on_disk<T: Send + 'static>(
+        self,
+        job: impl FnOnce(&Partition) -> T + Send + 'static,
+    ) -> Result<T, ArchiveError> {
+        let partition = Arc::clone(&self.led.partition);
+        if self.state.is_on_failed_disk(&partition) {
+            return Err(ArchiveError::NotLeader);
+        }
+        let queued = self
+            .remote
+            .scheduler
+            .disk
+            .run_if_wanted(move |_| job(&partition));
+        let result = queued.map_err(|_stopped| ArchiveError::NotLeader)?.await;
+        result.map_err(|_stopped| ArchiveError::NotLeader)
+    }
+}
+
+fn describe(action: &ArchiverAction) -> &'static str {
+    match action {
+        ArchiverAction::Propose(_) | ArchiverAction::Roll | ArchiverAction::TrimLocal(_) => {
+            "archive the log"
+        }
+        ArchiverAction::LoadManifest(_) => "read the manifest",
+        ArchiverAction::Upload(_) => "upload a segment",
+        ArchiverAction::WriteManifest(_) => "write the manifest",
+        ArchiverAction::List => "list objects",
+        ArchiverAction::Delete(_) => "delete objects",
+    }
+}

@@ -1,0 +1,110 @@
+//! Uploads the metadata for `raudal format --restore`, on the broker that is the steward of the bucket.
+
+use std::sync::Arc;
+
+use metadata::backup::{self, MetadataBackup};
+use metadata::{MetadataImage, MetadataOffset};
+use tiering::names::backup_prefix;
+use tokio::time::sleep;
+use tracing::{debug, warn};
+use types::TimestampMs;
+
+use super::RemoteLogManager;
+use super::upkeep::steward;
+use crate::executor::workers::run_blocking;
+use crate::state::BrokerState;
+
+/// A restore falls back to an older backup if the newest is damaged.
+const KEPT_COUNT: usize = 5;
+
+/// The metadata backups of this broker. Both fields are `None` unless it is the steward.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BackupStatus {
+    /// The offset of the newest backup, and when this broker wrote or found it.
+    pub(crate) last: Option<(MetadataOffset, TimestampMs)>,
+    /// Why the last attempt failed.
+    pub(crate) error: Option<String>,
+}
+
+impl RemoteLogManager {
+    pub(crate) fn backup_status(&self) -> BackupStatus {
+        self.backup.lock().clone()
+    }
+}
+
+/// Runs until it is dropped.
+pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
+    let config = &remote.config;
+    let mut offsets = state.metadata_cache.offsets();
+    // An image that needs no further backup. A new steward has none, because its predecessor may have missed a change.
+    let mut covered: Option<Arc<MetadataImage>> = None;
+    let mut backoff = config.retry_backoff;
+    loop {
+        offsets.mark_unchanged();
+        let image = Arc::clone(&state.image());
+        let generation = image.remote_generation().map(|own| own.current);
+        // No lease is needed, because the backup of a deposed steward has a lower offset.
+        match generation.filter(|_| steward(&image) == Some(state.node_id())) {
+            None => (covered, *remote.backup.lock()) = (None, BackupStatus::default()),
+            // After a failure nothing is covered, because the upload may have taken effect.
+            Some(_)
+                if (covered.take()).is_some_and(|older| !backup::is_outdated(&older, &image)) =>
+            {
+                covered = Some(image);
+            }
+            Some(generation) => {
+                let taken_ms = state.clock.wall_ms();
+                if let Err(error) = upload(remote, &image, generation, taken_ms).await {
+                    warn!(%error, "cannot back up the metadata to the bucket; retrying");
+                    remote.backup.lock().error = Some(error.to_string());
+                    sleep(backoff).await;
+                    backoff = backoff.saturating_mul(2).min(config.retry_backoff_max);
+                    continue;
+                }
+                debug!(
+                    offset = image.offset(),
+                    "backed up the metadata to the bucket"
+                );
+                let last = Some((image.offset(), taken_ms));
+                *remote.backup.lock() = BackupStatus { last, error: None };
+                (covered, backoff) = (Some(image), config.retry_backoff);
+                sleep(config.backup_interval).await;
+            }
+        }
+        if offsets.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Writes the backup unless the bucket has it, and deletes the oldest ones.
+async fn upload(
+    remote: &RemoteLogManager,
+    image: &MetadataImage,
+    generation: i64,
+    taken_ms: TimestampMs,
+) -> Result<(), bucket::Error> {
+    let prefix = backup_prefix(image.cluster_id().unwrap_or_default(), generation);
+    let name = backup::object_name(&prefix, image.offset());
+    // A missing permission to list or delete must not prevent backups.
+    let listed = remote.bucket.list(&prefix).await;
+    let mut names: Vec<_> = (listed.iter().flatten())
+        .map(|object| object.name.clone())
+        .collect();
+    names.retain(|name| backup::is_object_name(&prefix, name));
+    if !names.contains(&name) {
+        let image = image.clone();
+        let bytes = run_blocking(move || backup::encode(&MetadataBackup { image, taken_ms })).await;
+        let bytes = bytes.map_err(|error| bucket::Error::Other(error.to_string()))?;
+        let mut writer = remote.bucket.writer(&name);
+        writer.write(bytes.into()).await?;
+        writer.finish().await?;
+        names.push(name);
+    }
+    names.sort_unstable();
+    names.truncate(names.len().saturating_sub(KEPT_COUNT));
+    if let Err(error) = remote.bucket.delete(&names).await.and(listed) {
+        warn!(%error, "cannot delete old metadata backups from the bucket");
+    }
+    Ok(())
+}

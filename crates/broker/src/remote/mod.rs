@@ -1,0 +1,127 @@
+//! Tiered storage in the broker (`docs/adr/0028-tiered-storage.md`). All background work runs on the bucket's threads,
+//! so neither TLS nor a hanging bucket holds up a request thread.
+
+mod archive;
+mod backup;
+mod policy;
+mod proposals;
+pub(crate) mod read;
+mod repair;
+mod scheduler;
+mod upkeep;
+mod upload;
+
+use std::sync::Arc;
+
+use bucket::BucketClient;
+use config::remote::RemoteStorageConfig;
+use metadata::{MetadataImage, TieredState};
+use tiering::PartitionFolder;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+use types::PartitionIndex;
+
+use crate::error::BrokerError;
+use crate::partition::Partition;
+use crate::state::{BrokerOptions, BrokerState};
+use scheduler::ArchiveScheduler;
+
+pub(crate) use scheduler::ArchiveStatus;
+
+/// The tiered storage of a broker that has a bucket.
+#[derive(Debug)]
+pub(crate) struct RemoteLogManager {
+    pub(crate) bucket: BucketClient,
+    pub(crate) config: RemoteStorageConfig,
+    pub(crate) scheduler: ArchiveScheduler,
+    pub(crate) reader: read::RemoteLogReader,
+    backup: parking_lot::Mutex<backup::BackupStatus>,
+    proposals: proposals::TieredProposalQueue,
+}
+
+impl RemoteLogManager {
+    /// `None` if no bucket is configured. It sends no request, so a broker starts while its bucket is down.
+    pub(crate) fn open(options: &BrokerOptions) -> Result<Option<Self>, BrokerError> {
+        let Some(config) = &options.config.remote else {
+            return Ok(None);
+        };
+        let bucket = BucketClient::open(&config.bucket).map_err(BrokerError::Bucket)?;
+        Ok(Some(Self {
+            scheduler: ArchiveScheduler::new(Arc::clone(&options.clock)),
+            backup: parking_lot::Mutex::default(),
+            proposals: proposals::TieredProposalQueue::new(),
+            reader: read::RemoteLogReader::new(&options.config, config.cache_bytes),
+            config: config.clone(),
+            bucket,
+        }))
+    }
+
+    /// The partitions with tiered storage for which this broker is elected.
+    pub(crate) fn partition_status(&self) -> Vec<(Arc<Partition>, ArchiveStatus)> {
+        self.scheduler.status()
+    }
+}
+
+impl BrokerState {
+    /// The place of a partition's objects.
+    pub(crate) fn remote_folder(
+        &self,
+        pointer: &TieredState,
+        partition: PartitionIndex,
+    ) -> PartitionFolder<'_> {
+        PartitionFolder {
+            cluster_id: self.cluster_id(),
+            folder: pointer.folder,
+            partition,
+        }
+    }
+
+    /// Refuses to start without a bucket while this broker has a replica of a tiered topic, as Kafka does.
+    pub(crate) fn require_bucket(&self, image: &MetadataImage) -> Result<(), BrokerError> {
+        if self.remote.is_some() || image.remote_generation().is_none() {
+            return Ok(());
+        }
+        let tiered = image.topics().find(|topic| {
+            let mut partitions = topic.partitions();
+            partitions.any(|(_, partition)| partition.replicas.contains(&self.node_id()))
+                && self.topic_config(image, topic.name()).remote.storage_enable
+        });
+        tiered.map_or(Ok(()), |topic| {
+            Err(BrokerError::NoBucket(Arc::clone(topic.name())))
+        })
+    }
+}
+
+/// Runs the background work of tiered storage until `stop`.
+pub(crate) async fn run(
+    state: Arc<BrokerState>,
+    stop: CancellationToken,
+) -> Result<(), BrokerError> {
+    let Some(remote) = &state.remote else {
+        return Ok(());
+    };
+    let work = remote.bucket.runtime().spawn(work(Arc::clone(&state)));
+    let work = async {
+        // A controller connection stays on the runtime that first uses it, and ISR changes share it.
+        tokio::select! {
+            result = AbortOnDropHandle::new(work) => result,
+            () = remote.proposals.run(&state) => Ok(()),
+            () = upkeep::run(&state, remote) => Ok(()),
+        }
+    };
+    match stop.run_until_cancelled(Box::pin(work)).await {
+        Some(Err(error)) if error.is_panic() => Err(BrokerError::Panicked("tiered storage")),
+        _ => Ok(()),
+    }
+}
+
+async fn work(state: Arc<BrokerState>) {
+    let Some(remote) = &state.remote else {
+        return;
+    };
+    tokio::join!(
+        scheduler::run(&state, remote),
+        read::run(&state),
+        backup::run(&state, remote),
+    );
+}

@@ -1,0 +1,60 @@
+//! Turns the configuration of a topic and of the broker into the archiver's settings.
+
+use std::time::Duration;
+
+use config::remote::RemoteStorageConfig;
+use tiering::{RetentionLimits, TieringPolicy};
+use types::SCHEMAS_TOPIC;
+
+use crate::partition::Partition;
+
+/// Bounds what a failed upload of small segments repeats, and how coarse their retention becomes.
+const MERGED_BYTES_MAX: u64 = 128 << 20;
+/// Keeps a manifest at about 15 KiB.
+const PAGE_SEGMENTS: usize = 256;
+
+pub(super) fn of_partition(partition: &Partition, config: &RemoteStorageConfig) -> TieringPolicy {
+    let settings = partition.settings();
+    let (topic, remote) = (&settings.config, &settings.config.remote);
+    let mut roll = config.roll;
+    if *partition.topic_partition().topic == *SCHEMAS_TOPIC {
+        // Restored records cannot be read without their schemas.
+        roll = roll.min(config.backup_interval);
+    }
+    let retention = if topic.cleanup_delete {
+        limits(topic.retention_ms, topic.retention_bytes)
+    } else {
+        RetentionLimits::default()
+    };
+    let copy_lag = if remote.storage_enable {
+        limits(remote.copy_lag_ms, remote.copy_lag_bytes)
+    } else {
+        RetentionLimits::ZERO
+    };
+    TieringPolicy {
+        mode: settings.tiering_mode,
+        uploads: settings.tiering_mode.is_some() && !remote.copy_disable,
+        retention,
+        local_retention: limits(remote.local_retention_ms, remote.local_retention_bytes),
+        copy_lag,
+        roll_ms: millis(roll),
+        delete_delay_ms: millis(config.delete_delay),
+        backoff_ms: millis(config.retry_backoff),
+        backoff_ms_max: millis(config.retry_backoff_max),
+        merged_bytes_max: retention
+            .bytes
+            .map_or(MERGED_BYTES_MAX, |bytes| MERGED_BYTES_MAX.min(bytes / 10)),
+        page_segments: PAGE_SEGMENTS,
+    }
+}
+
+fn limits(ms: Option<i64>, bytes: Option<i64>) -> RetentionLimits {
+    RetentionLimits {
+        ms,
+        bytes: bytes.map(i64::unsigned_abs),
+    }
+}
+
+fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}

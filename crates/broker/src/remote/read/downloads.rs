@@ -1,0 +1,96 @@
+//! Starts the queued downloads within the limits of memory, concurrency and rate.
+
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+use tracing::warn;
+
+use super::{RemoteCacheKey, setting};
+use crate::state::BrokerState;
+
+/// How often a blocked queue is checked, because time alone ends the rate limit and the protection of cached entries.
+const RECHECK_INTERVAL: Duration = Duration::from_millis(10);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Runs on the bucket's runtime. It sets no timer while nothing is queued.
+///
+/// # Cancel safety
+/// The running downloads are aborted, and remote reads make no further progress.
+pub(in crate::remote) async fn run(state: &BrokerState) {
+    let Some(reader) = state.remote.as_ref().map(|remote| &remote.reader) else {
+        return;
+    };
+    let mut running = JoinSet::new();
+    let mut rate = DownloadRate::default();
+    let mut failures = FailureLog::default();
+    loop {
+        let [running_max, bytes_per_second] = [
+            "remote.log.reader.threads",
+            "remote.log.manager.fetch.max.bytes.per.second",
+        ]
+        .map(|key| setting(&state.config, &state.image(), key));
+        while (running.len() as u64) < running_max {
+            if let Some(download) = reader.indexes.admit().or_else(|| reader.manifests.admit()) {
+                running.spawn(download.run);
+            } else if rate.allows(bytes_per_second, state.clock.monotonic())
+                && let Some(download) = reader.chunks.admit()
+            {
+                rate.debt_bytes += metrics::real(download.bytes as u64);
+                running.spawn(download.run);
+            } else {
+                break;
+            }
+        }
+        let is_blocked = (running.len() as u64) < running_max
+            && (reader.chunks.has_queued()
+                || reader.indexes.has_queued()
+                || reader.manifests.has_queued());
+        tokio::select! {
+            () = reader.work.notified() => {}
+            () = sleep(RECHECK_INTERVAL), if is_blocked => {}
+            Some(ended) = running.join_next() => if let Ok(Err((key, error))) = ended {
+                failures.record(state, key, &error);
+            }
+        }
+    }
+}
+
+/// Downloaded bytes are a debt, which decreases at the allowed rate.
+#[derive(Default)]
+struct DownloadRate {
+    debt_bytes: f64,
+    updated_at: Duration,
+}
+
+impl DownloadRate {
+    /// A burst of one second is allowed.
+    fn allows(&mut self, bytes_per_second: u64, now: Duration) -> bool {
+        let rate = metrics::real(bytes_per_second);
+        let paid = now.saturating_sub(self.updated_at).as_secs_f64() * rate;
+        (self.debt_bytes, self.updated_at) = ((self.debt_bytes - paid).max(0.0), now);
+        self.debt_bytes < rate
+    }
+}
+
+#[derive(Default)]
+struct FailureLog {
+    logged_at: Option<Instant>,
+    unlogged_count: u64,
+}
+
+impl FailureLog {
+    fn record(&mut self, state: &BrokerState, key: RemoteCacheKey, error: &bucket::Error) {
+        self.unlogged_count += 1;
+        if self.logged_at.is_some_and(|at| at.elapsed() < LOG_INTERVAL) {
+            return;
+        }
+        self.logged_at = Some(Instant::now());
+        let failure_count = std::mem::take(&mut self.unlogged_count);
+        let image = state.image();
+        let topic = image
+            .topic_by_id(key.folder)
+            .map(|topic| topic.name().to_string());
+        warn!(topic, partition = key.partition, failure_count, %error, "records cannot be read from the bucket");
+    }
+}

@@ -1,0 +1,122 @@
+//! Reads the records below a partition's local start offset from the bucket.
+//!
+//! ```text
+//!  request thread    pointer ─► manifest ─► segment index ─► chunk ─► slice for the response
+//!                                  └──────── cache miss ───────┘          ▲ the read is repeated
+//!  bucket's runtime                     queue ─► download, verify ─► wake the requests
+//! ```
+//!
+//! A read never blocks, and a download continues after its request has been answered. Each kind of object has its own part
+//! of `raudal.remote.cache.bytes`, so chunks never evict what is needed to find them.
+
+mod cache;
+mod chunk;
+mod downloads;
+mod objects;
+mod records;
+mod search;
+mod signal;
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::ConfigValue;
+use config::server::ServerConfig;
+use metadata::MetadataImage;
+use tiering::{RemoteManifest, RemoteSegmentIndex};
+use tokio::sync::{Notify, Semaphore};
+
+use crate::metadata_cache::configs;
+use crate::state::BrokerState;
+use cache::RemoteCache;
+use chunk::VerifiedChunk;
+
+pub(crate) use cache::RemoteCacheKey;
+pub(super) use downloads::run;
+pub(crate) use records::{RemoteReadParams, RemoteRecords, estimate_timestamp, records};
+pub(crate) use search::{SearchDeadlines, TimestampQuery, epoch_end, search};
+pub(crate) use signal::RemoteCacheMiss;
+
+/// The caches of one broker. Shared by all threads.
+pub(crate) struct RemoteLogReader {
+    manifests: Arc<RemoteCache<RemoteManifest>>,
+    indexes: Arc<RemoteCache<RemoteSegmentIndex>>,
+    chunks: Arc<RemoteCache<VerifiedChunk>>,
+    /// See [`VerifiedChunk::slice`].
+    pins: Arc<Semaphore>,
+    /// Wakes [`run`].
+    work: Arc<Notify>,
+}
+
+impl RemoteLogReader {
+    pub(super) fn new(config: &ServerConfig, cache_bytes: usize) -> Self {
+        let queued_max = setting(
+            config,
+            &MetadataImage::default(),
+            "remote.log.reader.max.pending.tasks",
+        );
+        let queued_max = usize::try_from(queued_max).unwrap_or(usize::MAX);
+        let work = Arc::default();
+        let (manifest_bytes, index_bytes) = (cache_bytes / 8, cache_bytes / 16);
+        let chunks = RemoteCache::new(
+            cache_bytes - manifest_bytes - index_bytes,
+            queued_max,
+            &work,
+        );
+        Self {
+            manifests: RemoteCache::new(manifest_bytes, queued_max, &work),
+            indexes: RemoteCache::new(index_bytes, queued_max, &work),
+            pins: Arc::new(Semaphore::new(
+                chunks.pinned_bytes_max().min(Semaphore::MAX_PERMITS),
+            )),
+            chunks,
+            work,
+        }
+    }
+
+    /// The memory in use, including that of running downloads.
+    pub(crate) fn cache_bytes(&self) -> usize {
+        self.manifests.used_bytes() + self.indexes.used_bytes() + self.chunks.used_bytes()
+    }
+}
+
+impl fmt::Debug for RemoteLogReader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RemoteLogReader")
+            .field("cache_bytes", &self.cache_bytes())
+            .finish_non_exhaustive()
+    }
+}
+
+/// Lets the cache evict chunks that a reader has finished.
+pub(crate) fn release(state: &BrokerState, chunks: impl IntoIterator<Item = RemoteCacheKey>) {
+    if let Some(remote) = &state.remote {
+        for key in chunks {
+            remote.reader.chunks.release(key);
+        }
+    }
+}
+
+/// How long a request waits for the bucket if it can also be answered without.
+pub(crate) fn fetch_max_wait(state: &BrokerState) -> Duration {
+    Duration::from_millis(setting(
+        &state.config,
+        &state.image(),
+        "remote.fetch.max.wait.ms",
+    ))
+}
+
+/// How long a search waits for the bucket, unless its request has a timeout.
+pub(crate) fn search_timeout(state: &BrokerState) -> Duration {
+    let key = "remote.list.offsets.request.timeout.ms";
+    Duration::from_millis(setting(&state.config, &state.image(), key))
+}
+
+/// The value of a numeric key that has a default, and a minimum of 1.
+fn setting(config: &ServerConfig, image: &MetadataImage, key: &str) -> u64 {
+    match configs::of_broker(config, image, |layers| layers.broker_value(key)) {
+        Some(ConfigValue::Whole(value @ 1..)) => value.unsigned_abs(),
+        _ => 1,
+    }
+}

@@ -1,0 +1,235 @@
+//! Decides when a led partition's archiver runs: every `remote.log.manager.task.interval.ms`, and when its metadata
+//! change. A partition has a task only while it has work.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use config::ConfigValue;
+use metadata::{ConfigResourceType, MetadataDelta, MetadataImage, TieringMode};
+use parking_lot::Mutex;
+use replication::PartitionKey;
+use tiering::PartitionArchiver;
+use tokio::sync::{Notify, Semaphore};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{MissedTickBehavior, interval};
+use types::{Clock, LeaderEpoch};
+
+use super::RemoteLogManager;
+use super::archive::ArchiveTurn;
+use crate::executor::throttler::IoThrottler;
+use crate::executor::workers::WorkerPool;
+use crate::partition::Partition;
+use crate::state::BrokerState;
+
+const DISK_THREADS_MAX: usize = 4;
+/// A partition queues at most two jobs, so this is more than a broker can reach.
+const DISK_JOBS_MAX: usize = 1 << 22;
+
+/// How a partition's uploads are doing.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ArchiveStatus {
+    /// The size of the closed segments that are not completely in the bucket.
+    pub(crate) lag_bytes: u64,
+    pub(crate) lag_segments: u64,
+    /// Why the last step failed, until it succeeds or is no longer due.
+    pub(crate) error: Option<String>,
+    /// Whether the partition is not served, because its log is being repaired from the bucket.
+    pub(crate) is_repairing: bool,
+}
+
+/// A partition in one leader epoch.
+#[derive(Debug)]
+pub(super) struct ArchivedPartition {
+    pub(super) partition: Arc<Partition>,
+    pub(super) epoch: LeaderEpoch,
+    pub(super) archiver: Mutex<PartitionArchiver>,
+    pub(super) status: Mutex<ArchiveStatus>,
+    /// The kind of step that caused the error in `status`.
+    pub(super) failed_step: Mutex<&'static str>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    led: Arc<ArchivedPartition>,
+    turn: Option<AbortHandle>,
+    /// Whether the partition became due during its turn.
+    is_due_again: bool,
+}
+
+/// The queue of due partitions, and the limits that their turns share.
+#[derive(Debug)]
+pub(crate) struct ArchiveScheduler {
+    entries: Mutex<BTreeMap<PartitionKey, Entry>>,
+    due: Mutex<BTreeSet<PartitionKey>>,
+    wake: Notify,
+    /// One for each step that uses the bucket. They are granted in order, so partitions take turns.
+    pub(super) permits: Semaphore,
+    pub(super) throttler: IoThrottler,
+    pub(super) disk: WorkerPool,
+}
+
+impl ArchiveScheduler {
+    pub(super) fn new(clock: Arc<dyn Clock>) -> Self {
+        Self {
+            entries: Mutex::default(),
+            due: Mutex::default(),
+            wake: Notify::new(),
+            permits: Semaphore::new(0),
+            throttler: IoThrottler::new(clock),
+            disk: WorkerPool::new("archiver", DISK_THREADS_MAX, DISK_JOBS_MAX),
+        }
+    }
+
+    /// Queues these partitions. Those that need no archiver are dropped from the queue.
+    pub(crate) fn add(&self, keys: impl IntoIterator<Item = PartitionKey>) {
+        self.due.lock().extend(keys);
+        self.wake.notify_one();
+    }
+
+    /// Queues the partitions that a published image has changed.
+    pub(crate) fn on_image(
+        &self,
+        state: &BrokerState,
+        before: &MetadataImage,
+        delta: &MetadataDelta,
+    ) {
+        let image = state.image();
+        if before.remote_generation() != image.remote_generation() {
+            self.add(
+                state
+                    .partitions
+                    .all()
+                    .iter()
+                    .map(|partition| partition.key()),
+            );
+        }
+        self.add(delta.partitions().chain(delta.tiered.iter().copied()));
+        let configured = delta
+            .configs
+            .keys()
+            .filter(|resource| resource.kind == ConfigResourceType::Topic);
+        for topic in configured.filter_map(|resource| image.topic(&resource.name)) {
+            self.add(topic.partitions().map(|(index, _)| (topic.id(), index)));
+        }
+    }
+
+    pub(super) fn status(&self) -> Vec<(Arc<Partition>, ArchiveStatus)> {
+        let entries = self.entries.lock();
+        let led = entries.values().map(|entry| &entry.led);
+        led.map(|led| (Arc::clone(&led.partition), led.status.lock().clone()))
+            .collect()
+    }
+
+    fn start_turn(
+        &self,
+        state: &Arc<BrokerState>,
+        key: PartitionKey,
+        turns: &mut JoinSet<Arc<ArchivedPartition>>,
+    ) {
+        let elected = elected(state, key);
+        let mut entries = self.entries.lock();
+        if entries.get(&key).map(|entry| entry.led.epoch) != elected.as_ref().map(|led| led.epoch)
+            && let Some(Entry {
+                turn: Some(turn), ..
+            }) = entries.remove(&key)
+        {
+            turn.abort();
+        }
+        let Some(elected) = elected else {
+            return;
+        };
+        let entry = entries.entry(key).or_insert_with(|| Entry {
+            led: Arc::new(elected),
+            turn: None,
+            is_due_again: false,
+        });
+        entry.is_due_again = entry.turn.is_some();
+        let (state, led) = (Arc::clone(state), Arc::clone(&entry.led));
+        entry.turn.get_or_insert_with(|| {
+            turns.spawn(async move {
+                if let Some(remote) = &state.remote {
+                    ArchiveTurn {
+                        state: &state,
+                        remote,
+                        led: &led,
+                    }
+                    .run()
+                    .await;
+                }
+                led
+            })
+        });
+    }
+
+    fn on_turn_ended(&self, led: &Arc<ArchivedPartition>) {
+        let key = led.partition.key();
+        if let Some(entry) = self.entries.lock().get_mut(&key)
+            && Arc::ptr_eq(&entry.led, led)
+        {
+            entry.turn = None;
+            self.due.lock().extend(entry.is_due_again.then_some(key));
+        }
+    }
+
+    /// Follows `remote.log.manager.copier.thread.pool.size`, and returns the new number of permits.
+    fn resize(&self, state: &BrokerState, permits: usize) -> usize {
+        let wanted = broker_limit(state, "remote.log.manager.copier.thread.pool.size");
+        let wanted = usize::try_from(wanted).unwrap_or(1);
+        self.permits.add_permits(wanted.saturating_sub(permits));
+        wanted.max(permits) - self.permits.forget_permits(permits.saturating_sub(wanted))
+    }
+}
+
+/// The current value of a dynamic broker config that is at least 1.
+pub(super) fn broker_limit(state: &BrokerState, key: &str) -> i64 {
+    match state.with_broker_layers(&state.image(), |layers| layers.broker_value(key)) {
+        Some(ConfigValue::Whole(limit)) => limit,
+        _ => 1,
+    }
+}
+
+/// A new archiver, if this broker is elected for the partition and it uses the bucket. A pointer precedes every write
+/// and is never removed, so an archiver that has written anything lasts for its whole epoch.
+fn elected(state: &BrokerState, (topic_id, index): PartitionKey) -> Option<ArchivedPartition> {
+    let image = state.image();
+    let generation = image.remote_generation()?.current;
+    let registration = image.partition(topic_id, index)?;
+    let partition = state.partitions.get(topic_id, index)?;
+    let uses_bucket = image.tiered_state(topic_id, index).is_some()
+        || partition
+            .settings()
+            .tiering_mode
+            .is_some_and(|mode| mode != TieringMode::Disabled);
+    let epoch = registration.leader_epoch;
+    (uses_bucket && registration.leader == Some(state.node_id())).then(|| ArchivedPartition {
+        partition,
+        epoch,
+        archiver: Mutex::new(PartitionArchiver::new(topic_id, generation, epoch)),
+        status: Mutex::default(),
+        failed_step: Mutex::default(),
+    })
+}
+
+pub(super) async fn run(state: &Arc<BrokerState>, remote: &RemoteLogManager) {
+    let scheduler = &remote.scheduler;
+    let (mut turns, mut permits) = (JoinSet::new(), 0);
+    let mut ticks = interval(remote.config.task_interval);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            _ = ticks.tick() => {
+                permits = scheduler.resize(state, permits);
+                scheduler.add(scheduler.entries.lock().keys().copied());
+            }
+            () = scheduler.wake.notified() => {}
+            Some(ended) = turns.join_next() => match ended {
+                Ok(led) => scheduler.on_turn_ended(&led),
+                Err(error) => assert!(error.is_cancelled(), "an archiver has panicked"),
+            },
+        }
+        let due = std::mem::take(&mut *scheduler.due.lock());
+        for key in due {
+            scheduler.start_turn(state, key, &mut turns);
+        }
+    }
+}
