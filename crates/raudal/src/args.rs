@@ -81,11 +81,19 @@ pub(crate) struct FormatArgs {
     /// the same users
     #[arg(short = 'S', long, value_name = "user")]
     pub(crate) add_scram: Vec<String>,
-    /// Restore the metadata from a `raudal backup` file after the controllers have lost their disks. Run it on
-    /// every controller: the first one in controller.quorum.voters receives the metadata, and the others are
-    /// formatted as voters
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["add_scram", "ignore_formatted", "initial_controllers"])]
+    /// Restore the cluster from its bucket (the value of raudal.remote.url), or its metadata from a `raudal backup`
+    /// file. Run it on every controller: the first one in controller.quorum.voters receives the metadata, and the
+    /// others are formatted as voters
+    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["add_scram", "ignore_formatted", "initial_controllers"])]
     pub(crate) restore: Option<PathBuf>,
+    /// The generation to restore, if rehearsals or earlier restores have left several in the bucket. Without this
+    /// option, the command lists them
+    #[arg(long, value_name = "number", requires = "restore")]
+    pub(crate) generation: Option<i64>,
+    /// The node IDs of all brokers of the restored cluster, if they differ from those in the backup. The replicas of
+    /// other brokers are reassigned to them. Requires tiered storage
+    #[arg(long, value_name = "id,...", value_delimiter = ',', requires = "restore", value_parser = clap::value_parser!(i32).range(0..))]
+    pub(crate) brokers: Vec<i32>,
     /// Skip directories that are already formatted
     #[arg(short = 'g', long)]
     pub(crate) ignore_formatted: bool,

@@ -3,7 +3,7 @@
 //! It is a client of both clusters, on a thread of its own: packing and comparing records must not delay the broker's
 //! requests. Every node with the keys stands by, and one of them copies.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use config::server::ServerConfig;
 use futures_util::future::join_all;
@@ -12,6 +12,7 @@ use metrics::{MetricFamily, MetricsPage, MetricsRegistry, MetricsSource, SampleV
 use mirror::flow::{FlowMetrics, FlowMonitor};
 use mirror::settings::{FlowConfig, MirrorSettings};
 use mirror::{FlowNotice, FlowNoticeListener};
+use rpc::ControllerClient;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -19,11 +20,38 @@ use tracing::{info, warn};
 
 use crate::failure::FatalError;
 use crate::host_environment::HostEnvironment;
+use crate::quorum::first_image;
 
 /// The node's mirror, if it has one.
 pub(crate) fn settings(config: &ServerConfig) -> Result<Option<MirrorSettings>, FatalError> {
     let read = MirrorSettings::of_node(&config.properties, &HostEnvironment);
     read.map_err(|wrong| FatalError::Config(wrong.to_string()))
+}
+
+/// Waits while the cluster may be the rehearsal of a restore, whose mirror would act on the same clusters as the original's.
+pub(crate) async fn wait_for_take_over(
+    config: &ServerConfig,
+    controllers: &ControllerClient,
+) -> Result<(), FatalError> {
+    if config.remote.is_none() {
+        return Ok(());
+    }
+    let warning = Once::new();
+    let taken_over = first_image(controllers, |image| {
+        let is_pending = (image.remote_generation())
+            .is_some_and(|own| !own.ancestors.is_empty() && !own.owns_ancestors);
+        if is_pending {
+            warning.call_once(|| {
+                warn!("mirror: a restored cluster mirrors only after `kcli remote take-over`");
+            });
+        }
+        image.cluster_id().is_some() && !is_pending
+    });
+    (taken_over.await).map_err(|error| FatalError::Cluster(error.to_string()))?;
+    if warning.is_completed() {
+        info!("mirror: starting, because this cluster has taken over");
+    }
+    Ok(())
 }
 
 /// The running mirror flows. They stop when this value is dropped.

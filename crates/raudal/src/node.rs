@@ -58,7 +58,7 @@ async fn run_for(
     let mut signals = StopSignals::listen()
         .map_err(|error| FatalError::Other(format!("cannot listen for signals: {error}")))?;
     log_warnings(&config);
-    let mirror = embedded_mirror::settings(&config)?;
+    let mirror_settings = embedded_mirror::settings(&config)?;
     let config = Arc::new(config);
     let clock = Arc::new(clock);
     let metrics = Arc::<MetricsRegistry>::default();
@@ -92,8 +92,14 @@ async fn run_for(
     http.started(node.broker.as_ref());
     node.log_started(&config, &http, clock.monotonic());
     node.log_news(&config).await;
-    let mirror = mirror.map(|settings| EmbeddedMirror::start(settings, &metrics));
-    let mirror = mirror.transpose()?;
+    let (mut mirror, quorum) = (None, node.quorum.client());
+    let starting_mirror = async {
+        if let Some(settings) = mirror_settings {
+            embedded_mirror::wait_for_take_over(&config, &quorum).await?;
+            mirror = Some(EmbeddedMirror::start(settings, &metrics)?);
+        }
+        Ok::<_, FatalError>(())
+    };
     supervisor.ready();
     let watching = node
         .watchdog()
@@ -103,6 +109,7 @@ async fn run_for(
             info!(signal = name, "stopping");
             Ok(())
         }
+        Err(failure) = starting_mirror => Err(failure),
         failure = node.failed() => match supervisor.is_there() {
             true => Err(failure.into_transient()),
             false => Err(failure),
@@ -421,7 +428,9 @@ fn broker_failure(error: BrokerError) -> FatalError {
         BrokerError::Listen { ref source, .. } => {
             FatalError::Address(format!("listeners: {error}; {}", listen_remedy(source)))
         }
-        BrokerError::Certificate { .. } => FatalError::Config(error.to_string()),
+        BrokerError::Certificate { .. } | BrokerError::Bucket(_) | BrokerError::NoBucket(_) => {
+            FatalError::Config(error.to_string())
+        }
         BrokerError::Register(_) => FatalError::Cluster(error.to_string()),
         BrokerError::NoLogDir => FatalError::Data(error.to_string()),
         BrokerError::Metadata(_) | BrokerError::Panicked(_) => FatalError::Other(error.to_string()),

@@ -1,6 +1,6 @@
 //! `raudal backup`: writes the metadata of a running cluster into a file. [`restore`] founds the controllers anew from it.
 
-mod file;
+mod remote;
 pub(crate) mod restore;
 
 use std::io::{self, ErrorKind, Write as _};
@@ -11,6 +11,7 @@ use std::time::Duration;
 use config::server::{HostAndPort, QuorumVoters, ServerConfig};
 use controller::Controller;
 use metadata::MetadataImage;
+use metadata::backup::{self as file, MetadataBackup};
 use rpc::ControllerClient;
 use rpc::client::{ClientConfig, ControllerEndpoint};
 use rpc::transport::NodeDialler;
@@ -27,7 +28,6 @@ use crate::inter_node::NodeDialers;
 use crate::output::say;
 use crate::quorum::first_image;
 use crate::settings;
-use file::MetadataBackup;
 
 /// How long the active controller is looked for.
 const LOOK_FOR: Duration = Duration::from_secs(15);

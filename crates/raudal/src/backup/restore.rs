@@ -1,4 +1,4 @@
-//! `raudal format --restore`: founds the controllers anew from a backup.
+//! `raudal format --restore`: founds the controllers anew from a backup, which is a file or in the bucket.
 //!
 //! ```text
 //! the first of the controllers   gets the metadata, and decides alone
@@ -15,12 +15,13 @@ use std::time::Duration;
 
 use config::server::{QuorumVoters, ServerConfig};
 use controller::Controller;
+use metadata::backup::{self as file, MetadataBackup};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use storage::{LogDeps, LogDirs, MetaProperties};
-use types::{Clock as _, DirectoryId, SystemClock};
+use types::{DirectoryId, SystemClock};
 
-use super::file::{self, MetadataBackup};
+use super::remote::RestoreBucket;
 use super::{client, runtime, time};
 use crate::args::FormatArgs;
 use crate::data::{deps, directories, mark_joining, note_version, random_uuid, unmark};
@@ -45,50 +46,96 @@ pub(crate) fn run(args: &FormatArgs, backup: &Path) -> Result<(), FatalError> {
                 .to_owned(),
         ));
     }
-    let clock = Arc::new(SystemClock::new());
-    let now_ms = clock.wall_ms();
-    let contents = read(backup)?;
-    if now_ms < contents.taken_ms {
-        return Err(FatalError::Other(format!(
-            "{}: the backup was taken at {}, but this machine's clock says {}; set the clock, \
-             because a restored cluster derives its epochs from it",
-            backup.display(),
-            time(contents.taken_ms),
-            time(now_ms)
-        )));
-    }
-    let founds = founds(args, &config)?;
-    let deps = deps(clock);
-    let cluster_id = contents.image.cluster_id().unwrap_or_default().to_owned();
-    let found = check_directories(args, &config, &cluster_id, &deps)?;
-    if founds {
-        runtime()?.block_on(refuse_living(&config, &cluster_id))?;
-    }
+    runtime()?.block_on(restore(args, backup, &config))
+}
+
+/// Where the metadata come from.
+enum BackupSource {
+    File(Box<MetadataBackup>),
+    Bucket(RestoreBucket),
+}
+
+async fn restore(
+    args: &FormatArgs,
+    path: &Path,
+    config: &Arc<ServerConfig>,
+) -> Result<(), FatalError> {
+    let deps = deps(Arc::new(SystemClock::new()));
+    let (cluster_id, source) = if let Some(url) = path.to_str().filter(|text| text.contains("://"))
+    {
+        let bucket = RestoreBucket::named(url, config)?;
+        let cluster_id = bucket.find_cluster(args.cluster_id.as_deref()).await?;
+        (cluster_id, BackupSource::Bucket(bucket))
+    } else {
+        let backup = read(path)?;
+        check_clock(path, &backup, &deps)?;
+        let cluster_id = backup.image.cluster_id().unwrap_or_default().to_owned();
+        (cluster_id, BackupSource::File(Box::new(backup)))
+    };
+    let founds = founds(args, config)?;
+    let found = check_directories(args, config, &cluster_id, &deps)?;
     // What passwords are checked with is for the server alone, which runs as the same user.
     umask(Mode::RWXG | Mode::RWXO);
     let directory_id = DirectoryId(random_uuid());
-    prepare(&config, &cluster_id, directory_id, &found, &deps)?;
-    let place = config.metadata_log_dir.display();
-    let node = config.node_id;
-    if founds {
-        note_version(&config, &deps)?;
-        Controller::recreate_cluster(&config, directory_id, &contents.image, now_ms)
-            .map_err(|error| FatalError::Data(error.to_string()))?;
-        say(&format!(
-            "{place}: node {node} restores cluster {cluster_id}, as of {}; metadata offset: {}, \
-             topics: {}",
-            time(contents.taken_ms),
-            contents.image.offset(),
-            contents.image.topic_count()
-        ));
-    } else {
+    let (place, node) = (config.metadata_log_dir.display(), config.node_id);
+    if !founds {
+        prepare(config, &cluster_id, directory_id, &found, &deps)?;
         mark_joining(&config.metadata_log_dir, &deps)?;
         say(&format!(
             "{place}: node {node} becomes a voter of cluster {cluster_id} when the first \
              controller is running"
         ));
+        return Ok(());
     }
+    refuse_living(config, &cluster_id).await?;
+    let (backup, bucket) = match source {
+        BackupSource::File(backup) => {
+            let bucket = RestoreBucket::for_file(&backup.image, args, config).await?;
+            (*backup, bucket)
+        }
+        BackupSource::Bucket(bucket) => {
+            let backup = bucket.find_backup(&cluster_id, args.generation).await?;
+            check_clock(path, &backup, &deps)?;
+            (backup, Some(bucket))
+        }
+    };
+    let (image, report) = match bucket {
+        Some(bucket) => bucket.complete(&backup, args, &*deps.clock).await?,
+        None if args.brokers.is_empty() && args.generation.is_none() => {
+            (backup.image.clone(), String::new())
+        }
+        None => {
+            let message = "--brokers and --generation apply only to a cluster with tiered storage";
+            return Err(FatalError::Config(message.to_owned()));
+        }
+    };
+    prepare(config, &cluster_id, directory_id, &found, &deps)?;
+    note_version(config, &deps)?;
+    Controller::recreate_cluster(config, directory_id, &image, deps.clock.wall_ms())
+        .map_err(|error| FatalError::Data(error.to_string()))?;
+    let summary = format!(
+        "{place}: node {node} restores cluster {cluster_id}, as of {}; metadata offset: {}, \
+         topics: {}\n{report}",
+        time(backup.taken_ms),
+        image.offset(),
+        image.topic_count()
+    );
+    say(summary.trim_end());
     Ok(())
+}
+
+fn check_clock(path: &Path, backup: &MetadataBackup, deps: &LogDeps) -> Result<(), FatalError> {
+    let now_ms = deps.clock.wall_ms();
+    if now_ms >= backup.taken_ms {
+        return Ok(());
+    }
+    Err(FatalError::Other(format!(
+        "{}: the backup was taken at {}, but this machine's clock says {}; set the clock, \
+         because a restored cluster derives its epochs from it",
+        path.display(),
+        time(backup.taken_ms),
+        time(now_ms)
+    )))
 }
 
 fn read(path: &Path) -> Result<MetadataBackup, FatalError> {

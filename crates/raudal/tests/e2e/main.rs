@@ -24,4 +24,5 @@ mod share_delivery;
 mod start;
 mod stop;
 mod support;
+mod tiered;
 mod tokens;

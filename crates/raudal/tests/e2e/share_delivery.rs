@@ -1,6 +1,6 @@
 //! The delivery of records to share groups, over the wire.
 
-mod member;
+pub(crate) mod member;
 
 use std::time::Duration;
 

@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use client::admin::TieredOffsetSpec;
 use client::producer::{Compression, Record, RecordHeader};
 use client::{Address, Client, Config, Producer, ProducerConfig};
 use serde_json::{Value, json};
@@ -266,4 +267,48 @@ async fn live_views_follow_the_end_are_bounded_and_end_with_their_pages() {
         "UNKNOWN_TOPIC_OR_PARTITION"
     );
     assert_eq!(live.next().await, None);
+}
+
+#[tokio::test]
+async fn a_page_includes_partitions_that_are_still_being_downloaded() {
+    let bucket = tempfile::TempDir::new().expect("a folder");
+    let (_dir, server, http) = lone(&format!(
+        "raudal.remote.url=file://{}\nraudal.remote.roll.ms=100\nremote.log.manager.task.interval.ms=50\n\
+         remote.fetch.max.wait.ms=2500",
+        bucket.path().display()
+    ));
+    let configs =
+        json!({ "retention.ms": "-1", "remote.storage.enable": "true", "local.retention.ms": "1" });
+    http.topic("t", 3, configs).await;
+    fill(&server, "t", 70).await;
+    let admin = client::Admin::new(client(&server).await);
+    let partitions = [0, 1, 2].map(|index| types::TopicPartition::new("t", index));
+    let trimmed = async {
+        loop {
+            let starts = admin
+                .list_tiered_offsets(&partitions, TieredOffsetSpec::EarliestLocal)
+                .await;
+            let starts = starts.expect("listed").expect("supported").into_iter();
+            if starts
+                .filter_map(|(_, start)| Some(start.ok()?.offset))
+                .sum::<i64>()
+                == 70
+            {
+                break;
+            }
+        }
+    };
+    tokio::time::timeout(TIMEOUT, trimmed)
+        .await
+        .expect("in time");
+    // Only this partition is cached when the search begins.
+    assert_eq!(http.get("/api/v1/topics/t/records/1/0").await.status, 200);
+    assert_eq!(
+        http.all_pages("t", "earliest", "limit=30").await,
+        values(0..70)
+    );
+    assert_eq!(
+        http.all_pages("t", "newest", "limit=30").await,
+        values((0..70).rev())
+    );
 }

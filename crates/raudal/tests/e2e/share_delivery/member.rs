@@ -18,19 +18,19 @@ use types::{Clock as _, SystemClock, Uuid};
 
 use crate::support::Client;
 
-pub(super) const ACCEPT: i8 = 1;
-pub(super) const RELEASE: i8 = 2;
-pub(super) const REJECT: i8 = 3;
-pub(super) const TOPIC: i8 = 2;
-pub(super) const GROUP: i8 = 32;
+pub(crate) const ACCEPT: i8 = 1;
+pub(crate) const RELEASE: i8 = 2;
+pub(crate) const REJECT: i8 = 3;
+pub(crate) const TOPIC: i8 = 2;
+pub(crate) const GROUP: i8 = 32;
 
 /// First offset, last offset and delivery count.
-pub(super) type Acquired = Vec<(i64, i64, i16)>;
+pub(crate) type Acquired = Vec<(i64, i64, i16)>;
 
 /// Repeats `attempt` until it has a result.
 #[track_caller]
 #[expect(clippy::disallowed_methods, reason = "the tests are synchronous")]
-pub(super) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     let clock = SystemClock::new();
     let deadline = clock.monotonic() + Duration::from_secs(40);
     loop {
@@ -42,7 +42,7 @@ pub(super) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     }
 }
 
-pub(super) fn configure(client: &Client, resource_type: i8, name: &str, configs: &[(&str, &str)]) {
+pub(crate) fn configure(client: &Client, resource_type: i8, name: &str, configs: &[(&str, &str)]) {
     let configs = configs.iter().map(|(key, value)| AlterableConfig {
         name: (*key).into(),
         config_operation: 0,
@@ -61,7 +61,7 @@ pub(super) fn configure(client: &Client, resource_type: i8, name: &str, configs:
 }
 
 /// Joins and leaves the group, so that its state is initialized. One of `ports` is the coordinator's.
-pub(super) fn initialize(ports: &[u16]) {
+pub(crate) fn initialize(ports: &[u16]) {
     let clients: Vec<_> = ports.iter().map(|port| Client::connect(*port)).collect();
     let find = protocol::messages::find_coordinator::FindCoordinatorRequest {
         coordinator_keys: vec!["g".into()],
@@ -95,7 +95,7 @@ pub(super) fn initialize(ports: &[u16]) {
 }
 
 /// Appends a batch to `jobs`, and returns the error code.
-pub(super) fn append(client: &Client, batch: BatchBuilder, transactional_id: Option<Str>) -> i16 {
+pub(crate) fn append(client: &Client, batch: BatchBuilder, transactional_id: Option<Str>) -> i16 {
     let records = Some(batch.build().expect("builds").bytes.into());
     let request = ProduceRequest {
         transactional_id,
@@ -111,7 +111,7 @@ pub(super) fn append(client: &Client, batch: BatchBuilder, transactional_id: Opt
 }
 
 /// The records of partition 0 with their timestamps, once there are `count` of them.
-pub(super) fn await_records(client: &Client, topic: &str, count: usize) -> Vec<(i64, Record)> {
+pub(crate) fn await_records(client: &Client, topic: &str, count: usize) -> Vec<(i64, Record)> {
     let request = FetchRequest {
         max_bytes: 1 << 20,
         session_epoch: -1,
@@ -142,7 +142,7 @@ pub(super) fn await_records(client: &Client, topic: &str, count: usize) -> Vec<(
 }
 
 /// A share session on a connection of its own.
-pub(super) struct Member {
+pub(crate) struct Member {
     client: Client,
     id: Str,
     topic_id: Uuid,
@@ -150,7 +150,7 @@ pub(super) struct Member {
 }
 
 impl Member {
-    pub(super) fn connect(port: u16, id: &str) -> Self {
+    pub(crate) fn connect(port: u16, id: &str) -> Self {
         let client = Client::connect(port);
         let topic_id = client.metadata("jobs", false).topics[0].topic_id;
         Self {
@@ -162,7 +162,7 @@ impl Member {
     }
 
     /// Fetches at most `max_records`, and returns the whole response.
-    pub(super) fn request(&mut self, max_records: i32, max_wait_ms: i32) -> ShareFetchResponse {
+    pub(crate) fn request(&mut self, max_records: i32, max_wait_ms: i32) -> ShareFetchResponse {
         let request = ShareFetchRequest {
             group_id: Some("g".into()),
             member_id: Some(self.id.clone()),
@@ -186,7 +186,7 @@ impl Member {
 
     /// Fetches, and checks that the response has a batch for every acquired offset.
     #[track_caller]
-    pub(super) fn poll(&mut self, max_records: i32, max_wait_ms: i32) -> Acquired {
+    pub(crate) fn poll(&mut self, max_records: i32, max_wait_ms: i32) -> Acquired {
         let response = self.request(max_records, max_wait_ms);
         assert_eq!(response.error_code, 0, "{response:?}");
         let Some(partition) = response.responses.first().map(|topic| &topic.partitions[0]) else {
@@ -213,12 +213,12 @@ impl Member {
 
     /// Waits for records.
     #[track_caller]
-    pub(super) fn take(&mut self, max_records: i32) -> Acquired {
+    pub(crate) fn take(&mut self, max_records: i32) -> Acquired {
         self.poll(max_records, 20_000)
     }
 
     /// Acknowledges a range, and returns the partition's error code.
-    pub(super) fn try_acknowledge(&mut self, first_offset: i64, last_offset: i64, kind: i8) -> i16 {
+    pub(crate) fn try_acknowledge(&mut self, first_offset: i64, last_offset: i64, kind: i8) -> i16 {
         let batch = share_acknowledge::AcknowledgementBatch {
             first_offset,
             last_offset,
@@ -244,7 +244,7 @@ impl Member {
     }
 
     #[track_caller]
-    pub(super) fn acknowledge(&mut self, first_offset: i64, last_offset: i64, kind: i8) {
+    pub(crate) fn acknowledge(&mut self, first_offset: i64, last_offset: i64, kind: i8) {
         assert_eq!(self.try_acknowledge(first_offset, last_offset, kind), 0);
     }
 }

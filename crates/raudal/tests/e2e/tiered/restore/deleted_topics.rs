@@ -66,7 +66,7 @@ async fn a_purge_keeps_the_objects_of_the_original_cluster_until_the_take_over()
     }
     await_stages(&node, &[PurgeStage::AwaitingTakeOver]);
     assert_eq!(node.objects("log").len(), original.len());
-    assert!(original.iter().all(|path| path.exists()));
+    assert!(original.iter().all(|path| path.try_exists().unwrap()));
 
     let generation: i64 = node.await_bucket(&[]).parse().expect("a number");
     let query = json!({ "generation": generation });

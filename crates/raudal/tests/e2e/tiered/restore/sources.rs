@@ -1,0 +1,84 @@
+//! Which cluster, generation and backup a restore takes, and how it treats the original.
+
+use std::fs;
+
+use super::{SETTINGS, assert_has, new_dir, restore, url};
+use crate::share_delivery::member::eventually;
+use crate::tiered::{EARLIEST, TIERED, TieredServer};
+
+#[test]
+fn a_rehearsal_on_another_broker_leaves_the_running_original_alone() {
+    let original = TieredServer::start(&SETTINGS);
+    original.create_topic("jobs", &TIERED);
+    original.fill("jobs", &["a"]);
+    let generation = original.await_bucket(&[]);
+    let segments = original.objects("log");
+
+    let (dir, url) = (new_dir(), url(&original.bucket));
+    let args = [&url, "--brokers", "7", "--override", "node.id=7"];
+    restore(&dir, &original.bucket, &args).expect("restored");
+    let rehearsal = TieredServer::start_restored(dir, new_dir(), &args[3..]);
+    assert_eq!(rehearsal.restored_values("jobs"), ["a"]);
+    rehearsal.fill("jobs", &["rehearsed"]);
+    rehearsal.configure("jobs", &[("retention.ms", "1")]);
+    rehearsal.await_offset("jobs", EARLIEST, 2);
+    eventually(|| (original.objects("log") == segments).then_some(()));
+    original.fill("jobs", &["b"]);
+    assert_eq!(original.consume("jobs", 0), ["a", "b"]);
+
+    let refusal = restore(&new_dir(), &original.bucket, &[&url]).expect_err("ambiguous");
+    assert_has(&refusal, &format!("--generation {generation} created"));
+    assert_has(
+        &refusal,
+        &format!("restored from {generation}, has not taken over"),
+    );
+    let (restored, _) = original.lose_and_restore(&["--generation", &generation]);
+    assert_eq!(restored.restored_values("jobs"), ["a", "b"]);
+}
+
+#[test]
+fn a_restore_refuses_to_guess_its_bucket_or_cluster() {
+    let (dir, bucket) = (new_dir(), new_dir());
+    let own = url(&bucket);
+    let refusal = |args: &[&str]| restore(&dir, &bucket, args).expect_err("refused");
+    assert_has(&refusal(&[&own]), "has no backup of any cluster");
+    let other = url(&new_dir());
+    assert_has(
+        &refusal(&[&other]),
+        &format!("set raudal.remote.url={other}"),
+    );
+    assert_has(
+        &refusal(&[&own, "--override", "raudal.remote.url="]),
+        "has no bucket",
+    );
+    for cluster in ["one", "two"] {
+        let folder = bucket.path().join(cluster).join("5");
+        fs::create_dir_all(&folder).expect("created");
+        fs::write(folder.join("object"), "").expect("written");
+    }
+    assert_has(&refusal(&[&own]), "--cluster-id: one, two");
+    assert_has(&refusal(&[&own, "-t", "three"]), "only of one, two");
+    assert_has(&refusal(&[&own, "-t", "two"]), "5 has no readable backup");
+    assert!(!dir.path().join("data").is_dir());
+}
+
+#[test]
+fn the_bucket_keeps_five_backups_and_a_restore_reports_damaged_objects() {
+    let node = TieredServer::start(&SETTINGS);
+    node.create_topic("jobs", &TIERED);
+    node.fill("jobs", &["a"]);
+    for topic in ["a", "b", "c", "d", "e", "f"] {
+        node.create_topic(topic, &[]);
+        node.await_bucket(&[]);
+    }
+    let backups = eventually(|| Some(node.objects("backup")).filter(|all| all.len() == 5));
+    node.fill("jobs", &["b"]);
+    assert_eq!(node.objects("backup"), backups);
+
+    fs::write(&backups[4], "damaged").expect("written");
+    fs::write(&node.objects("aux")[1], "damaged").expect("written");
+    let report = restore(&new_dir(), &node.bucket, &[&url(&node.bucket)]).expect("restored");
+    assert_has(&report, "warning: skipping the backup");
+    assert_has(&report, "jobs-0 tiered 0 2 ");
+    assert_has(&report, "a b c d e WARNING");
+}
