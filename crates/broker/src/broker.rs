@@ -429,6 +429,12 @@ fn close(state: &BrokerState, background: Option<&BackgroundThreads>) {
     threads.extend(state.schema_registry.thread.stop());
     threads.extend(state.validator.stop());
     threads.extend(state.subscriptions.reader.stop());
+    threads.extend(
+        state
+            .remote
+            .iter()
+            .flat_map(|remote| remote.scheduler.stop()),
+    );
     join(threads, &state.log_dirs);
     let high_watermark = |partition: &_| housekeeping::high_watermark(state, partition);
     match state

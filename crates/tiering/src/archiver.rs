@@ -104,6 +104,8 @@ pub struct PartitionArchiver {
     inherited_end: Option<Offset>,
     /// The base offset of the active segment, and since when it has had records that are not in the bucket.
     waiting_since: Option<(Offset, TimestampMs)>,
+    /// The base offset of the last active segment that retention wanted closed, and when.
+    expired_at: Option<(Offset, TimestampMs)>,
     /// The time of the last failure and the pause after it, until the next commit.
     backoff: Option<(TimestampMs, i64)>,
 }
@@ -125,6 +127,7 @@ impl PartitionArchiver {
             must_replace: false,
             inherited_end: None,
             waiting_since: None,
+            expired_at: None,
             backoff: None,
         }
     }
@@ -181,7 +184,7 @@ impl PartitionArchiver {
         // The cleaner may have removed a tombstone or a marker whose records the copy still has.
         self.must_replace = state.mode == TieringMode::Copied && !is_whole_log && first.has_gaps;
         if self.must_replace {
-            self.collector.on_abandoned();
+            self.collector.discard(&first.segment, input.now_ms);
         } else {
             self.prepare_manifest(state, !is_whole_log, uploaded, input.policy);
         }
@@ -275,7 +278,12 @@ impl PartitionArchiver {
         let Some(active) = log.segments.last().filter(|active| active.bytes > 0) else {
             return false;
         };
-        if retention::has_expired(active, state, input) {
+        let is_too_soon = self.expired_at.is_some_and(|(base, at_ms)| {
+            base != active.base_offset
+                && (0..policy.retention_check_ms).contains(&now_ms.saturating_sub(at_ms))
+        });
+        if !is_too_soon && retention::has_expired(active, state, input) {
+            self.expired_at = Some((active.base_offset, now_ms));
             return true;
         }
         if state.mode == TieringMode::Disabled

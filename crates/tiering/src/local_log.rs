@@ -145,6 +145,8 @@ pub struct TieringPolicy {
     pub copy_lag: RetentionLimits,
     /// The active segment is closed once its records have waited for this long.
     pub roll_ms: i64,
+    /// Retention closes the active segment at most once in this time, or a short retention would upload every batch alone.
+    pub retention_check_ms: i64,
     /// How long an object stays after the last manifest that named it, for readers and for writes in flight.
     pub delete_delay_ms: i64,
     /// The pause after a failed request. It doubles with each further failure.

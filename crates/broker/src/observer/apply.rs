@@ -401,6 +401,7 @@ impl BrokerState {
     pub(crate) fn topic_settings(&self, image: &MetadataImage, name: &str) -> Arc<TopicSettings> {
         let config = self.topic_config(image, name);
         let of_broker = |layers: &ConfigLayers<'_>| BrokerTopicSettings {
+            has_bucket: self.remote.is_some(),
             producer_id_expiration: match layers.broker_value("producer.id.expiration.ms") {
                 Some(ConfigValue::Whole(ms)) => {
                     Duration::from_millis(u64::try_from(ms).unwrap_or(0))
@@ -413,6 +414,12 @@ impl BrokerState {
                 != Some(ConfigValue::Boolean(false)),
         };
         let of_broker = self.with_broker_layers(image, of_broker);
+        if config.remote.storage_enable && self.remote.is_none() {
+            error!(
+                topic = name,
+                "this broker cannot apply remote.storage.enable; set raudal.remote.url"
+            );
+        }
         let settings = TopicSettings::new(name, config, &of_broker);
         if settings.validates_schemas() {
             self.validator.on_validating_topic();

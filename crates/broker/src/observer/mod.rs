@@ -87,7 +87,12 @@ impl BrokerMetadataObserver {
             };
             self.state.check_registration(&self.image)?;
             let (state, image) = (Arc::clone(&self.state), self.image.clone());
-            if delta.topics.is_empty() && delta.configs.is_empty() && !delta.features {
+            let changes_tiering = delta.remote || !delta.tiered.is_empty();
+            if delta.topics.is_empty()
+                && delta.configs.is_empty()
+                && !delta.features
+                && !changes_tiering
+            {
                 state.publish(Arc::new(image));
                 state.on_brokers(&delta);
                 continue;

@@ -31,6 +31,8 @@ pub(crate) struct TopicSettings {
 /// The broker configs that apply to all of its topics.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BrokerTopicSettings {
+    /// Without a bucket no archiver runs, so the log has to apply the retention itself.
+    pub(crate) has_bucket: bool,
     /// `producer.id.expiration.ms`.
     pub(crate) producer_id_expiration: Duration,
     /// `raudal.check.compressed.records`.
@@ -45,7 +47,7 @@ impl TopicSettings {
         Self {
             tiering_mode,
             log: LogConfig {
-                is_tiered: tiering_mode == Some(TieringMode::Tiered),
+                is_tiered: of_broker.has_bucket && tiering_mode == Some(TieringMode::Tiered),
                 ..log_config(&config, of_broker.producer_id_expiration)
             },
             sync: SyncRule::new(config.flush_messages, config.flush_ms),

@@ -39,6 +39,7 @@ use crate::partition::sync_queue::SyncQueue;
 /// Kafka's defaults.
 const OF_BROKER: BrokerTopicSettings = BrokerTopicSettings {
     producer_id_expiration: Duration::from_hours(24),
+    has_bucket: true,
     checks_compressed: true,
     verifies_transactions: true,
 };

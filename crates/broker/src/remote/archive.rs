@@ -17,6 +17,9 @@ use super::{RemoteLogManager, policy};
 use crate::partition::{ArchiveSource, FollowPartitionError, Partition};
 use crate::state::BrokerState;
 
+/// How often the log may change during the uploads of one turn before that is reported.
+const OVERTAKEN_COUNT_MAX: u32 = 3;
+
 /// Why a step of the archiver or of a repair failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ArchiveError {
@@ -26,6 +29,10 @@ pub(super) enum ArchiveError {
     Controller(ErrorCode),
     #[error("segment files of the leader's log are missing")]
     MissingSegments,
+    #[error("compaction or retention keeps changing the log before its upload is complete")]
+    Overtaken,
+    #[error("a worker thread has panicked")]
+    Panicked,
     #[error(transparent)]
     Bucket(#[from] bucket::Error),
     #[error(transparent)]
@@ -93,7 +100,7 @@ impl<'a> ArchiveTurn<'a> {
             Box::pin(self.repair()).await?;
         }
         let permits = &self.remote.scheduler.permits;
-        let (mut permit, mut queued) = (None, None);
+        let (mut permit, mut queued, mut overtaken_count) = (None, None, 0);
         loop {
             let snapshot = self.snapshot().await?;
             let action = self.led.archiver.lock().next_action(&snapshot.input());
@@ -116,7 +123,13 @@ impl<'a> ArchiveTurn<'a> {
                 }
                 continue;
             }
-            let result = Box::pin(self.execute(&action, &snapshot)).await;
+            let mut result = Box::pin(self.execute(&action, &snapshot)).await;
+            if matches!(result, Err(ArchiveError::Read(ReadError::Changed))) {
+                overtaken_count += 1;
+                if overtaken_count > OVERTAKEN_COUNT_MAX {
+                    result = Err(ArchiveError::Overtaken);
+                }
+            }
             // The manifest follows its upload without another wait.
             permit.take_if(|_| !matches!(action, ArchiverAction::Upload(_)));
             match &result {
@@ -188,7 +201,9 @@ impl<'a> ArchiveTurn<'a> {
         let source = self.on_disk(move |partition| partition.archive_source(epoch, now_ms));
         let source = source.await??.ok_or(ArchiveError::NotLeader)?;
         let (pointer, generation) = self.committed()?;
-        let policy = policy::of_partition(&self.led.partition, &self.remote.config);
+        let retention_check = self.state.config.logs.log_retention_check_interval;
+        let policy =
+            policy::of_partition(&self.led.partition, &self.remote.config, retention_check);
         let mut waiting = source
             .view
             .closed_from(pointer.map_or(0, |pointer| pointer.end_offset));
@@ -317,13 +332,16 @@ impl<'a> ArchiveTurn<'a> {
         if self.state.is_on_failed_disk(&partition) {
             return Err(ArchiveError::NotLeader);
         }
+        let directory = self
+            .state
+            .log_dirs
+            .directory_of(partition.topic_partition());
         let queued = self
             .remote
             .scheduler
-            .disk
-            .run_if_wanted(move |_| job(&partition));
+            .run_on_disk(directory, move || job(&partition));
         let result = queued.map_err(|_stopped| ArchiveError::NotLeader)?.await;
-        result.map_err(|_stopped| ArchiveError::NotLeader)
+        result.map_err(|_dropped| ArchiveError::Panicked)
     }
 }
 

@@ -15,10 +15,11 @@ use std::sync::Arc;
 
 use bucket::BucketClient;
 use config::remote::RemoteStorageConfig;
-use metadata::{MetadataImage, TieredState};
+use metadata::{MetadataImage, TieredState, TieringMode};
 use tiering::PartitionFolder;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
+use tracing::warn;
 use types::PartitionIndex;
 
 use crate::error::BrokerError;
@@ -45,7 +46,13 @@ impl RemoteLogManager {
         let Some(config) = &options.config.remote else {
             return Ok(None);
         };
-        let bucket = BucketClient::open(&config.bucket).map_err(BrokerError::Bucket)?;
+        let bucket = match BucketClient::open(&config.bucket) {
+            Err(error) if config.is_from_plugin() => {
+                warn!(%error, "tiered storage stays disabled, because the plugin's bucket cannot be used");
+                return Ok(None);
+            }
+            opened => opened.map_err(BrokerError::Bucket)?,
+        };
         Ok(Some(Self {
             scheduler: ArchiveScheduler::new(Arc::clone(&options.clock)),
             backup: parking_lot::Mutex::default(),
@@ -83,8 +90,10 @@ impl BrokerState {
         }
         let tiered = image.topics().find(|topic| {
             let mut partitions = topic.partitions();
+            let mut pointers = image.tiered_states_of(topic.id());
             partitions.any(|(_, partition)| partition.replicas.contains(&self.node_id()))
-                && self.topic_config(image, topic.name()).remote.storage_enable
+                && (self.topic_config(image, topic.name()).remote.storage_enable
+                    || pointers.any(|(_, pointer)| pointer.mode == TieringMode::Tiered))
         });
         tiered.map_or(Ok(()), |topic| {
             Err(BrokerError::NoBucket(Arc::clone(topic.name())))

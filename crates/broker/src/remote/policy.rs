@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use config::remote::RemoteStorageConfig;
 use tiering::{RetentionLimits, TieringPolicy};
-use types::SCHEMAS_TOPIC;
+use types::{SCHEMAS_TOPIC, SHARE_STATE_TOPIC};
 
 use crate::partition::Partition;
 
@@ -13,12 +13,17 @@ const MERGED_BYTES_MAX: u64 = 128 << 20;
 /// Keeps a manifest at about 15 KiB.
 const PAGE_SEGMENTS: usize = 256;
 
-pub(super) fn of_partition(partition: &Partition, config: &RemoteStorageConfig) -> TieringPolicy {
+pub(super) fn of_partition(
+    partition: &Partition,
+    config: &RemoteStorageConfig,
+    retention_check: Duration,
+) -> TieringPolicy {
     let settings = partition.settings();
     let (topic, remote) = (&settings.config, &settings.config.remote);
     let mut roll = config.roll;
-    if *partition.topic_partition().topic == *SCHEMAS_TOPIC {
-        // Restored records cannot be read without their schemas.
+    if [SCHEMAS_TOPIC, SHARE_STATE_TOPIC].contains(&&*partition.topic_partition().topic) {
+        // Restored records cannot be read without their schemas. The share coordinator deletes old records minutes after
+        // it has written the snapshots that replace them.
         roll = roll.min(config.backup_interval);
     }
     let retention = if topic.cleanup_delete {
@@ -38,6 +43,7 @@ pub(super) fn of_partition(partition: &Partition, config: &RemoteStorageConfig) 
         local_retention: limits(remote.local_retention_ms, remote.local_retention_bytes),
         copy_lag,
         roll_ms: millis(roll),
+        retention_check_ms: millis(retention_check),
         delete_delay_ms: millis(config.delete_delay),
         backoff_ms: millis(config.retry_backoff),
         backoff_ms_max: millis(config.retry_backoff_max),

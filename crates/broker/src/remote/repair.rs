@@ -8,6 +8,7 @@ use bytes::Bytes;
 use metadata::{TieredState, TieringMode};
 use protocol::records::{Batch, BatchError, split_batches};
 use storage::Log;
+use storage::producers::describe_snapshot;
 use tiering::{LogRepair, RemoteManifest};
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -79,7 +80,13 @@ impl ArchiveTurn<'_> {
                 })
                 .await;
         };
-        let _permit = self.remote.scheduler.permits.acquire().await;
+        let scheduler = &self.remote.scheduler;
+        let download_count = u32::from(repair == LogRepair::Download);
+        let _download_permit = scheduler
+            .download_permits
+            .acquire_many(download_count)
+            .await;
+        let _permit = scheduler.repair_permits.acquire().await;
         let manifest = self
             .remote
             .bucket
@@ -178,7 +185,7 @@ impl ArchiveTurn<'_> {
             return Ok(());
         };
         // Only a segment with records of a transaction is certain to list its abort.
-        let mut aborted = BTreeSet::new();
+        let (mut aborted, mut snapshot) = (BTreeSet::new(), Bytes::new());
         for segment in manifest.segments_from(first_offset) {
             let index = self
                 .remote
@@ -187,9 +194,22 @@ impl ArchiveTurn<'_> {
                 .await?;
             let open_at_end = index.aborted_in(end_offset..end_offset);
             aborted.extend(open_at_end.map(|transaction| transaction.producer_id));
+            snapshot = index.producers;
+        }
+        // If the bucket does not have a transaction as open, compaction has removed all its records, so they must not return.
+        let mut committed = BTreeSet::new();
+        if !snapshot.is_empty() {
+            let producers = describe_snapshot(&snapshot, end_offset)?.into_iter();
+            let open = producers.filter(|producer| producer.transaction_start_offset.is_some());
+            committed = &open
+                .map(|producer| producer.producer_id)
+                .collect::<BTreeSet<_>>()
+                - &aborted;
         }
         self.change_log(pointer, move |log| {
-            log.end_transactions_below(end_offset, epoch, &|producer| aborted.contains(&producer))
+            log.end_transactions_below(end_offset, epoch, &|producer| {
+                !committed.contains(&producer)
+            })
         })
         .await
     }

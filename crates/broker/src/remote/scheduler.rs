@@ -3,24 +3,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::thread::JoinHandle;
 
 use config::ConfigValue;
 use metadata::{ConfigResourceType, MetadataDelta, MetadataImage, TieringMode};
 use parking_lot::Mutex;
 use replication::PartitionKey;
 use tiering::PartitionArchiver;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{MissedTickBehavior, interval};
-use types::{Clock, LeaderEpoch};
+use types::{Clock, DirectoryId, LeaderEpoch};
 
 use super::RemoteLogManager;
 use super::archive::ArchiveTurn;
 use crate::executor::throttler::IoThrottler;
-use crate::executor::workers::WorkerPool;
+use crate::executor::workers::{WorkerPool, WorkerPoolBusy};
 use crate::partition::Partition;
 use crate::state::BrokerState;
 
+const REPAIRS_MAX: usize = 16;
 const DISK_THREADS_MAX: usize = 4;
 /// A partition queues at most two jobs, so this is more than a broker can reach.
 const DISK_JOBS_MAX: usize = 1 << 22;
@@ -65,7 +67,12 @@ pub(crate) struct ArchiveScheduler {
     /// One for each step that uses the bucket. They are granted in order, so partitions take turns.
     pub(super) permits: Semaphore,
     pub(super) throttler: IoThrottler,
-    pub(super) disk: WorkerPool,
+    /// Repairs have their own permits, because their partitions are offline.
+    pub(super) repair_permits: Semaphore,
+    /// Long repairs take one of these first, so that they leave room for short ones.
+    pub(super) download_permits: Semaphore,
+    /// One pool for each log directory, so that a hanging disk holds up only its own partitions.
+    disks: Mutex<BTreeMap<Option<DirectoryId>, WorkerPool>>,
 }
 
 impl ArchiveScheduler {
@@ -76,8 +83,32 @@ impl ArchiveScheduler {
             wake: Notify::new(),
             permits: Semaphore::new(0),
             throttler: IoThrottler::new(clock),
-            disk: WorkerPool::new("archiver", DISK_THREADS_MAX, DISK_JOBS_MAX),
+            repair_permits: Semaphore::new(REPAIRS_MAX),
+            download_permits: Semaphore::new(REPAIRS_MAX / 2),
+            disks: Mutex::default(),
         }
+    }
+
+    pub(super) fn run_on_disk<T: Send + 'static>(
+        &self,
+        directory: Option<DirectoryId>,
+        job: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<oneshot::Receiver<T>, WorkerPoolBusy> {
+        let new_pool = || WorkerPool::new("archiver", DISK_THREADS_MAX, DISK_JOBS_MAX);
+        let mut disks = self.disks.lock();
+        disks
+            .entry(directory)
+            .or_insert_with(new_pool)
+            .run_if_wanted(|_| job())
+    }
+
+    /// Stops the disks' threads, and returns them to be joined.
+    pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
+        self.disks
+            .lock()
+            .values()
+            .flat_map(WorkerPool::stop)
+            .collect()
     }
 
     /// Queues these partitions. Those that need no archiver are dropped from the queue.

@@ -24,11 +24,31 @@ impl ArchiveTurn<'_> {
         reader: &LogReader,
         uploads: &[SegmentUpload],
     ) -> Result<Vec<UploadedSegment>, ArchiveError> {
+        let mut written = Vec::new();
+        let result = self
+            .write_segments(folder, reader, uploads, &mut written)
+            .await;
+        if result.is_err() {
+            // The collector finds these objects only after a commit, and retries would fill the bucket until then.
+            drop(self.remote.bucket.delete(&written).await);
+        }
+        result
+    }
+
+    async fn write_segments(
+        self,
+        folder: &PartitionFolder<'_>,
+        reader: &LogReader,
+        uploads: &[SegmentUpload],
+        written: &mut Vec<String>,
+    ) -> Result<Vec<UploadedSegment>, ArchiveError> {
         let mut uploaded = Vec::new();
         for upload in uploads {
             let mut scan = self
                 .write_log(folder, UploadScan::new(reader, upload))
                 .await?;
+            let segment = &scan.uploaded.segment;
+            written.extend([segment.log(), segment.index()].map(|object| folder.name(object)));
             // A log can start only at the end of the last segment.
             if uploads.last() == Some(upload) {
                 let end_offset = upload.offsets.end;

@@ -67,12 +67,14 @@ impl RemoteStorageConfig {
             return Ok(None);
         }
         let is_switched_off = !is_switched_on && properties.get(SYSTEM_ENABLE).is_some();
-        if !is_switched_off {
-            plugin::refuse_encryption(properties)?;
-        }
+        let encryption = if is_switched_off {
+            Ok(())
+        } else {
+            plugin::refuse_encryption(properties)
+        };
         // A URL is checked even if it is switched off, because `DescribeConfigs` would show a password in it.
         let mut source = BucketKeySource::new(properties);
-        let cause = match BucketConfig::from_source(&mut source) {
+        let cause = match encryption.and_then(|()| BucketConfig::from_source(&mut source)) {
             Ok(Some(_)) if is_switched_off => return Ok(None),
             Ok(Some(bucket)) => {
                 if !has_url {
@@ -100,6 +102,12 @@ impl RemoteStorageConfig {
         warnings.push(StartupWarning::new(SYSTEM_ENABLE, message));
         properties.set(SYSTEM_ENABLE, "false");
         Ok(None)
+    }
+
+    /// Whether the plugin's keys name the bucket. A broker then starts even if it cannot use them.
+    #[must_use]
+    pub fn is_from_plugin(&self) -> bool {
+        !self.bucket_keys.contains(URL)
     }
 
     fn new(bucket: BucketConfig, bucket_keys: BTreeSet<String>, properties: &Properties) -> Self {

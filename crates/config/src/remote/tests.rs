@@ -143,7 +143,17 @@ fn plugin_keys_mean_the_same_as_our_own_under_any_prefix() {
     let config = build(&renamed).unwrap();
     assert_eq!(ignored_keys(&config), ["ts.chunk.size"]);
     assert!(matches!(&config.warnings[..], [only] if only.message.contains("s3://logs/prod")));
-    let refusal = build(&format!("{renamed}\nts.encryption.enabled=TRUE")).unwrap_err();
+    assert!(config.remote.unwrap().is_from_plugin());
+    let explicit = format!("{renamed}\nraudal.remote.url=s3://logs");
+    assert!(!build(&explicit).unwrap().remote.unwrap().is_from_plugin());
+    let encrypted = build(&format!("{renamed}\nts.encryption.enabled=TRUE")).unwrap();
+    assert_eq!(encrypted.remote, None);
+    assert!(
+        encrypted.warnings[0]
+            .message
+            .contains("client-side encryption")
+    );
+    let refusal = build(&format!("{explicit}\nts.encryption.enabled=TRUE")).unwrap_err();
     assert!(refusal.contains("client-side encryption"));
 }
 

@@ -3,6 +3,7 @@
 use metadata::{TieredState, TieringMode};
 use protocol::records::BatchHeader;
 use storage::Log;
+use storage::producers::describe_snapshot;
 use tiering::{ElectedLog, LogRepair, RemoteManifest, log_repair};
 use types::{LeaderEpoch, NodeId, Offset};
 
@@ -116,12 +117,18 @@ impl TieringWorld<'_> {
         let replica = &self.replicas[&id];
         let mut log = replica.log.lock();
         let segments = manifest.segments_from(log.first_open_transaction().unwrap_or(tiered_end));
+        let last = self
+            .bucket
+            .index(segments.last().expect("the bucket has records"));
+        let mut open = describe_snapshot(&last.producers, tiered_end).unwrap_or_default();
+        open.retain(|producer| producer.transaction_start_offset.is_some());
         let is_aborted = |producer| {
-            segments.iter().any(|segment| {
-                self.bucket
-                    .index(segment)
-                    .is_aborted_after(producer, tiered_end)
-            })
+            open.iter().all(|open| open.producer_id != producer)
+                || segments.iter().any(|segment| {
+                    self.bucket
+                        .index(segment)
+                        .is_aborted_after(producer, tiered_end)
+                })
         };
         let offset = log.log_end_offset();
         log.end_transactions_below(tiered_end, replica.lineage, &is_aborted)

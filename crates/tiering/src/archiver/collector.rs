@@ -9,7 +9,7 @@ use metadata::TieredState;
 use types::TimestampMs;
 
 use super::{ArchiverAction, ArchiverInput};
-use crate::{RemoteManifest, RemoteObject};
+use crate::{RemoteManifest, RemoteObject, RemoteSegment};
 
 /// S3's limit for one request.
 const DELETED_AT_ONCE_MAX: usize = 1000;
@@ -70,6 +70,12 @@ impl GarbageCollector {
 
     pub(super) fn on_abandoned(&mut self) {
         self.sweep = Sweep::NeedsCommit;
+    }
+
+    /// Deletes a complete segment that no manifest will name.
+    pub(super) fn discard(&mut self, segment: &RemoteSegment, now_ms: TimestampMs) {
+        self.garbage
+            .extend([(segment.log(), now_ms), (segment.index(), now_ms)]);
     }
 
     pub(super) fn on_committed(

@@ -42,6 +42,7 @@ impl TestLeader {
                 local_retention: RetentionLimits::default(),
                 copy_lag: RetentionLimits::ZERO,
                 roll_ms: 100_000,
+                retention_check_ms: 5_000,
                 delete_delay_ms: DELETE_DELAY_MS,
                 backoff_ms: 10,
                 backoff_ms_max: 30,

@@ -102,6 +102,21 @@ fn an_expired_active_segment_is_closed_even_if_its_records_are_deleted() {
 }
 
 #[test]
+fn retention_closes_the_active_segment_once_in_each_check_interval() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.policy.local_retention = RetentionLimits::ZERO;
+    leader.append(1);
+    assert!(leader.run().contains("roll"));
+    leader.append(1);
+    assert!(
+        !leader
+            .run_after(leader.policy.retention_check_ms - 1)
+            .contains("roll")
+    );
+    assert!(leader.run_after(1).contains("roll"));
+}
+
+#[test]
 fn tiering_that_is_switched_off_and_on_begins_at_the_local_start() {
     let mut leader = TestLeader::settled(&[10, 10]);
     leader.log.start_offset = 10;
@@ -215,7 +230,7 @@ fn a_copy_is_replaced_once_the_cleaner_has_passed_its_end_or_shrunk_the_log() {
     leader.compacted_below = 20;
     assert_eq!(
         leader.run(),
-        "upload 10..20, upload 0..10 10..20, manifest, Copied 0..20"
+        "upload 10..20, delete 2, upload 0..10 10..20, manifest, Copied 0..20"
     );
     leader.log.segments[0].bytes = 5;
     assert_eq!(leader.run(), "");

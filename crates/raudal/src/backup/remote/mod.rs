@@ -69,6 +69,8 @@ impl RestoreBucket {
         let mut states = image.tiered_states();
         let is_given_up = config.properties.get(SYSTEM_ENABLE).is_some()
             && !is_system_enabled(&config.properties)
+            // A switch that is on, but has no usable bucket, is turned off with a warning.
+            && config.warnings.iter().all(|warning| warning.key != SYSTEM_ENABLE)
             && states.all(|(_, _, state)| state.mode != TieringMode::Tiered);
         if image.remote_generation().is_none() || is_given_up {
             return Ok(None);

@@ -6,6 +6,7 @@ use metadata::PurgeStage;
 use security::acl::Operation;
 use serde_json::{Value, json};
 use tiering::restore_queries::{BucketTakeOverQuery, RestorableTopicsQuery, TopicRestoreQuery};
+use tokio::runtime::Runtime;
 use types::ErrorCode;
 
 use super::{SETTINGS, new_dir, restore, url};
@@ -43,8 +44,9 @@ fn await_stages(node: &TieredServer, expected: &[PurgeStage]) {
     });
 }
 
-#[tokio::test]
-async fn a_purge_keeps_the_objects_of_the_original_cluster_until_the_take_over() {
+#[test]
+fn a_purge_keeps_the_objects_of_the_original_cluster_until_the_take_over() {
+    let runtime = Runtime::new().expect("a runtime");
     let node = TieredServer::start(&SETTINGS);
     node.create_topic("kept", &TIERED);
     node.fill("kept", &["a"]);
@@ -59,10 +61,10 @@ async fn a_purge_keeps_the_objects_of_the_original_cluster_until_the_take_over()
     let args = ["--override", "raudal.remote.purge.delay.ms=300"];
     let node = TieredServer::start_restored(dir, node.bucket, &args);
     node.create_topic("new", &TIERED);
-    let admin = anonymous(&node).await;
+    let admin = runtime.block_on(anonymous(&node));
     for topic in ["old", "new"] {
         node.fill(topic, &["c"]);
-        delete(&admin, topic).await;
+        runtime.block_on(delete(&admin, topic));
     }
     await_stages(&node, &[PurgeStage::AwaitingTakeOver]);
     assert_eq!(node.objects("log").len(), original.len());
@@ -71,7 +73,7 @@ async fn a_purge_keeps_the_objects_of_the_original_cluster_until_the_take_over()
     let generation: i64 = node.await_bucket(&[]).parse().expect("a number");
     let query = json!({ "generation": generation });
     assert_eq!(
-        ask(&admin, BucketTakeOverQuery::SUBJECT, query).await,
+        runtime.block_on(ask(&admin, BucketTakeOverQuery::SUBJECT, query)),
         Ok(Value::Null)
     );
     await_stages(&node, &[]);
@@ -79,26 +81,26 @@ async fn a_purge_keeps_the_objects_of_the_original_cluster_until_the_take_over()
     assert_eq!(node.restored_values("kept"), ["a"]);
 }
 
-#[tokio::test]
-async fn a_restore_under_another_name_needs_permissions_on_both_names() {
+#[test]
+fn a_restore_under_another_name_needs_permissions_on_both_names() {
+    let runtime = Runtime::new().expect("a runtime");
     let mut settings = Vec::from_iter(FILE.lines());
     settings.push("super.users=User:ANONYMOUS");
     let mut node = TieredServer::start(&settings);
-    let root = anonymous(&node).await;
-    let user = connect(&node.server, "PLAIN", "admin", "admin's").await;
+    let root = runtime.block_on(anonymous(&node));
+    let user = runtime.block_on(connect(&node.server, "PLAIN", "admin", "admin's"));
     let user = Admin::new(user.expect("logged in"));
     node.create_topic("secret", &TIERED);
     node.fill("secret", &["a"]);
-    delete(&root, "secret").await;
+    runtime.block_on(delete(&root, "secret"));
     let list = |admin| ask(admin, RestorableTopicsQuery::SUBJECT, json!({}));
-    assert_eq!(list(&user).await, Ok(json!([])));
-    let id = list(&root).await.expect("a list")[0]["topicId"].take();
-    let denied = ask(
+    assert_eq!(runtime.block_on(list(&user)), Ok(json!([])));
+    let id = runtime.block_on(list(&root)).expect("a list")[0]["topicId"].take();
+    let denied = runtime.block_on(ask(
         &user,
         BucketTakeOverQuery::SUBJECT,
         json!({ "generation": 1 }),
-    )
-    .await;
+    ));
     assert_eq!(denied, Err(Some(ErrorCode::ClusterAuthorizationFailed)));
 
     let query =
@@ -110,7 +112,7 @@ async fn a_restore_under_another_name_needs_permissions_on_both_names() {
         (Operation::Create, "mine"),
     ];
     for (operation, topic) in steps {
-        let denied = ask(&user, TopicRestoreQuery::SUBJECT, query("secret")).await;
+        let denied = runtime.block_on(ask(&user, TopicRestoreQuery::SUBJECT, query("secret")));
         assert_eq!(denied, Err(Some(ErrorCode::TopicAuthorizationFailed)));
         while !node
             .server
@@ -118,14 +120,14 @@ async fn a_restore_under_another_name_needs_permissions_on_both_names() {
             .to_string()
             .contains(&format!("\"{operation}\""))
         {}
-        root.create_acls(&[allow("admin", operation, topic)])
-            .await
+        runtime
+            .block_on(root.create_acls(&[allow("admin", operation, topic)]))
             .expect("created");
     }
-    let by_id_alone = ask(&root, TopicRestoreQuery::SUBJECT, query("mine")).await;
+    let by_id_alone = runtime.block_on(ask(&root, TopicRestoreQuery::SUBJECT, query("mine")));
     assert_eq!(by_id_alone, Err(Some(ErrorCode::UnknownTopicOrPartition)));
-    ask(&user, TopicRestoreQuery::SUBJECT, query("secret"))
-        .await
+    runtime
+        .block_on(ask(&user, TopicRestoreQuery::SUBJECT, query("secret")))
         .expect("restored");
     node.server
         .wait_for("asked the controller to restore a deleted topic");
