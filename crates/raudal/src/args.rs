@@ -94,6 +94,10 @@ pub(crate) struct FormatArgs {
     /// other brokers are reassigned to them. Requires tiered storage
     #[arg(long, value_name = "id,...", value_delimiter = ',', requires = "restore", value_parser = clap::value_parser!(i32).range(0..))]
     pub(crate) brokers: Vec<i32>,
+    /// Restore a partition empty if none of its manifests in the bucket is readable. Its segments are then deleted
+    /// after `kcli remote take-over`
+    #[arg(long, requires = "restore")]
+    pub(crate) accept_data_loss: bool,
     /// Skip directories that are already formatted
     #[arg(short = 'g', long)]
     pub(crate) ignore_formatted: bool,

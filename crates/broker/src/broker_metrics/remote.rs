@@ -52,7 +52,8 @@ impl RemoteStorageMonitor {
         let archives = || partitions.iter().map(|(_, archive)| archive);
         let errors = || archives().filter_map(|archive| archive.error.as_deref());
         let (backup, image) = (remote.backup_status(), Arc::clone(&state.image()));
-        let task_error = errors().next().or(backup.error.as_deref());
+        let other_error = backup.error.or_else(|| remote.reader.error());
+        let task_error = errors().next().or(other_error.as_deref());
         let generation = image.remote_generation();
         RemoteBrokerStatus {
             bucket: Some(remote.config.bucket.url.to_string()),

@@ -7,7 +7,9 @@ use std::time::Duration;
 use metadata::{RemoteGeneration, TieredState, TieringMode};
 use protocol::records::BatchError;
 use storage::ReadError;
-use tiering::{ArchiverAction, ArchiverInput, PartitionFolder, RemoteObject, TieringPolicy};
+use tiering::{
+    ArchiverAction, ArchiverInput, PartitionFolder, RemoteObject, RetentionLimits, TieringPolicy,
+};
 use tokio::time::sleep;
 use tracing::warn;
 use types::{ErrorCode, TimestampMs};
@@ -202,8 +204,13 @@ impl<'a> ArchiveTurn<'a> {
         let source = source.await??.ok_or(ArchiveError::NotLeader)?;
         let (pointer, generation) = self.committed()?;
         let retention_check = self.state.config.logs.log_retention_check_interval;
-        let policy =
+        let mut policy =
             policy::of_partition(&self.led.partition, &self.remote.config, retention_check);
+        let is_restored = !generation.ancestors.is_empty() && !generation.owns_ancestors;
+        if is_restored && self.state.clock.monotonic() < self.led.elected_at + retention_check {
+            // The restored retention may be outdated, and the operator needs time to correct it.
+            policy.retention = RetentionLimits::default();
+        }
         let mut waiting = source
             .view
             .closed_from(pointer.map_or(0, |pointer| pointer.end_offset));
@@ -230,6 +237,12 @@ impl<'a> ArchiveTurn<'a> {
         let (bucket, archiver, epoch) = (&self.remote.bucket, &self.led.archiver, self.led.epoch);
         // Only the first proposal has no pointer, and it needs no folder.
         let folder = self.folder(&snapshot.pointer.unwrap_or_default());
+        if matches!(
+            action,
+            ArchiverAction::Upload(_) | ArchiverAction::WriteManifest(_)
+        ) {
+            self.remote.require_mounted(folder.cluster_id).await?;
+        }
         match action {
             ArchiverAction::Propose(next) => self.propose(*next).await?,
             ArchiverAction::Roll => {

@@ -84,7 +84,14 @@ async fn upload(
     generation: i64,
     taken_ms: TimestampMs,
 ) -> Result<(), bucket::Error> {
-    let prefix = backup_prefix(image.cluster_id().unwrap_or_default(), generation);
+    let cluster_id = image.cluster_id().unwrap_or_default();
+    if image
+        .tiered_states()
+        .any(|(_, _, pointer)| !pointer.is_empty())
+    {
+        remote.require_mounted(cluster_id).await?;
+    }
+    let prefix = backup_prefix(cluster_id, generation);
     let name = backup::object_name(&prefix, image.offset());
     // A missing permission to list or delete must not prevent backups.
     let listed = remote.bucket.list(&prefix).await;

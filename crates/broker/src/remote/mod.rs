@@ -14,7 +14,7 @@ mod upload;
 use std::sync::Arc;
 
 use bucket::BucketClient;
-use config::remote::RemoteStorageConfig;
+use config::remote::{BucketProvider, RemoteStorageConfig};
 use metadata::{MetadataImage, TieredState, TieringMode};
 use tiering::PartitionFolder;
 use tokio_util::sync::CancellationToken;
@@ -61,6 +61,20 @@ impl RemoteLogManager {
             config: config.clone(),
             bucket,
         }))
+    }
+
+    /// Fails if the bucket is a directory without any object of this cluster. Writes would then go to an empty mount
+    /// point, or to a directory that the other brokers cannot read.
+    async fn require_mounted(&self, cluster_id: &str) -> Result<(), bucket::Error> {
+        let (url, prefix) = (&self.config.bucket.url, format!("{cluster_id}/"));
+        if url.provider == BucketProvider::File
+            && self.bucket.list_folders(&prefix).await?.is_empty()
+        {
+            return Err(bucket::Error::Other(format!(
+                "{url} has no objects of this cluster; mount the same directory on all brokers"
+            )));
+        }
+        Ok(())
     }
 
     /// The partitions with tiered storage for which this broker is elected.

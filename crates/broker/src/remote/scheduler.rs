@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use config::ConfigValue;
 use metadata::{ConfigResourceType, MetadataDelta, MetadataImage, TieringMode};
@@ -44,6 +45,8 @@ pub(crate) struct ArchiveStatus {
 pub(super) struct ArchivedPartition {
     pub(super) partition: Arc<Partition>,
     pub(super) epoch: LeaderEpoch,
+    /// The monotonic time at which this broker learned of its election.
+    pub(super) elected_at: Duration,
     pub(super) archiver: Mutex<PartitionArchiver>,
     pub(super) status: Mutex<ArchiveStatus>,
     /// The kind of step that caused the error in `status`.
@@ -235,6 +238,7 @@ fn elected(state: &BrokerState, (topic_id, index): PartitionKey) -> Option<Archi
     (uses_bucket && registration.leader == Some(state.node_id())).then(|| ArchivedPartition {
         partition,
         epoch,
+        elected_at: state.clock.monotonic(),
         archiver: Mutex::new(PartitionArchiver::new(topic_id, generation, epoch)),
         status: Mutex::default(),
         failed_step: Mutex::default(),

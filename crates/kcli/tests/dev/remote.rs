@@ -176,6 +176,17 @@ pub(crate) fn audit_finds_removed_and_changed_objects(binary: &Path) {
         );
         assert_eq!(cluster.kcli(&line).ok().stdout, format!("t:0:{offset}\n"));
     }
+
+    fs::remove_file(log).expect("removed");
+    let mut stuck = cluster
+        .command("consume t --from-beginning -n 1")
+        .spawn()
+        .expect("started");
+    let health = until(&cluster, "cluster health", |health| {
+        health["reasons"][0]["code"] == "bucketFailing"
+    });
+    stuck.kill().and_then(|()| stuck.wait()).expect("ended");
+    assert!(health.stdout.contains(".log"), "{}", health.stdout);
 }
 
 pub(crate) fn an_unwritable_bucket_is_reported_until_it_recovers(binary: &Path) {

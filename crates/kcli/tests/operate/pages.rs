@@ -69,6 +69,10 @@ fn pages(binary: &Path) {
     let mut person = Person::new(&cluster, binary);
     for page in PAGES {
         for (situation, commands) in blocks(page) {
+            if situation == "### Rehearse a restore" {
+                // It names a cloud's bucket. The server's own tests rehearse with a folder.
+                continue;
+            }
             let known = SITUATIONS.iter().find(|it| situation.starts_with(it.0));
             let (_, nodes, before) = known.unwrap_or(&("", &[1], "true"));
             person.pastes(nodes[0], before);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::IsolationLevel;
+use client::admin::TieredOffsetSpec;
 use client::consumer::SliceRequest;
 use futures_util::future::join_all;
 use inspect::survey::ClusterSurvey;
@@ -62,6 +63,13 @@ async fn of_leader(
 ) -> client::Result<()> {
     let key = |it: &SliceRequest| TopicPartition::new(it.topic.name.clone(), it.partition);
     let (client, level) = (survey.admin().client(), IsolationLevel::ReadUncommitted);
+    // Each timestamp from tiered storage would cost the download of a whole chunk, at every refresh.
+    let keys = Vec::from_iter(open.iter().map(key));
+    let local = survey
+        .admin()
+        .list_tiered_offsets(&keys, TieredOffsetSpec::EarliestLocal);
+    let local = local.await?.unwrap_or_default();
+    open.retain(|request| !matches!(local.get(&key(request)), Some(Ok(start)) if request.offset < start.offset));
     for bytes_max in ROUND_BYTES {
         if open.is_empty() {
             break;

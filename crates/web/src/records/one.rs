@@ -12,6 +12,9 @@ use types::{ErrorCode, Offset, PartitionIndex};
 use super::{DECOMPRESSED_BYTES_MAX, FETCH_WITHIN};
 use crate::{ApiError, Result};
 
+/// While a record is downloaded from tiered storage, each attempt waits for half a second and ends in a storage error.
+const ATTEMPTS_MAX: u32 = 8;
+
 /// The record, also if its transaction is open or was aborted.
 ///
 /// # Errors
@@ -37,7 +40,21 @@ pub(crate) async fn read_one(
         bytes_max: 1,
     }];
     let client = survey.admin().client();
-    let call = client.fetch_once(led.leader, &asked, IsolationLevel::ReadUncommitted, 1);
+    let call = async {
+        let mut attempts = 1..ATTEMPTS_MAX;
+        loop {
+            let outcome = client
+                .fetch_once(led.leader, &asked, IsolationLevel::ReadUncommitted, 1)
+                .await?;
+            let code = outcome
+                .slices
+                .first()
+                .and_then(|(_, slice)| slice.as_ref().err()?.code());
+            if code != Some(ErrorCode::KafkaStorageError) || attempts.next().is_none() {
+                return Ok(outcome);
+            }
+        }
+    };
     let mut outcome = survey.ask(led.leader, FETCH_WITHIN, call).await?;
     let slice = match outcome.slices.pop() {
         Some((_, Err(error))) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {

@@ -6,12 +6,16 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
-use super::{RemoteCacheKey, setting};
+use super::{RemoteCacheKey, RemoteLogReader, setting};
 use crate::state::BrokerState;
 
 /// How often a blocked queue is checked, because time alone ends the rate limit and the protection of cached entries.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(10);
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
+/// Readers retry at least every 5 seconds, so a failure is over once no download has failed for this long.
+const FAILURE_EXPIRY: Duration = Duration::from_secs(15);
+/// Downloads that fail within this time may have a single, brief cause.
+const FAILURE_DURATION_MIN: Duration = Duration::from_secs(2);
 
 /// Runs on the bucket's runtime. It sets no timer while nothing is queued.
 ///
@@ -51,8 +55,37 @@ pub(in crate::remote) async fn run(state: &BrokerState) {
             () = sleep(RECHECK_INTERVAL), if is_blocked => {}
             Some(ended) = running.join_next() => if let Ok(Err((key, error))) = ended {
                 failures.record(state, key, &error);
+                reader.on_failure(error);
             }
         }
+    }
+}
+
+/// A series of failed downloads.
+pub(super) struct DownloadFailure {
+    first_at: Instant,
+    last_at: Instant,
+    error: bucket::Error,
+}
+
+impl RemoteLogReader {
+    /// Why readers are stuck, if downloads keep failing. Other requests to the bucket may succeed meanwhile.
+    pub(crate) fn error(&self) -> Option<String> {
+        let failure = self.failure.lock();
+        let failure = failure.as_ref()?;
+        let is_lasting = failure.last_at >= failure.first_at + FAILURE_DURATION_MIN;
+        (is_lasting && failure.last_at.elapsed() < FAILURE_EXPIRY)
+            .then(|| failure.error.to_string())
+    }
+
+    fn on_failure(&self, error: bucket::Error) {
+        let (mut failure, now) = (self.failure.lock(), Instant::now());
+        let earlier = failure.take_if(|earlier| now < earlier.last_at + FAILURE_EXPIRY);
+        *failure = Some(DownloadFailure {
+            first_at: earlier.map_or(now, |earlier| earlier.first_at),
+            last_at: now,
+            error,
+        });
     }
 }
 

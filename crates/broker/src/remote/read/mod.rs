@@ -47,6 +47,7 @@ pub(crate) struct RemoteLogReader {
     pins: Arc<Semaphore>,
     /// Wakes [`run`].
     work: Arc<Notify>,
+    failure: parking_lot::Mutex<Option<downloads::DownloadFailure>>,
 }
 
 impl RemoteLogReader {
@@ -71,6 +72,7 @@ impl RemoteLogReader {
                 chunks.pinned_bytes_max().min(Semaphore::MAX_PERMITS),
             )),
             chunks,
+            failure: parking_lot::Mutex::default(),
             work,
         }
     }

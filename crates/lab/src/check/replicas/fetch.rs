@@ -7,12 +7,14 @@ use protocol::frame;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::records::{BatchHeader, verify_crc};
 use rpc::audit::BatchSummary;
-use types::{Offset, PartitionIndex};
+use types::{ErrorCode, Offset, PartitionIndex};
 
 /// The last Fetch version that names topics instead of using topic ids. Followers answer from version 11 on.
 const VERSION: i16 = 12;
 /// Record bytes in one answer. A larger batch comes alone.
 const PIECE_BYTES: i32 = 4 << 20;
+/// A fetch from tiered storage ends in a storage error if the download takes more than half a second.
+const ATTEMPTS_MAX: u32 = 40;
 
 /// One replica of one partition.
 #[derive(Debug, Clone)]
@@ -83,6 +85,16 @@ impl ReplicaFetchClient {
     }
 
     async fn fetch(&self, offset: Offset, bytes: i32) -> Result<PartitionData> {
+        for _ in 1..ATTEMPTS_MAX {
+            match self.fetch_once(offset, bytes).await {
+                Err(error) if error.code() == Some(ErrorCode::KafkaStorageError) => {}
+                result => return result,
+            }
+        }
+        self.fetch_once(offset, bytes).await
+    }
+
+    async fn fetch_once(&self, offset: Offset, bytes: i32) -> Result<PartitionData> {
         let what = || {
             format!(
                 "fetch {}-{} from broker {}",

@@ -66,7 +66,7 @@ impl RestoreBucket {
         Err(self.refusal(cluster_id, &generations, &problem).await?)
     }
 
-    /// Refuses a backup file if the brokers may have moved records into a generation that it does not know.
+    /// Refuses a backup file if the brokers may have moved records into a generation or a topic that it does not know.
     pub(super) async fn check_generation_of(
         &self,
         image: &MetadataImage,
@@ -83,10 +83,22 @@ impl RestoreBucket {
             )));
         }
         let is_newest = generations.last().copied() <= own;
+        let instead = format!("restore the bucket's backup with --restore {}", self.url);
+        if let (Some(own), None, true) = (own, wanted, is_newest)
+            && let Some(newer) = self.newest_backup(cluster_id, own, |_| {}).await?
+            && newer.image.offset() > image.offset()
+            && backup::is_outdated(image, &newer.image)
+        {
+            return Err(FatalError::Config(format!(
+                "the bucket has newer metadata than the file, from {}; {instead}. To use the file, \
+                 and lose the topics and partitions that were added or restored after it, add \
+                 --generation {own}",
+                time(newer.taken_ms)
+            )));
+        }
         if wanted.map_or(is_newest, |_| wanted == own) {
             return Ok(());
         }
-        let instead = format!("restore the bucket's backup with --restore {}", self.url);
         let problem = match own {
             Some(own) => format!(
                 "the file belongs to generation {own}. If all later generations are rehearsals, \

@@ -100,6 +100,17 @@ impl RestoreBucket {
             return Err(FatalError::Config(message.to_owned()));
         }
         let partitions = partitions::find(&self.client, backup, former.current, clock).await?;
+        let lost = partitions
+            .iter()
+            .filter(|found| found.state.is_none_or(|state| state.is_empty()));
+        let problems = Vec::from_iter(lost.filter_map(|found| found.problems.first()));
+        if let Some(first) = problems.first().filter(|_| !args.accept_data_loss) {
+            return Err(FatalError::Other(format!(
+                "partitions without a readable manifest: {} ({first}); recover the objects, or add \
+                 --accept-data-loss to restore these partitions empty",
+                problems.len()
+            )));
+        }
         // The clock is read last, so that every restored offset commit is older than the generation.
         let generation = RemoteGeneration {
             current: clock.wall_ms().max(former.current.saturating_add(1)),

@@ -236,3 +236,18 @@ fn consumers_and_share_groups_pass_empty_remote_segments() {
     assert_eq!(member.take(10), [(1, 1, 1)]);
     assert_eq!(member.take(10), [(3, 3, 1)]);
 }
+
+#[test]
+fn nothing_is_uploaded_to_a_directory_that_is_not_mounted() {
+    let node = TieredServer::start(&[]);
+    node.create_topic("old", &TIERED);
+    node.fill("old", &["a"]);
+    node.server.kill();
+    let empty = tempfile::TempDir::new().expect("a folder");
+    let mut node = TieredServer::start_in(node.dir, empty, &[]);
+    node.create_topic("new", &TIERED);
+    assert_eq!(node.client.produce("new", &["b"]), Ok(0));
+    let failure = "a step of tiered storage failed and will be retried";
+    while !node.server.wait_for(failure).to_string().contains("mount") {}
+    assert!(node.objects("log").is_empty() && node.objects("backup").is_empty());
+}

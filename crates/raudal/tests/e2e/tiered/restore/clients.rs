@@ -166,7 +166,7 @@ fn begin(node: &TieredServer, value: &str) -> EndTxnRequest {
 #[test]
 fn a_cut_transaction_is_reported_and_ended_and_its_transactional_id_works_again() {
     let node = TieredServer::start(&SETTINGS);
-    node.create_topic("jobs", &TIERED);
+    node.create_topic("jobs", &TIERED[..1]);
     let end = begin(&node, "before");
     let second_segment = node.dir.path().join(format!("data/jobs-0/{:020}.log", 1));
     eventually(|| second_segment.is_file().then_some(()));

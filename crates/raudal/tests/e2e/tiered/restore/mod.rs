@@ -16,7 +16,8 @@ use super::{OVERRIDES, TieredServer};
 use crate::share_delivery::member::eventually;
 use crate::support::{Client, Server, raudal, run, write};
 
-const SETTINGS: [&str; 2] = [
+const SETTINGS: [&str; 3] = [
+    "log.retention.check.interval.ms=100",
     "raudal.remote.backup.interval.ms=50",
     "schema.registry.listeners=http://localhost:0",
 ];

@@ -150,6 +150,7 @@ fn a_file_from_before_a_topic_was_tiered_restores_it_from_the_bucket_and_the_sur
     node.configure("jobs", &TIERED);
     node.fill("jobs", &["remote"]);
     node.configure("jobs", &STOP_UPLOADS);
+    let generation = node.await_bucket(&[]);
     assert_eq!(node.client.produce("jobs", &["local"]), Ok(1));
     node.server.kill();
     fs::remove_dir_all(node.dir.path().join("data/quorum")).expect("it exists");
@@ -157,7 +158,13 @@ fn a_file_from_before_a_topic_was_tiered_restores_it_from_the_bucket_and_the_sur
     let without = ["old.backup", "--override", "raudal.remote.url="];
     let refusal = restore(&node.dir, &node.bucket, &without);
     assert_has(&refusal.expect_err("no bucket"), "set raudal.remote.url");
-    let report = restore(&node.dir, &node.bucket, &["old.backup"]).expect("restored");
+    let refusal = restore(&node.dir, &node.bucket, &["old.backup"]);
+    assert_has(
+        &refusal.expect_err("outdated"),
+        "the bucket has newer metadata",
+    );
+    let confirmed = ["old.backup", "--generation", &generation];
+    let report = restore(&node.dir, &node.bucket, &confirmed).expect("restored");
     assert_has(&report, "cleanup.policy of: jobs");
     let node = TieredServer::start_restored(node.dir, node.bucket, &[]);
     node.await_bucket(&["jobs"]);
@@ -186,8 +193,12 @@ fn a_file_in_which_tiering_is_disabled_restores_only_what_was_uploaded_after_it(
     node.await_offset("jobs", crate::tiered::EARLIEST, 1);
     node.back_up("old.backup");
     let file = node.dir.path().join("old.backup");
-    let report =
-        || restore(&new_dir(), &node.bucket, &[&file.to_string_lossy()]).expect("restored");
+    let args = [
+        &*file.to_string_lossy(),
+        "--generation",
+        &node.await_bucket(&[]),
+    ];
+    let report = || restore(&new_dir(), &node.bucket, &args).expect("restored");
     assert_has(&report(), "have survived: jobs Next steps");
     node.configure("jobs", &TIERED);
     node.fill("jobs", &["kept"]);

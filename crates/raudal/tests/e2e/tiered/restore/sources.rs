@@ -27,7 +27,7 @@ fn a_rehearsal_on_another_broker_leaves_the_running_original_alone() {
     assert_eq!(original.consume("jobs", 0), ["a", "b"]);
 
     let refusal = restore(&new_dir(), &original.bucket, &[&url]).expect_err("ambiguous");
-    assert_has(&refusal, &format!("--generation {generation} created"));
+    assert_has(&refusal, &format!("{generation} created"));
     assert_has(
         &refusal,
         &format!("restored from {generation}, has not taken over"),
@@ -81,4 +81,17 @@ fn the_bucket_keeps_five_backups_and_a_restore_reports_damaged_objects() {
     assert_has(&report, "warning: skipping the backup");
     assert_has(&report, "jobs-0 tiered 0 2 ");
     assert_has(&report, "a b c d e WARNING");
+
+    let manifests = node.objects("log")[0].with_file_name("../manifest");
+    node.server.kill();
+    for manifest in crate::tiered::files_below(&manifests) {
+        fs::write(manifest, "damaged").expect("written");
+    }
+    let args = [&url(&node.bucket), "--accept-data-loss"];
+    let refusal = restore(&new_dir(), &node.bucket, &args[..1]).expect_err("no manifest");
+    assert_has(&refusal, "without a readable manifest: 1");
+    assert_has(
+        &restore(&new_dir(), &node.bucket, &args).expect("restored"),
+        "WARNING",
+    );
 }
