@@ -198,6 +198,8 @@ async fn sums_over_all_nodes_count_once_and_a_failover_shows() {
     let own = own.filter(|family| !family.name.starts_with("raudal_mirror_"));
     // The metrics of a share group have their own test.
     let own = own.filter(|family| !family.name.starts_with("raudal_sharegroup_"));
+    // Only a broker with a bucket has these, as in the tests of `kcli remote`.
+    let own = own.filter(|family| !family.name.contains("_remote"));
     let untold: Vec<_> = own
         .map(|it| it.name)
         .filter(|it| !told.contains(it))
