@@ -92,6 +92,7 @@ class Cluster:
         voters = (f"{one.number}@127.0.0.1:{one.control_port}" for one in self.nodes)
         encryption = ENCRYPTION.format(keystore=self.certificate) if self.certificate else ""
         settings = "".join(f"{key}={value}\n" for key, value in self.target.settings.items())
+        settings = settings.replace("{node}", str(node.number))
         return self.properties + encryption + PROPERTIES.format(
             node=node.number,
             port=node.port,

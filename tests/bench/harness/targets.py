@@ -29,7 +29,7 @@ class Raudal:
     column: int = 1
     # How long a failover workload runs after the kill.
     failover_s: float = 5
-    # Added to server.properties.
+    # Added to server.properties. `{node}` in a value becomes the node ID.
     settings: dict = dataclasses.field(default_factory=dict)
 
     def format(self, node, configuration):
