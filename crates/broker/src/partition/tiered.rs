@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use metadata::{TieredState, TieringMode};
+use metadata::TieredState;
 use protocol::records::BatchHeader;
 use storage::{Log, LogReader, ReadError};
 use tiering::{ElectedLog, LocalLogView, LocalSegment, LogRepair, log_repair};
@@ -28,9 +28,8 @@ impl Partition {
 
     /// The end of the records that may be only in the bucket; 0 if the partition is not tiered.
     pub(super) fn tiered_end(&self) -> Offset {
-        let pointer = self.tiered_state();
-        let tiered = pointer.filter(|pointer| pointer.mode == TieringMode::Tiered);
-        tiered.map_or(0, |pointer| pointer.end_offset)
+        self.tiered_pointer()
+            .map_or(0, |pointer| pointer.end_offset)
     }
 
     /// Takes the pointer of a new image, before the partition takes its role from that image.
@@ -45,10 +44,7 @@ impl Partition {
     /// configuration says.
     pub(super) fn configure_log(&self) {
         let mut config = self.settings().log.clone();
-        if self
-            .tiered_state()
-            .is_some_and(|pointer| pointer.mode == TieringMode::Tiered)
-        {
+        if self.tiered_pointer().is_some() {
             config.is_tiered = true;
             config.compact = false;
         }

@@ -14,7 +14,9 @@ mod upload;
 use std::sync::Arc;
 
 use bucket::BucketClient;
+use config::ConfigValue;
 use config::remote::{BucketProvider, RemoteStorageConfig};
+use config::server::ServerConfig;
 use metadata::{MetadataImage, TieredState, TieringMode};
 use tiering::PartitionFolder;
 use tokio_util::sync::CancellationToken;
@@ -23,6 +25,7 @@ use tracing::warn;
 use types::PartitionIndex;
 
 use crate::error::BrokerError;
+use crate::metadata_cache::configs;
 use crate::partition::Partition;
 use crate::state::{BrokerOptions, BrokerState};
 use scheduler::ArchiveScheduler;
@@ -112,6 +115,14 @@ impl BrokerState {
         tiered.map_or(Ok(()), |topic| {
             Err(BrokerError::NoBucket(Arc::clone(topic.name())))
         })
+    }
+}
+
+/// The value of a numeric key that has a default, and a minimum of 1.
+fn setting(config: &ServerConfig, image: &MetadataImage, key: &str) -> u64 {
+    match configs::of_broker(config, image, |layers| layers.broker_value(key)) {
+        Some(ConfigValue::Whole(value @ 1..)) => value.unsigned_abs(),
+        _ => 1,
     }
 }
 

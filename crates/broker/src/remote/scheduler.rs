@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use config::ConfigValue;
 use metadata::{ConfigResourceType, MetadataDelta, MetadataImage, TieringMode};
 use parking_lot::Mutex;
 use replication::PartitionKey;
@@ -16,8 +15,8 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{MissedTickBehavior, interval};
 use types::{Clock, DirectoryId, LeaderEpoch};
 
-use super::RemoteLogManager;
 use super::archive::ArchiveTurn;
+use super::{RemoteLogManager, setting};
 use crate::executor::throttler::IoThrottler;
 use crate::executor::workers::{WorkerPool, WorkerPoolBusy};
 use crate::partition::Partition;
@@ -207,18 +206,14 @@ impl ArchiveScheduler {
 
     /// Follows `remote.log.manager.copier.thread.pool.size`, and returns the new number of permits.
     fn resize(&self, state: &BrokerState, permits: usize) -> usize {
-        let wanted = broker_limit(state, "remote.log.manager.copier.thread.pool.size");
+        let wanted = setting(
+            &state.config,
+            &state.image(),
+            "remote.log.manager.copier.thread.pool.size",
+        );
         let wanted = usize::try_from(wanted).unwrap_or(1);
         self.permits.add_permits(wanted.saturating_sub(permits));
         wanted.max(permits) - self.permits.forget_permits(permits.saturating_sub(wanted))
-    }
-}
-
-/// The current value of a dynamic broker config that is at least 1.
-pub(super) fn broker_limit(state: &BrokerState, key: &str) -> i64 {
-    match state.with_broker_layers(&state.image(), |layers| layers.broker_value(key)) {
-        Some(ConfigValue::Whole(limit)) => limit,
-        _ => 1,
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use types::{LeaderEpoch, Offset};
 
 use super::archive::{ArchiveError, ArchiveTurn};
-use super::scheduler::broker_limit;
+use super::setting;
 use crate::partition::Partition;
 
 const READ_BYTES: usize = 4 << 20;
@@ -85,7 +85,11 @@ impl ArchiveTurn<'_> {
                 writer.finish().await?;
                 return Ok(scan);
             }
-            let rate = broker_limit(self.state, "remote.log.manager.copy.max.bytes.per.second");
+            let rate = setting(
+                &self.state.config,
+                &self.state.image(),
+                "remote.log.manager.copy.max.bytes.per.second",
+            );
             let pause = self
                 .remote
                 .scheduler

@@ -1,4 +1,4 @@
-//! `raudal format --restore`: founds the controllers anew from a backup, which is a file or in the bucket.
+//! `raudal format --restore`: recreates the controller quorum from a backup, which is a file or in the bucket.
 //!
 //! ```text
 //! the first of the controllers   gets the metadata, and decides alone

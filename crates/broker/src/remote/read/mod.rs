@@ -21,13 +21,12 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::ConfigValue;
 use config::server::ServerConfig;
 use metadata::MetadataImage;
 use tiering::{RemoteManifest, RemoteSegmentIndex};
 use tokio::sync::{Notify, Semaphore};
 
-use crate::metadata_cache::configs;
+use super::setting;
 use crate::state::BrokerState;
 use cache::RemoteCache;
 use chunk::VerifiedChunk;
@@ -113,12 +112,4 @@ pub(crate) fn fetch_max_wait(state: &BrokerState) -> Duration {
 pub(crate) fn search_timeout(state: &BrokerState) -> Duration {
     let key = "remote.list.offsets.request.timeout.ms";
     Duration::from_millis(setting(&state.config, &state.image(), key))
-}
-
-/// The value of a numeric key that has a default, and a minimum of 1.
-fn setting(config: &ServerConfig, image: &MetadataImage, key: &str) -> u64 {
-    match configs::of_broker(config, image, |layers| layers.broker_value(key)) {
-        Some(ConfigValue::Whole(value @ 1..)) => value.unsigned_abs(),
-        _ => 1,
-    }
 }
