@@ -110,6 +110,19 @@ impl TieredServer {
         self.await_offset(topic, EARLIEST_LOCAL, base_offset + count);
     }
 
+    /// Waits until the segments of `jobs` below `offset` have left the disk. `EARLIEST_LOCAL` rises up to a second
+    /// earlier, and a crash in between brings them back.
+    #[track_caller]
+    fn await_trimmed(&self, offset: i64) {
+        let folder = self.dir.path().join("data/jobs-0");
+        let first = folder.join(format!("{offset:020}.log"));
+        eventually(|| {
+            let files = files_below(&folder).into_iter();
+            let segments = files.filter(|file| file.extension().is_some_and(|kind| kind == "log"));
+            segments.min().filter(|lowest| *lowest == first)
+        });
+    }
+
     /// Stops the uploads, so that further records stay on the disk.
     fn keep_on_disk(&self, topic: &str) {
         self.configure(

@@ -129,6 +129,7 @@ fn epochs_below_the_local_log_end_where_the_manifest_says() {
         (0, -1)
     );
 
+    node.await_trimmed(3);
     node.bucket = tempfile::TempDir::new().expect("an empty bucket");
     node = node.restart(&["remote.fetch.max.wait.ms=50"]);
     node.await_offset("jobs", EARLIEST_LOCAL, 3);
