@@ -37,6 +37,7 @@ fn fetch_reads_more_than_the_cache_holds_and_continues_on_the_disk_after_a_resta
         node.client.produce("jobs", &[value]).expect("appended");
     }
     node.configure("jobs", &TIERED);
+    node.await_offset("jobs", EARLIEST_LOCAL, 31);
     node.await_trimmed(31);
     node.keep_on_disk("jobs");
     let response = node.client.append("jobs", &["local"]);
