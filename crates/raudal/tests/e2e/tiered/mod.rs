@@ -114,13 +114,18 @@ impl TieredServer {
     /// earlier, and a crash in between brings them back.
     #[track_caller]
     fn await_trimmed(&self, offset: i64) {
-        let folder = self.dir.path().join("data/jobs-0");
-        let first = folder.join(format!("{offset:020}.log"));
+        let first = format!("{offset:020}.log");
         eventually(|| {
-            let files = files_below(&folder).into_iter();
-            let segments = files.filter(|file| file.extension().is_some_and(|kind| kind == "log"));
-            segments.min().filter(|lowest| *lowest == first)
+            self.local_segments()
+                .min()
+                .filter(|lowest| lowest.ends_with(&first))
         });
+    }
+
+    /// The segment files of `jobs` on the disk.
+    fn local_segments(&self) -> impl Iterator<Item = PathBuf> {
+        let files = files_below(&self.dir.path().join("data/jobs-0")).into_iter();
+        files.filter(|file| file.extension().is_some_and(|kind| kind == "log"))
     }
 
     /// Stops the uploads, so that further records stay on the disk.

@@ -13,7 +13,7 @@ use types::{Clock as _, SystemClock};
 
 use super::{SETTINGS, STOP_UPLOADS, assert_has, format_command, new_dir, restore, url};
 use crate::share_delivery::member::{append, eventually};
-use crate::tiered::{TIERED, TieredServer, files_below};
+use crate::tiered::{TIERED, TieredServer};
 
 const COPIED: [(&str, &str); 2] = [
     ("remote.storage.enable", "true"),
@@ -128,11 +128,8 @@ fn a_restore_completes_after_kills_during_the_format_and_during_the_download() {
     fs::remove_file(&last_segment).expect("uploaded");
     let node = TieredServer::start_restored(dir, bucket, &[]);
     eventually(|| {
-        let mut files = files_below(&node.dir.path().join("data/jobs-0")).into_iter();
-        files.find(|file| {
-            file.extension().is_some_and(|found| found == "log")
-                && file.metadata().is_ok_and(|found| found.len() > 0)
-        })
+        node.local_segments()
+            .find(|file| file.metadata().is_ok_and(|found| found.len() > 0))
     });
     assert_ne!(node.fetch("jobs", 0).error_code, 0);
     node.server.kill();
