@@ -58,6 +58,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "process.roles",
             "raudal.auto.create.cluster.",
             "raudal.auto.recovery.",
+            "raudal.balance.",
             "raudal.broker.",
             "request.timeout.ms",
         ],
@@ -118,6 +119,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     (
         "Log directories",
         &[
+            "cordoned.log.dirs",
             "log.dir",
             "log.flush.offset.",
             "log.retention.check.",

@@ -16,6 +16,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("replication", &["types"]),
     ("delivery", &["types"]),
     ("tiering", &["types", "metadata"]),
+    ("balance", &["types", "metadata"]),
     (
         "coordinator",
         &["types", "protocol", "metadata", "patterns"],
@@ -27,7 +28,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("storage", &["types", "metrics", "protocol"]),
     ("net", &["types", "metrics", "protocol", "security"]),
     ("bucket", &["config", "metadata", "net", "tiering"]),
-    ("rpc", &["types", "metadata", "replication"]),
+    ("rpc", &["types", "metadata", "replication", "balance"]),
     (
         "events",
         &["types", "security", "metadata", "config", "storage"],
@@ -36,6 +37,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "controller",
         &[
             "types", "metrics", "protocol", "security", "metadata", "config", "storage", "rpc",
+            "balance",
         ],
     ),
     (
@@ -60,6 +62,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rpc",
             "tiering",
             "bucket",
+            "balance",
         ],
     ),
     ("client", &["types", "protocol", "security", "net"]),
@@ -67,7 +70,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "inspect",
         &[
             "types", "events", "protocol", "security", "config", "schemas", "net", "client", "rpc",
-            "tiering",
+            "tiering", "balance",
         ],
     ),
     (
@@ -88,7 +91,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "web",
         &[
             "types", "metrics", "protocol", "security", "config", "net", "client", "inspect",
-            "patterns", "schemas", "registry", "mirror",
+            "patterns", "schemas", "registry", "mirror", "balance",
         ],
     ),
     // programs
@@ -119,7 +122,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "kcli",
         &[
             "types", "protocol", "security", "config", "storage", "client", "inspect", "net",
-            "rpc", "lab", "mirror", "schemas", "tiering",
+            "rpc", "lab", "mirror", "schemas", "tiering", "balance",
         ],
     ),
     // tests across crates
@@ -139,11 +142,14 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "controller",
             "client",
             "tiering",
+            "balance",
         ],
     ),
     (
         "cluster-tests",
-        &["types", "protocol", "config", "bucket", "client", "lab"],
+        &[
+            "types", "protocol", "config", "bucket", "client", "lab", "balance",
+        ],
     ),
     (
         "benches",
@@ -162,6 +168,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "controller",
             "broker",
             "client",
+            "balance",
         ],
     ),
     // chores

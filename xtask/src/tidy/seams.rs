@@ -66,6 +66,7 @@ const PURE: &[&str] = &[
     "replication",
     "delivery",
     "tiering",
+    "balance",
     "coordinator",
     "telemetry",
     "schemas",

@@ -19,6 +19,8 @@ const ONLY_AT_RUN_TIME: &[&str] = &[
     "follower.replication.throttled.rate",
     "leader.replication.throttled.rate",
     "raudal.broker.drain",
+    "raudal.broker.leaving",
+    "raudal.broker.leaving.bytes.per.second",
 ];
 
 const ONLY_IN_FILE: &str = "No effect at run time: this key can only be set in server.properties.";

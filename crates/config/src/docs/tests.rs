@@ -59,17 +59,25 @@ const READ_BY_NAME: &[&str] = &[
 
 /// Keys of a node that are applied when they change, in addition to those that apply to topics and groups.
 const FOLLOWED: &[&str] = &[
+    "cordoned.log.dirs",
     "errors.deadletterqueue.auto.create.topics.enable",
     "errors.deadletterqueue.topic.name.prefix",
-    "producer.id.expiration.ms",
-    "raudal.check.compressed.records",
     "follower.fetch.last.tiered.offset.enable",
+    "producer.id.expiration.ms",
+    "raudal.balance.bytes.per.second",
+    "raudal.balance.dead.broker.ms",
+    "raudal.balance.disk.percent",
+    "raudal.balance.interval.ms",
+    "raudal.balance.mode",
+    "raudal.balance.moves.per.broker",
+    "raudal.check.compressed.records",
     "remote.fetch.max.wait.ms",
     "remote.list.offsets.request.timeout.ms",
     "remote.log.manager.copier.thread.pool.size",
     "remote.log.manager.copy.max.bytes.per.second",
     "remote.log.manager.fetch.max.bytes.per.second",
     "remote.log.reader.threads",
+    "replica.alter.log.dirs.io.max.bytes.per.second",
     "transaction.partition.verification.enable",
 ];
 

@@ -46,6 +46,8 @@ pub(super) static KEYS: &[ConfigKey] = &[
     long("min.compaction.lag.ms").default("0").at_least(0).synonyms(&["log.cleaner.min.compaction.lag.ms"]),
     int("min.insync.replicas").default("1").at_least(1).synonyms(&["min.insync.replicas"]),
     boolean("preallocate").default("false").synonyms(&["log.preallocate"]),
+    boolean("raudal.balance.enable").default("true").hidden().since(11),
+    list("raudal.leader.racks").default("").hidden().since(11),
     long("remote.copy.lag.bytes").default("-1").at_least(-1).synonyms(&["log.remote.copy.lag.bytes"]).since(2),
     long("remote.copy.lag.ms").default("0").at_least(-1).synonyms(&["log.remote.copy.lag.ms"]).since(2),
     boolean("remote.log.copy.disable").default("false"),
