@@ -1,0 +1,72 @@
+//! The space of file systems. Sums are `i128`, so that no reported size can overflow them.
+
+use crate::model::{DirectoryModel, PartitionModel};
+use crate::steps::PlanRules;
+
+/// A disk is relieved until it is this many percentage points below the limit.
+const RELIEF_PERCENT: u8 = 10;
+/// A smaller partition counts as empty.
+const EMPTY_BYTES: u64 = 64 << 10;
+
+/// A file system with one or more log directories of one broker.
+pub(super) struct PlannedDisk<'a> {
+    pub broker: usize,
+    /// The first log directory, which names the disk.
+    pub model: &'a DirectoryModel,
+    /// Zero if it is unknown.
+    pub capacity: i128,
+    /// The usage after all moves have completed and their sources are deleted.
+    pub used: i128,
+    /// The usage if all moves complete before anything is deleted.
+    pub peak: i128,
+    /// The usage that no move may exceed, and above which relief starts.
+    pub limit: i128,
+    /// The usage at which relief stops.
+    pub relieved: i128,
+    pub needs_relief: bool,
+}
+
+impl<'a> PlannedDisk<'a> {
+    pub(super) fn new(broker: usize, model: &'a DirectoryModel, rules: &PlanRules) -> Self {
+        let capacity = i128::from(model.capacity_bytes);
+        let share = |percent: u8| {
+            if capacity == 0 {
+                i128::MAX / 2
+            } else {
+                capacity * i128::from(percent) / 100
+            }
+        };
+        let percent = rules.disk_percent;
+        Self {
+            broker,
+            model,
+            capacity,
+            used: model.used_bytes.into(),
+            peak: i128::from(model.used_bytes) + i128::from(model.deleted_bytes),
+            limit: share(percent),
+            relieved: share(percent - RELIEF_PERCENT.min(percent / 2)),
+            needs_relief: false,
+        }
+    }
+
+    /// Adds another log directory of the same file system.
+    pub(super) fn merge(&mut self, other: &Self) {
+        self.used = self.used.min(other.used);
+        self.peak = self.peak.max(other.peak);
+    }
+
+    /// The used share in millionths after `bytes` were added. Disks of unknown size compare by their bytes.
+    pub(super) fn share_with(&self, bytes: u64) -> i128 {
+        (self.used + i128::from(bytes)) * 1_000_000 / self.capacity.max(1)
+    }
+}
+
+/// The space that a new replica needs, including what is produced while it is copied.
+pub(super) fn needed_bytes(partition: &PartitionModel, rules: &PlanRules) -> i128 {
+    let seconds = partition.bytes.div_ceil(rules.bytes_per_second.max(1));
+    i128::from(partition.bytes) + i128::from(partition.bytes_in.saturating_mul(seconds))
+}
+
+pub(super) const fn is_empty(partition: &PartitionModel) -> bool {
+    partition.bytes < EMPTY_BYTES
+}

@@ -1,0 +1,305 @@
+//! The checks that keep an edit safe and protect earlier goals, and the choice of a target that passes them.
+
+use super::disks::{is_empty, needed_bytes};
+use super::layout::{Layout, ReplicaSite};
+use super::obstacles::Obstacle;
+use crate::model::PartitionMobility;
+use crate::steps::BalanceGoal;
+
+impl Layout<'_> {
+    /// Whether the broker's replica is in sync, or is new and will be. A reassignment completes only when all its targets
+    /// are in sync.
+    pub(super) fn will_be_in_sync(&self, partition: usize, broker: usize) -> bool {
+        !self.brokers[broker].model.is_down
+            && self
+                .existing(partition, broker)
+                .is_none_or(|replica| replica.is_in_sync || replica.is_adding)
+    }
+
+    pub(super) fn can_complete(&self, partition: usize) -> bool {
+        self.partitions[partition]
+            .brokers()
+            .all(|broker| self.will_be_in_sync(partition, broker))
+    }
+
+    /// Checks that a goal other than evacuation may edit the partition.
+    pub(super) fn check_editable(
+        &self,
+        partition: usize,
+        goal: BalanceGoal,
+    ) -> Result<(), Obstacle> {
+        let planned = &self.partitions[partition];
+        // A limited plan may postpone any edit, so it does not combine levelling with another one.
+        let is_taken = planned.cause.is_some()
+            && goal > BalanceGoal::LeaderRacks
+            && self.rules.moves_per_broker.is_some();
+        match planned.model.mobility {
+            _ if planned.is_busy || is_taken => Err(Obstacle::Busy),
+            PartitionMobility::Pinned => Err(Obstacle::Pinned),
+            PartitionMobility::CoolingDown if goal > BalanceGoal::LeaderRacks => {
+                Err(Obstacle::Busy)
+            }
+            _ if planned.model.leader.is_none() => Err(Obstacle::NoLeader),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that a goal that can wait for lagging replicas may reassign the partition.
+    pub(super) fn check_movable(
+        &self,
+        partition: usize,
+        goal: BalanceGoal,
+    ) -> Result<(), Obstacle> {
+        self.check_editable(partition, goal)?;
+        self.can_complete(partition)
+            .then_some(())
+            .ok_or(Obstacle::Busy)
+    }
+
+    /// Whether a replica other than the one on `ignored` stays in the rack of `broker`.
+    pub(super) fn shares_rack(
+        &self,
+        partition: usize,
+        broker: usize,
+        ignored: Option<usize>,
+    ) -> bool {
+        let others = self.partitions[partition]
+            .brokers()
+            .filter(|other| Some(*other) != ignored);
+        others
+            .map(|other| &self.brokers[other])
+            .any(|other| other.rack == self.brokers[broker].rack && !other.must_be_emptied())
+    }
+
+    /// Whether the partition is in at least as many racks after a move.
+    pub(super) fn keeps_racks(&self, partition: usize, from: usize, to: usize) -> bool {
+        let is_used = |broker: usize| {
+            let mut brokers = self.partitions[partition].brokers();
+            brokers
+                .any(|other| other != from && self.brokers[other].rack == self.brokers[broker].rack)
+        };
+        !is_used(to) || is_used(from)
+    }
+
+    pub(super) fn is_in_leader_racks(&self, partition: usize, broker: usize) -> bool {
+        let racks = &self.topic_of(partition).model.leader_racks;
+        racks.is_empty()
+            || self.brokers[broker]
+                .model
+                .rack
+                .as_ref()
+                .is_some_and(|rack| racks.contains(rack))
+    }
+
+    pub(super) fn keeps_leader_racks(&self, partition: usize, from: usize, to: usize) -> bool {
+        self.is_in_leader_racks(partition, to) || !self.is_in_leader_racks(partition, from)
+    }
+
+    /// Whether a new preferred leader makes neither leader racks nor leader traffic worse.
+    pub(super) fn keeps_leader_goals(&self, partition: usize, from: usize, to: usize) -> bool {
+        let traffic = self.partitions[partition].traffic();
+        let limit = self.traffic_limit.max(self.brokers[from].totals.traffic);
+        let fits =
+            traffic <= self.traffic_limit && self.brokers[to].totals.traffic + traffic <= limit;
+        (traffic == 0 || fits) && self.keeps_leader_racks(partition, from, to)
+    }
+
+    pub(super) fn can_lead(&self, partition: usize, broker: usize) -> bool {
+        self.brokers[broker].is_open() && self.will_be_in_sync(partition, broker)
+    }
+
+    /// Checks a move that only evens out the load, except for the space that it needs.
+    pub(super) fn check_levelling(
+        &self,
+        partition: usize,
+        from: usize,
+        to: usize,
+    ) -> Result<(), Obstacle> {
+        let planned = &self.partitions[partition];
+        let is_allowed = planned.is_on(from)
+            && !planned.is_on(to)
+            && self.will_be_in_sync(partition, to)
+            && self.keeps_racks(partition, from, to)
+            && (planned.preferred_leader() != Some(from)
+                || self.keeps_leader_goals(partition, from, to));
+        if !is_allowed {
+            return Err(Obstacle::EarlierGoal);
+        }
+        self.check_movable(partition, BalanceGoal::ReplicaCounts)
+    }
+
+    /// Checks that a site accepts the partition and stays within the disk limit.
+    pub(super) fn check_room(
+        &self,
+        partition: usize,
+        site: ReplicaSite,
+        goal: BalanceGoal,
+    ) -> Result<(), Obstacle> {
+        let (Some(directory), Some(disk)) = (site.directory, self.disk_of(site)) else {
+            return Ok(());
+        };
+        if self.brokers[site.broker].model.directories[usize::from(directory)].is_cordoned {
+            return Err(Obstacle::Cordoned);
+        }
+        let (disk, model) = (&self.disks[disk], self.partitions[partition].model);
+        // Without this margin, later goals would refill a disk as soon as it is relieved.
+        let keeps_margin = (disk.needs_relief && goal > BalanceGoal::Evacuation)
+            || (goal > BalanceGoal::LeaderRacks && !is_empty(model));
+        let limit = if keeps_margin {
+            disk.relieved
+        } else {
+            disk.limit
+        };
+        let needed = needed_bytes(model, self.rules);
+        if disk.used + needed.max(self.size_on(partition, site.broker)) > limit {
+            Err(Obstacle::NoRoom)
+        } else if disk.peak + needed > disk.limit && self.is_new(partition, site) {
+            Err(Obstacle::SpaceNotReleased)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// One site for each log directory, or a single one if the directories are unknown.
+    pub(super) fn sites_of(&self, broker: usize) -> impl Iterator<Item = ReplicaSite> + use<> {
+        let count = self.brokers[broker].disks.len();
+        let directories = (0..=u16::MAX).take(count.max(1));
+        directories.map(move |directory| ReplicaSite {
+            broker,
+            directory: (count > 0).then_some(directory),
+        })
+    }
+
+    /// The sites that a reassignment can choose. A replica that was going to be removed can only stay where it is.
+    pub(super) fn target_sites(
+        &self,
+        partition: usize,
+        broker: usize,
+    ) -> impl Iterator<Item = ReplicaSite> + use<> {
+        let existing = self
+            .existing(partition, broker)
+            .map(|replica| self.site_of(broker, replica));
+        self.sites_of(broker)
+            .filter(move |_| existing.is_none())
+            .chain(existing)
+    }
+
+    /// The emptiest of these sites that has room.
+    pub(super) fn emptiest_site(
+        &self,
+        partition: usize,
+        sites: impl Iterator<Item = ReplicaSite>,
+        goal: BalanceGoal,
+    ) -> Result<ReplicaSite, Obstacle> {
+        let bytes = self.partitions[partition].model.bytes;
+        let share = |site: &ReplicaSite| {
+            self.disk_of(*site)
+                .map(|disk| self.disks[disk].share_with(bytes))
+        };
+        let mut obstacle = Obstacle::EarlierGoal;
+        let roomy = sites.filter(|site| {
+            self.check_room(partition, *site, goal)
+                .inspect_err(|found| obstacle = obstacle.max(*found))
+                .is_ok()
+        });
+        roomy
+            .min_by(|left, right| share(left).cmp(&share(right)))
+            .ok_or(obstacle)
+    }
+
+    /// The open brokers that could get a replica of the partition.
+    pub(super) fn spare_brokers(&self, partition: usize) -> impl Iterator<Item = usize> {
+        let open = self.open.iter().copied();
+        open.filter(move |broker| {
+            !self.partitions[partition].is_on(*broker) && self.will_be_in_sync(partition, *broker)
+        })
+    }
+
+    /// Orders targets so that later goals have little to correct. The best one is the least.
+    pub(super) fn target_rank(
+        &self,
+        partition: usize,
+        from: Option<usize>,
+        site: ReplicaSite,
+    ) -> impl Ord + use<> {
+        let planned = &self.partitions[partition];
+        let disk = self.disk_of(site).map(|disk| &self.disks[disk]);
+        let totals = &self.brokers[site.broker].totals;
+        (
+            self.shares_rack(partition, site.broker, from),
+            disk.is_some_and(|disk| disk.used + i128::from(planned.model.bytes) > disk.relieved),
+            planned.preferred_leader() == from && !self.is_in_leader_racks(partition, site.broker),
+            self.topic_of(partition).count(site.broker),
+            totals.replicas,
+            totals.bytes,
+        )
+    }
+
+    /// The best site for the replica on `from`, or for an additional one, among the brokers in suitable racks.
+    pub(super) fn best_target(
+        &self,
+        partition: usize,
+        from: Option<usize>,
+        goal: BalanceGoal,
+        is_rack_suitable: impl Fn(usize) -> bool,
+    ) -> Result<ReplicaSite, Obstacle> {
+        let mut obstacle = self.too_few_brokers(partition, self.partitions[partition].sites.len());
+        let sites = self.spare_brokers(partition).filter_map(|broker| {
+            let site = if is_rack_suitable(broker) {
+                self.emptiest_site(partition, self.target_sites(partition, broker), goal)
+            } else {
+                Err(Obstacle::RackSpread)
+            };
+            site.inspect_err(|found| obstacle = obstacle.max(*found))
+                .ok()
+        });
+        sites
+            .min_by_key(|site| self.target_rank(partition, from, *site))
+            .ok_or(obstacle)
+    }
+
+    pub(super) fn too_few_brokers(&self, partition: usize, replicas: usize) -> Obstacle {
+        let brokers = self.partitions[partition]
+            .brokers()
+            .map(|broker| &self.brokers[broker]);
+        let away = brokers.filter(|broker| !broker.is_open() && !broker.must_be_emptied());
+        Obstacle::TooFewBrokers {
+            replicas,
+            brokers: self.open.len() + away.count(),
+        }
+    }
+
+    /// Moves a replica from `disk` to another disk of its broker, if possible. Returns whether it did.
+    pub(super) fn move_to_directory(
+        &mut self,
+        partition: usize,
+        disk: usize,
+        is_target: impl Fn(usize) -> bool,
+        goal: BalanceGoal,
+        reason: &str,
+    ) -> bool {
+        let broker = self.disks[disk].broker;
+        let is_allowed = match self.check_editable(partition, goal) {
+            // The copy is local and needs no leader. The partition may be offline only because this disk is full.
+            Err(Obstacle::NoLeader) => self.brokers[broker].is_full(),
+            result => result.is_ok(),
+        };
+        if !is_allowed
+            || !self.rules.moves_between_directories
+            || self.partitions[partition].cause.is_some()
+        {
+            return false;
+        }
+        let sites = self.sites_of(broker).filter(|site| {
+            self.disk_of(*site)
+                .is_some_and(|other| other != disk && is_target(other))
+        });
+        let Ok(site) = self.emptiest_site(partition, sites, goal) else {
+            return false;
+        };
+        self.relocate(partition, broker, site);
+        self.record(partition, goal, reason.to_owned());
+        self.partitions[partition].is_busy = true;
+        true
+    }
+}
