@@ -68,6 +68,21 @@ pub(crate) fn check_for_compaction(
     take_beside(space, space.kept_bytes() / 2, dir, size_bytes).map(drop)
 }
 
+/// Checks whether so many bytes of a log may move to `dir`. A move leaves twice the space that records do, so that it
+/// fails before the directory's producers would.
+///
+/// # Errors
+/// The error of a full disk, if too little would be left.
+pub(crate) fn check_for_move(disk: &dyn Disk, dir: &Path, size_bytes: u64) -> Result<(), Error> {
+    let space = space(disk, dir);
+    take_beside(space, space.kept_bytes() * 2, dir, size_bytes)
+        .map(drop)
+        .map_err(|_full| {
+            let reason = format!("not enough free space for another {size_bytes} bytes");
+            Error::io(dir, io::Error::new(io::ErrorKind::StorageFull, reason))
+        })
+}
+
 /// Some network file systems do not tell their size. There only a failed write says that there is no room.
 fn space(disk: &dyn Disk, dir: &Path) -> FileSystemSpace {
     let space = disk.space(dir).ok().filter(|space| space.total_bytes > 0);

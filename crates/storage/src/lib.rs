@@ -47,8 +47,8 @@ mod segment;
 
 pub use config::LogConfig;
 pub use dirs::{
-    DirStatus, DirectorySize, HousekeepingIntervals, HousekeepingReport, LoadDecision, LoadReport,
-    LogDirs, LogDirsOptions, LogToClean, PartitionSize, RestartKind, SharedLog,
+    DirStatus, DirectorySize, FutureLog, HousekeepingIntervals, HousekeepingReport, LoadDecision,
+    LoadReport, LogDirs, LogDirsOptions, LogToClean, PartitionSize, RestartKind, SharedLog,
 };
 pub use discarded_records::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};

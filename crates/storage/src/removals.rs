@@ -4,13 +4,22 @@ use std::path::PathBuf;
 
 use types::TimestampMs;
 
-/// Paths, and when each is to be removed.
+/// When each path is to be removed, and the size of the log if it is a folder.
 #[derive(Debug, Default)]
-pub(crate) struct DelayedRemovals(Vec<(TimestampMs, PathBuf)>);
+pub(crate) struct DelayedRemovals(Vec<(TimestampMs, PathBuf, u64)>);
 
 impl DelayedRemovals {
     pub(crate) fn add(&mut self, due_ms: TimestampMs, paths: impl IntoIterator<Item = PathBuf>) {
-        self.0.extend(paths.into_iter().map(|path| (due_ms, path)));
+        self.0
+            .extend(paths.into_iter().map(|path| (due_ms, path, 0)));
+    }
+
+    pub(crate) fn add_folder(&mut self, due_ms: TimestampMs, path: PathBuf, size_bytes: u64) {
+        self.0.push((due_ms, path, size_bytes));
+    }
+
+    pub(crate) fn folder_bytes(&self) -> u64 {
+        self.0.iter().map(|(.., size_bytes)| size_bytes).sum()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -19,7 +28,7 @@ impl DelayedRemovals {
 
     /// Takes out what is to be removed now.
     pub(crate) fn take_due(&mut self, now_ms: TimestampMs) -> Vec<PathBuf> {
-        let due = self.0.extract_if(.., |(due_ms, _)| *due_ms <= now_ms);
-        due.map(|(_, path)| path).collect()
+        let due = self.0.extract_if(.., |(due_ms, ..)| *due_ms <= now_ms);
+        due.map(|(_, path, _)| path).collect()
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use types::{DirectoryId, TopicId, TopicPartition};
 
@@ -63,6 +64,14 @@ impl LogDirs {
         })
     }
 
+    /// Sets the directories that [`create_log`](Self::create_log) chooses only if no other one is online.
+    pub fn set_cordoned(&self, cordoned: &[DirectoryId]) {
+        for dir in &self.dirs {
+            dir.is_cordoned
+                .store(cordoned.contains(&dir.directory_id()), Ordering::Relaxed);
+        }
+    }
+
     /// Whether the partition has a folder. A log without records may have one too, after a first write that failed.
     pub(super) fn has_folder(
         &self,
@@ -111,7 +120,8 @@ impl LogDirs {
             return Ok((Arc::clone(dir), false));
         }
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());
-        let emptiest = online.min_by_key(|dir| dir.log_count());
+        let emptiest =
+            online.min_by_key(|dir| (dir.is_cordoned.load(Ordering::Relaxed), dir.log_count()));
         let emptiest = emptiest.cloned().ok_or_else(|| Error::Offline {
             path: PathBuf::new(),
             reason: "no log directory is online".to_owned(),

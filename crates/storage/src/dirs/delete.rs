@@ -27,7 +27,14 @@ const FEW_MAX: usize = 100;
 /// A log that was closed and has a folder.
 struct Retired {
     dir: Arc<LogDirectory>,
+    log: DeletedLog,
+}
+
+/// A deleted log whose folder is not renamed yet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct DeletedLog {
     file_delete_delay_ms: i64,
+    pub(super) size_bytes: u64,
 }
 
 impl LogDirs {
@@ -56,7 +63,7 @@ impl LogDirs {
         let _changing = self.changing.lock();
         if let Some(retired) = self.retire(topic_partition, "the log was deleted")? {
             let mut deleting = retired.dir.deleting.lock();
-            deleting.insert(topic_partition.clone(), retired.file_delete_delay_ms);
+            deleting.insert(topic_partition.clone(), retired.log);
         }
         Ok(())
     }
@@ -86,7 +93,7 @@ impl LogDirs {
             let next: Vec<_> = {
                 let deleting = dir.deleting.lock();
                 let next = deleting.iter().take(RENAMES_PER_SYNC);
-                next.map(|(tp, delay_ms)| (tp.clone(), *delay_ms)).collect()
+                next.map(|(tp, log)| (tp.clone(), *log)).collect()
             };
             result = result.and(self.rename_deleted(dir, &next));
             on_sync();
@@ -103,22 +110,23 @@ impl LogDirs {
     fn rename_deleted(
         &self,
         dir: &LogDirectory,
-        logs: &[(TopicPartition, i64)],
+        logs: &[(TopicPartition, DeletedLog)],
     ) -> Result<(), Error> {
         let now_ms = self.deps.clock.wall_ms();
         let (mut renamed, mut result) = (Vec::new(), Ok(()));
-        for (tp, delay_ms) in logs {
+        for (tp, log) in logs {
             match self.rename(dir, tp, &deleted_name(tp, now_ms)) {
-                Ok(path) => renamed.push((tp, path, now_ms.saturating_add(*delay_ms))),
+                Ok(path) => renamed.push((tp, path, log)),
                 Err(error) => result = result.and(Err(error)),
             }
         }
         if !renamed.is_empty() {
             self.sync_names(dir)?;
         }
-        for (topic_partition, path, due_ms) in renamed {
+        for (topic_partition, path, log) in renamed {
             dir.forget(topic_partition);
-            dir.removals.lock().add(due_ms, [path]);
+            let due_ms = now_ms.saturating_add(log.file_delete_delay_ms);
+            dir.removals.lock().add_folder(due_ms, path, log.size_bytes);
         }
         result
     }
@@ -167,18 +175,20 @@ impl LogDirs {
         };
         let dir = open.dir;
         dir.log_count.fetch_sub(1, Ordering::Relaxed);
-        let (file_delete_delay_ms, is_in_memory) = {
+        self.release_moved(tp);
+        let (log, is_in_memory) = {
             // A reopening that is under way would bring the log back. The next one does not find it in the map.
             let _reopening = dir.state().lock(&dir.reopening)?;
             let mut log = dir.state().lock(&open.log)?;
             log.retire(reason);
-            (log.config().file_delete_delay_ms, log.is_in_memory())
+            let deleted = DeletedLog {
+                file_delete_delay_ms: log.config().file_delete_delay_ms,
+                size_bytes: log.size_bytes(),
+            };
+            (deleted, log.is_in_memory())
         };
         let has_folder = !is_in_memory || self.has_folder(&dir, tp)?;
-        Ok(has_folder.then_some(Retired {
-            dir,
-            file_delete_delay_ms,
-        }))
+        Ok(has_folder.then_some(Retired { dir, log }))
     }
 
     fn rename(
@@ -188,8 +198,7 @@ impl LogDirs {
         name: &str,
     ) -> Result<PathBuf, Error> {
         let (from, to) = (dir.path().join(tp.to_string()), dir.path().join(name));
-        let renamed = self.deps.disk.rename(&from, &to);
-        renamed.map_err(|e| dir.state().on_error(Error::io(&from, e)))?;
+        self.rename_folder(dir, &from, &to)?;
         Ok(to)
     }
 

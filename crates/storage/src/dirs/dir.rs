@@ -9,9 +9,11 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use types::{DirectoryId, Offset, TopicPartition};
 
+use super::delete::DeletedLog;
 use super::hang::DiskWatchdog;
 use super::housekeeping::HousekeepingSchedule;
 use super::model::{DirStatus, RestartKind, SharedLog};
+use super::moved_logs::MovedLog;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskLock};
 use crate::files::summaries::EncodedSummaries;
@@ -105,7 +107,7 @@ struct Boot {
 /// Lock order: `checkpoints`, then the map of logs in [`LogDirs`](super::LogDirs), then a log. `checkpoints` is held
 /// while offsets are collected and their file is written, mostly by the housekeeping thread. That way older offsets
 /// never overwrite newer ones, and a deleted log leaves no offsets behind. It is never taken while one of the other two
-/// is held. While one of the other locks here is held, no further lock is taken.
+/// is held. [`LogDirs`](super::LogDirs) has the order of the other locks.
 #[derive(Debug)]
 pub(super) struct LogDirectory {
     directory_id: DirectoryId,
@@ -122,8 +124,13 @@ pub(super) struct LogDirectory {
     pub(super) trusts_sync_all: AtomicBool,
     /// How many logs are open in it.
     pub(super) log_count: AtomicUsize,
-    /// Deleted logs whose folders are not renamed yet, each with its `file.delete.delay.ms`.
-    pub(super) deleting: Mutex<BTreeMap<TopicPartition, i64>>,
+    /// Deleted logs whose folders are not renamed yet.
+    pub(super) deleting: Mutex<BTreeMap<TopicPartition, DeletedLog>>,
+    /// The folders of logs that have moved to another directory.
+    pub(super) moved: Mutex<BTreeMap<TopicPartition, MovedLog>>,
+    /// Held for a round of housekeeping, which relies on its logs staying in this directory.
+    pub(super) housekeeping: Mutex<()>,
+    pub(super) is_cordoned: AtomicBool,
     /// Logs whose high watermark may differ from their line in its checkpoint, now or later without a write.
     pub(super) unsettled: Mutex<HashSet<TopicPartition>>,
     /// Deleted folders.
@@ -209,6 +216,9 @@ impl LogDirectory {
             trusts_sync_all: AtomicBool::new(true),
             log_count: AtomicUsize::new(0),
             deleting: Mutex::default(),
+            moved: Mutex::default(),
+            housekeeping: Mutex::default(),
+            is_cordoned: AtomicBool::new(false),
             unsettled: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(has_marker),
@@ -242,6 +252,9 @@ impl LogDirectory {
             trusts_sync_all: AtomicBool::new(true),
             log_count: AtomicUsize::new(0),
             deleting: Mutex::default(),
+            moved: Mutex::default(),
+            housekeeping: Mutex::default(),
+            is_cordoned: AtomicBool::new(false),
             unsettled: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(false),

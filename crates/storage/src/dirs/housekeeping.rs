@@ -232,8 +232,12 @@ impl LogDirs {
         report: &mut HousekeepingReport,
     ) {
         let _watched = dir.watch.begin();
+        let Ok(_housekeeping) = dir.state().lock(&dir.housekeeping) else {
+            return;
+        };
         let due = dir.rounds.lock().take_due(now_ms);
         self.finish_deletions_or_warn(dir, || dir.watch.note_progress());
+        self.discard_obsolete_moved(dir);
         let noted = dir.state().take_noted();
         dir.unsettled.lock().extend(noted.iter().cloned());
         let logs = if due.concerns_all() {
@@ -353,7 +357,12 @@ impl LogDirs {
             let logs = self.logs_in(dir).into_iter();
             let start_of = |(tp, log): (TopicPartition, SharedLog)| {
                 let (start, cut_of_start) = on_disk(&log, |log| {
-                    (log.log_start_offset(), log.unrecorded_cut_of_start())
+                    // The log may have moved to another directory since it was listed.
+                    let is_here = log.dir_state().path() == dir.path();
+                    (
+                        log.log_start_offset(),
+                        log.unrecorded_cut_of_start().filter(|_| is_here),
+                    )
                 })?;
                 cut.extend(cut_of_start.map(|number| (log, number)));
                 Some((tp, start))

@@ -13,8 +13,9 @@ use types::{DirectoryId, Offset, TopicId, TopicPartition};
 use super::dir::{CheckpointKind, LogDirectory};
 use super::duplicate_logs::DuplicateLogs;
 use super::parallel::{LISTING_THREADS, for_each};
-use super::set_aside::{DELETE_SUFFIX, parse_deleted_name};
+use super::set_aside::{DELETE_SUFFIX, FUTURE_SUFFIX, parse_deleted_name, parse_move_name};
 use super::{LogDirs, OpenLog, RestartKind};
+use crate::disk::DirEntry;
 use crate::files::names::{self, LogFileKind};
 use crate::log::{LogStateSummary, read_topic_id};
 use crate::{Error, LastShutdown, Log, LogConfig, LogOpenOptions, RecoveryReport};
@@ -52,6 +53,8 @@ pub struct LoadReport {
     pub strays: Vec<PathBuf>,
     /// The [displaced](LoadDecision::Displaced) logs among them, with the offsets of their records.
     pub displaced: Vec<(TopicPartition, Range<Offset>)>,
+    /// The [moves](LogDirs::begin_move) to start again, with their target directories.
+    pub interrupted_moves: Vec<(TopicPartition, DirectoryId)>,
 }
 
 /// Decides for each log found how to open it.
@@ -77,7 +80,12 @@ impl LogDirs {
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());
         let now_ms = self.deps.clock.wall_ms();
         online.clone().for_each(|dir| self.check_clock(dir, now_ms));
-        let found: Vec<_> = online.map(|dir| (dir, self.find_logs(dir))).collect();
+        let mut listings: Vec<_> = online.map(|dir| (dir, self.list_folders(dir))).collect();
+        report.lock().interrupted_moves = self.recover_moves(&mut listings, decide);
+        let listings = listings.into_iter().filter(|(dir, _)| !dir.is_offline());
+        let found: Vec<_> = listings
+            .map(|(dir, folders)| (dir, Self::find_logs(dir, &folders)))
+            .collect();
         let found_count = found.iter().map(|(_dir, found)| found.len()).sum();
         self.opening.found.store(found_count, Ordering::Relaxed);
         let duplicates = &self.find_duplicates(&found, decide);
@@ -109,17 +117,20 @@ impl LogDirs {
         }
     }
 
-    /// The partitions that have a folder in the directory. Also notes the folders that wait for their removal.
-    fn find_logs(&self, dir: &LogDirectory) -> Vec<TopicPartition> {
-        let entries = match self.deps.disk.list(dir.path()) {
-            Ok(entries) => entries,
+    fn list_folders(&self, dir: &LogDirectory) -> Vec<DirEntry> {
+        match self.deps.disk.list(dir.path()) {
+            Ok(entries) => entries.into_iter().filter(|entry| entry.is_dir).collect(),
             Err(error) => {
                 dir.state().go_offline(format!("cannot be listed: {error}"));
-                return Vec::new();
+                Vec::new()
             }
-        };
+        }
+    }
+
+    /// The partitions that have a folder in the directory. Also notes the folders that wait for their removal.
+    fn find_logs(dir: &LogDirectory, folders: &[DirEntry]) -> Vec<TopicPartition> {
         let (mut found, mut deleted) = (Vec::new(), HashSet::new());
-        for entry in entries.into_iter().filter(|entry| entry.is_dir) {
+        for entry in folders {
             if entry.name.ends_with(DELETE_SUFFIX) {
                 let path = dir.path().join(&entry.name);
                 dir.removals.lock().add(0, [path]);
@@ -132,6 +143,13 @@ impl LogDirs {
         // After a crash the checkpoints may still know a deleted log, whose folder would then pass for a lost one.
         for name in &found {
             deleted.remove(name);
+        }
+        // A future log that a later start completes needs its lines.
+        for (name, _) in folders
+            .iter()
+            .filter_map(|entry| parse_move_name(&entry.name, FUTURE_SUFFIX))
+        {
+            deleted.remove(&name);
         }
         deleted.iter().for_each(|name| dir.forget(name));
         found

@@ -22,12 +22,14 @@ mod delete;
 mod dir;
 mod duplicate_logs;
 mod flush;
+mod future_log;
 mod hang;
 mod housekeeping;
 mod identity;
 mod load;
 mod lost_folder;
 mod model;
+mod moved_logs;
 mod parallel;
 mod recovery;
 mod reopen;
@@ -49,6 +51,7 @@ use crate::{Error, LogDeps, MetaProperties};
 use dir::LogDirectory;
 
 pub use cleaning::LogToClean;
+pub use future_log::FutureLog;
 pub use housekeeping::{HousekeepingIntervals, HousekeepingReport};
 pub use identity::{format, renew, write as write_identity};
 pub use load::{LoadDecision, LoadReport};
@@ -68,14 +71,14 @@ struct Opening {
     done: AtomicUsize,
 }
 
-/// All log directories of a node. Lock order: `changing`, a directory's `reopening`, its checkpoints, `logs`, a log's
-/// lock. `logs` is released before a log is locked. While one of the other locks is held, no further lock is taken.
+/// All log directories of a node. Lock order: a directory's `housekeeping`, `changing`, a directory's `reopening`, its
+/// checkpoints, a log's lock, a directory's `moved`, `logs`. While one of the other locks is held, no further lock is taken.
 #[derive(Debug)]
 pub struct LogDirs {
     deps: LogDeps,
     dirs: Vec<Arc<LogDirectory>>,
     logs: RwLock<HashMap<TopicPartition, OpenLog>>,
-    /// Held while a log is created or deleted, so that this happens to one log at a time.
+    /// Held while a log is created, deleted or switched to another directory, so that this happens to one log at a time.
     changing: Mutex<()>,
     recovery_threads_per_dir: usize,
     opening: Opening,
@@ -213,6 +216,22 @@ impl LogDirs {
         open.is_some_and(|open| open.dir.is_offline())
     }
 
+    fn online_dir(&self, directory: DirectoryId) -> Option<&Arc<LogDirectory>> {
+        self.dirs
+            .iter()
+            .find(|dir| dir.directory_id() == directory && !dir.is_offline())
+    }
+
+    /// The size of the deleted and moved logs whose files are still in the directory. Does not access the disk.
+    #[must_use]
+    pub fn bytes_awaiting_deletion(&self, directory: DirectoryId) -> u64 {
+        self.online_dir(directory).map_or(0, |dir| {
+            let deleting: u64 = dir.deleting.lock().values().map(|log| log.size_bytes).sum();
+            let moved: u64 = dir.moved.lock().values().map(|log| log.size_bytes).sum();
+            deleting + moved + dir.removals.lock().folder_bytes()
+        })
+    }
+
     /// The directories, online and offline.
     #[must_use]
     pub fn status(&self) -> Vec<DirStatus> {
@@ -233,11 +252,20 @@ impl LogDirs {
     /// The directories with the sizes of their logs. Asks the file system.
     #[must_use]
     pub fn sizes(&self) -> Vec<DirectorySize> {
-        self.dirs.iter().map(|dir| self.size_of(dir)).collect()
+        // One snapshot, so that a log that is moving appears exactly once.
+        let logs = self.logs.read().clone();
+        self.dirs
+            .iter()
+            .map(|dir| self.size_of(dir, &logs))
+            .collect()
     }
 
     /// Nothing is read from a directory that is offline, because its disk may not answer.
-    fn size_of(&self, dir: &Arc<LogDirectory>) -> DirectorySize {
+    fn size_of(
+        &self,
+        dir: &Arc<LogDirectory>,
+        logs: &HashMap<TopicPartition, OpenLog>,
+    ) -> DirectorySize {
         if dir.is_offline() {
             return DirectorySize {
                 status: dir.status(),
@@ -248,10 +276,11 @@ impl LogDirs {
         }
         let space = self.deps.disk.space(dir.path()).ok();
         let bytes = |bytes: Option<u64>| bytes.map_or(-1, |b| i64::try_from(b).unwrap_or(i64::MAX));
-        let partitions = self.logs_in(dir).into_iter().map(|(topic_partition, log)| {
-            let log = log.lock();
+        let logs = logs.iter().filter(|(_, open)| Arc::ptr_eq(&open.dir, dir));
+        let partitions = logs.map(|(topic_partition, open)| {
+            let log = open.log.lock();
             PartitionSize {
-                topic_partition,
+                topic_partition: topic_partition.clone(),
                 size_bytes: log.size_bytes(),
                 log_end_offset: log.log_end_offset(),
             }

@@ -4,13 +4,15 @@
 //!   topic-0.<32 hex digits>-delete    removed after a delay, or by the next start
 //!   topic-0-stray                     the metadata does not know it: stays until an operator removes it
 //!   topic-0.<32 hex digits>-stray     the same, if the short name is taken or too long
+//!   topic-0.<source id>-future        the copy of a log that is moving here
+//!   topic-0.<target id>-moved         what a log has left behind, until the metadata name its new directory
 //! ```
 //!
 //! If a topic's name is so long that nothing can be appended to it, it is cut, as Kafka does.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use types::{PartitionIndex, TimestampMs, TopicPartition};
+use types::{DirectoryId, PartitionIndex, TimestampMs, TopicPartition, Uuid};
 
 use crate::disk::NAME_BYTES_MAX;
 
@@ -18,6 +20,8 @@ use crate::disk::NAME_BYTES_MAX;
 pub(super) const DELETE_SUFFIX: &str = "-delete";
 /// The end of the name of a folder that the metadata does not know.
 const STRAY_SUFFIX: &str = "-stray";
+pub(super) const FUTURE_SUFFIX: &str = "-future";
+pub(super) const MOVED_SUFFIX: &str = "-moved";
 
 /// Makes names unique that are created within one millisecond.
 static RENAME_COUNT: AtomicU64 = AtomicU64::new(0);
@@ -51,6 +55,28 @@ pub(super) fn parse_stray_name(name: &str) -> Option<(PartitionIndex, &str)> {
     let (_topic, tail) = name.strip_suffix(STRAY_SUFFIX)?.rsplit_once('-')?;
     let (index, unique) = tail.split_once('.').unwrap_or((tail, ""));
     Some((index.parse().ok()?, unique))
+}
+
+/// The name of a folder of a move, with the ID of the move's other directory. The topic is never cut.
+pub(super) fn move_name(
+    topic_partition: &TopicPartition,
+    other: DirectoryId,
+    suffix: &str,
+) -> String {
+    let id = u128::from_be_bytes(*other.0.as_bytes());
+    format!("{topic_partition}.{id:032x}{suffix}")
+}
+
+/// The inverse of [`move_name`].
+pub(super) fn parse_move_name(name: &str, suffix: &str) -> Option<(TopicPartition, DirectoryId)> {
+    let (partition, id) = name.strip_suffix(suffix)?.rsplit_once('.')?;
+    let id = u128::from_str_radix(id, 16)
+        .ok()
+        .filter(|_| id.len() == 32)?;
+    Some((
+        TopicPartition::from_dir_name(partition)?,
+        DirectoryId(Uuid::from_bytes(id.to_be_bytes())),
+    ))
 }
 
 /// Kafka's format: 32 hexadecimal digits, and the topic cut so that the name fits.

@@ -23,6 +23,7 @@ mod full;
 mod hang;
 mod in_memory;
 mod many;
+mod moves;
 mod reopen;
 mod summaries;
 mod tiered;

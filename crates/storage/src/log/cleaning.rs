@@ -11,7 +11,7 @@
 //! The clean offset only says where the next compaction begins. If it is lost, that begins at the log start and reads
 //! more than necessary.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use types::{Offset, TimestampMs};
 
@@ -53,6 +53,8 @@ pub(super) struct LogCleaningState {
     uncleanable: Option<String>,
     /// The compacted segment that waits as `.swap` to replace the old ones.
     pub(super) pending: Option<PendingSwap>,
+    /// Alive while the log is being copied to another directory.
+    pub(super) pause: Weak<()>,
 }
 
 /// The segments that a compacted one is about to replace.
@@ -124,10 +126,12 @@ impl Log {
     }
 
     /// What compaction can work on; `None` if the log is not compacted, is offline, cannot be compacted, may lack
-    /// markers, or is being compacted already.
+    /// markers, or is being compacted or moved.
     pub(crate) fn cleaning_view(&self, high_watermark: Offset) -> Option<CleaningView> {
         let cleaning = &self.cleaning;
-        let is_excluded = cleaning.is_running || cleaning.uncleanable.is_some();
+        let is_excluded = cleaning.is_running
+            || cleaning.uncleanable.is_some()
+            || cleaning.pause.strong_count() > 0;
         if !self.config.compact || is_excluded || self.is_offline() || self.may_lack_markers() {
             return None;
         }

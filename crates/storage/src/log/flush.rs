@@ -252,7 +252,7 @@ impl Log {
 
     /// Writes the first epochs, the index entries and, every 64 MiB, the producers, so that recovery begins near the
     /// recovery point.
-    fn write_caches(&mut self) -> Result<(), Error> {
+    pub(super) fn write_caches(&mut self) -> Result<(), Error> {
         self.try_to_write_aborts();
         self.write_due_epochs()?;
         // The indexes of sealed segments were written when they were sealed, unless the disk was full.

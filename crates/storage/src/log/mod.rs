@@ -18,6 +18,7 @@
 mod aborts;
 mod append;
 mod cleaning;
+mod copy;
 mod epochs_load;
 mod file_check;
 mod first_write;
@@ -32,6 +33,7 @@ mod open;
 mod producers_load;
 mod reader;
 mod recovery;
+mod relocation;
 mod reopen;
 mod replay;
 mod reserve;
@@ -71,6 +73,7 @@ pub(crate) use aborts::aborted_for_cleaning;
 pub use cleaning::CleanableBytes;
 pub(crate) use cleaning::CleaningView;
 use cleaning::LogCleaningState;
+pub(crate) use copy::LogCopy;
 pub use file_check::verify_segment_files;
 pub(crate) use flush::CloseMode;
 pub use flush::FlushJob;
@@ -81,6 +84,7 @@ pub use model::{
     AppendInfo, LastShutdown, LogDeps, LogOpenOptions, ReadResult, RecoveryReport, ValidatedBatch,
 };
 pub use reader::LogReader;
+pub(crate) use relocation::RelocationOffsets;
 use reserve::BlockReservation;
 pub use retention::{RetiredSegment, SegmentTimes};
 pub use snapshot_job::ProducerSnapshotJob;

@@ -1,0 +1,286 @@
+//! Moves a log to another directory while it is in use.
+//!
+//! ```text
+//!                                source                    target
+//!  1  copy, without a lock       t-0                       t-0.<source id>-future
+//!  2  write the checkpoints                                lines for t-0
+//!  3  lock, copy the rest, sync
+//!  4  rename, sync: the commit   t-0.<target id>-moved
+//!  5  rename, sync, unlock                                 t-0
+//!  6  the metadata name it       removed
+//! ```
+//!
+//! At most one folder has the partition's name at any time, so no start can open an outdated copy, whichever disks it
+//! finds. [`moved_logs`](super::moved_logs) has step 6, and the recovery of interrupted moves.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use types::{DirectoryId, TopicPartition};
+
+use super::dir::{CheckpointKind, LogDirectory};
+use super::moved_logs::{MovedLog, RESUME_MARKER};
+use super::set_aside::{FUTURE_SUFFIX, MOVED_SUFFIX, move_name};
+use super::{LogDirs, OpenLog, SharedLog};
+use crate::disk::NAME_BYTES_MAX;
+use crate::log::{LogCopy, RelocationOffsets};
+use crate::{Error, Log};
+
+/// The limit for catching up with the appends that arrived during step 2.
+const CATCH_UP_BYTES_MAX: u64 = 256 << 20;
+/// The limit for what is copied while appends wait.
+const LOCKED_BYTES_MAX: u64 = 16 << 20;
+
+/// The copy that will replace a log. Pass it to [`LogDirs::abort_move`] after any error.
+#[derive(Debug)]
+pub struct FutureLog {
+    topic_partition: TopicPartition,
+    log: SharedLog,
+    source: Arc<LogDirectory>,
+    target: Arc<LogDirectory>,
+    copy: LogCopy,
+    cleaning_pause: Arc<()>,
+    /// Whether step 4 may be durable. The copy must then be kept.
+    is_committed: bool,
+}
+
+impl FutureLog {
+    /// Whether the partition's name leaves room for the suffix of a future log's folder.
+    #[must_use]
+    pub fn supports_name(topic_partition: &TopicPartition) -> bool {
+        move_name(topic_partition, DirectoryId::ZERO, FUTURE_SUFFIX).len() <= NAME_BYTES_MAX
+    }
+
+    /// The directory that the log is leaving.
+    #[must_use]
+    pub fn source(&self) -> DirectoryId {
+        self.source.directory_id()
+    }
+
+    /// The size of the copied segments.
+    #[must_use]
+    pub fn size_bytes(&self) -> u64 {
+        self.copy.size_bytes()
+    }
+
+    /// All segment bytes written so far, including those that truncation or retention have since removed.
+    #[must_use]
+    pub fn written_bytes(&self) -> u64 {
+        self.copy.written_bytes()
+    }
+
+    /// Copies up to `bytes_max` without holding the log's lock, and returns whether the copy has caught up. Pauses the
+    /// log's compaction until this value is dropped.
+    ///
+    /// # Errors
+    /// If the log is offline or deleted, a disk fails, or the rest of the log does not fit on the target.
+    pub fn advance(&mut self, bytes_max: u64) -> Result<bool, Error> {
+        let reader = {
+            let mut log = self.source.state().lock(&self.log)?;
+            log.prepare_move()?;
+            log.pause_cleaning(&self.cleaning_pause);
+            log.reader()
+        };
+        self.copy.advance(&reader, bytes_max)
+    }
+}
+
+impl LogDirs {
+    /// Creates the future log of a partition in `target`. A partition may have one at a time. If the process ends
+    /// during the copy, the next start [reports](crate::LoadReport::interrupted_moves) a move that `is_resumed`.
+    ///
+    /// # Errors
+    /// If the log or the directory is unknown or offline, the directory has a log of that name, or its disk fails.
+    pub fn begin_move(
+        &self,
+        topic_partition: &TopicPartition,
+        target: DirectoryId,
+        is_resumed: bool,
+    ) -> Result<FutureLog, Error> {
+        let invalid = |reason| Error::Invalid(format!("cannot move {topic_partition}: {reason}"));
+        let open = self.logs.read().get(topic_partition).cloned();
+        let OpenLog { log, dir: source } = open.ok_or_else(|| invalid("it has no log"))?;
+        let target = self
+            .online_dir(target)
+            .ok_or_else(|| invalid("the target directory is not online"))?;
+        source.state().check()?;
+        if Arc::ptr_eq(&source, target) || self.has_folder(target, topic_partition)? {
+            return Err(invalid(
+                "the target directory already has a log of that name",
+            ));
+        }
+        if source.moved.lock().contains_key(topic_partition) {
+            return Err(invalid("its previous move is unfinished"));
+        }
+        let disk = &self.deps.disk;
+        let path = target.path().join(move_name(
+            topic_partition,
+            source.directory_id(),
+            FUTURE_SUFFIX,
+        ));
+        let create = || {
+            disk.remove_dir(&path)?;
+            disk.create_dir(&path)?;
+            if is_resumed {
+                disk.create(&path.join(RESUME_MARKER))?;
+            }
+            Ok(())
+        };
+        create().map_err(|error| target.state().on_error(Error::io(&path, error)))?;
+        Ok(FutureLog {
+            topic_partition: topic_partition.clone(),
+            copy: LogCopy::new(
+                Arc::clone(disk),
+                path,
+                source.state().clone(),
+                target.state().clone(),
+            ),
+            log,
+            source,
+            target: Arc::clone(target),
+            cleaning_pause: Arc::default(),
+            is_committed: false,
+        })
+    }
+
+    /// Replaces the log by its future log, durably. Appends and reads wait for the last bytes and a few syncs. Returns
+    /// `false` if that is not possible yet: [advance](FutureLog::advance) and retry.
+    ///
+    /// The metadata must name the source directory. Afterwards, call [`confirm_directory`](Self::confirm_directory)
+    /// once they name the target.
+    ///
+    /// # Errors
+    /// As [`FutureLog::advance`]. The log then stays in its directory.
+    pub fn finish_move(&self, future: &mut FutureLog) -> Result<bool, Error> {
+        let (source, log) = (Arc::clone(&future.source), Arc::clone(&future.log));
+        let mut online = self.dirs.iter().filter(|dir| !dir.is_offline());
+        if online.any(|dir| dir.moved.lock().contains_key(&future.topic_partition)) {
+            return Ok(false);
+        }
+        future.copy.sync()?;
+        self.sync_names(&future.target)?;
+        let offsets = source.state().lock(&log)?.relocation_offsets();
+        self.write_target_checkpoints(future, &offsets)?;
+        let _housekeeping = source.state().lock(&source.housekeeping)?;
+        if !future.advance(CATCH_UP_BYTES_MAX)? {
+            return Ok(false);
+        }
+        future.copy.sync()?;
+        let _changing = self.changing.lock();
+        let mut log = source.state().lock(&log)?;
+        log.prepare_move()?;
+        if !log.can_relocate(&offsets) || !future.copy.complete(&mut log, LOCKED_BYTES_MAX)? {
+            return Ok(false);
+        }
+        log.release_folder();
+        self.exchange_folders(future)?;
+        self.switch_directory(future, &mut log);
+        Ok(true)
+    }
+
+    /// Discards a future log. Housekeeping removes its files.
+    pub fn abort_move(&self, future: &FutureLog) {
+        if !future.is_committed && !future.target.is_offline() {
+            self.discard_folder(
+                &future.target,
+                &future.topic_partition,
+                future.copy.path(),
+                future.size_bytes(),
+            );
+        }
+    }
+
+    fn write_target_checkpoints(
+        &self,
+        future: &FutureLog,
+        offsets: &RelocationOffsets,
+    ) -> Result<(), Error> {
+        let name = &future.topic_partition;
+        let is_current = || {
+            self.log(name)
+                .is_some_and(|log| Arc::ptr_eq(&log, &future.log))
+        };
+        if is_current() {
+            future.target.forget(name);
+        }
+        for (kind, offset) in [
+            (CheckpointKind::LogStart, Some(offsets.log_start)),
+            (CheckpointKind::RecoveryPoint, Some(offsets.recovery_point)),
+            (CheckpointKind::Clean, offsets.clean),
+            (
+                CheckpointKind::HighWatermark,
+                future.source.high_watermark(name),
+            ),
+        ] {
+            // A log that has replaced this one must not inherit the offsets.
+            future.target.write(kind, || {
+                let offset = offset.filter(|_| is_current());
+                offset
+                    .map(|offset| (name.clone(), offset))
+                    .into_iter()
+                    .collect()
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Steps 4 and 5. If it is unknown which name survives a power loss, the directory goes offline, and the next start
+    /// decides.
+    fn exchange_folders(&self, future: &mut FutureLog) -> Result<(), Error> {
+        let (source, target, name) = (&future.source, &future.target, &future.topic_partition);
+        let current = source.path().join(name.to_string());
+        let moved = source
+            .path()
+            .join(move_name(name, target.directory_id(), MOVED_SUFFIX));
+        let source_failed = |error: Error| source.state().go_offline(error.to_string());
+        self.rename_folder(source, &current, &moved)?;
+        future.is_committed = true;
+        self.sync_names(source).map_err(source_failed)?;
+        if let Err(error) = self.rename_folder(
+            target,
+            future.copy.path(),
+            &target.path().join(name.to_string()),
+        ) {
+            self.rename_folder(source, &moved, &current)
+                .and_then(|()| self.sync_names(source))
+                .map_err(source_failed)?;
+            future.is_committed = false;
+            return Err(error);
+        }
+        if let Err(error) = self.sync_names(target) {
+            target.state().go_offline(error.to_string());
+        }
+        Ok(())
+    }
+
+    fn switch_directory(&self, future: &FutureLog, log: &mut Log) {
+        let (source, target, name) = (&future.source, &future.target, &future.topic_partition);
+        let open = OpenLog {
+            log: Arc::clone(&future.log),
+            dir: Arc::clone(target),
+        };
+        {
+            // `confirm_directory` must see both changes or neither.
+            let mut moved = source.moved.lock();
+            moved.insert(
+                name.clone(),
+                MovedLog::new(target.directory_id(), log.size_bytes()),
+            );
+            self.logs.write().insert(name.clone(), open);
+        }
+        source.log_count.fetch_sub(1, Ordering::Relaxed);
+        target.log_count.fetch_add(1, Ordering::Relaxed);
+        log.relocate(&target.path().join(name.to_string()), target.state());
+    }
+
+    pub(super) fn rename_folder(
+        &self,
+        dir: &LogDirectory,
+        from: &Path,
+        to: &Path,
+    ) -> Result<(), Error> {
+        let renamed = self.deps.disk.rename(from, to);
+        renamed.map_err(|error| dir.state().on_error(Error::io(from, error)))
+    }
+}

@@ -1,0 +1,205 @@
+//! Cleans up after [moves between directories](super::future_log), and recovers interrupted ones.
+//!
+//! The `-moved` folder stays until the metadata name the new directory. Without it, a start that lacks the target disk
+//! would create the log again in the source directory, empty, and the replica would still count as complete.
+//!
+//! | A start finds | It |
+//! |---|---|
+//! | `-moved` and its `-future` | renames the future log, which is complete |
+//! | `-moved` alone | keeps it until [`LogDirs::confirm_directory`] |
+//! | `-future` alone | removes it |
+//! | `-future`, but not its source directory | leaves it unopened, because it may or may not be complete |
+
+use std::path::Path;
+use std::sync::Arc;
+
+use types::{DirectoryId, TopicPartition};
+
+use super::LogDirs;
+use super::dir::LogDirectory;
+use super::load::{LoadDecider, LoadDecision};
+use super::set_aside::{FUTURE_SUFFIX, MOVED_SUFFIX, deleted_name, move_name, parse_move_name};
+use crate::Error;
+use crate::disk::DirEntry;
+use crate::log::read_topic_id;
+
+/// An empty file in a future log whose move is to start again after a restart. Opening the log removes it, like
+/// every temporary file.
+pub(super) const RESUME_MARKER: &str = "resume-move.tmp";
+
+/// The `-moved` folder that a log has left behind.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct MovedLog {
+    target: DirectoryId,
+    pub(super) size_bytes: u64,
+    is_obsolete: bool,
+}
+
+impl MovedLog {
+    pub(super) fn new(target: DirectoryId, size_bytes: u64) -> Self {
+        Self {
+            target,
+            size_bytes,
+            is_obsolete: false,
+        }
+    }
+}
+
+impl LogDirs {
+    /// The directory to which a log has moved from `source`, if the metadata have not confirmed that yet. The log must
+    /// not be created in `source` then.
+    #[must_use]
+    pub fn moved_to(
+        &self,
+        topic_partition: &TopicPartition,
+        source: DirectoryId,
+    ) -> Option<DirectoryId> {
+        let moved = *self.online_dir(source)?.moved.lock().get(topic_partition)?;
+        (!moved.is_obsolete).then_some(moved.target)
+    }
+
+    /// Call this when the metadata assign an open log to `directory`. If the log is there, housekeeping removes what
+    /// its move has left behind. Does not access a disk.
+    pub fn confirm_directory(&self, topic_partition: &TopicPartition, directory: DirectoryId) {
+        for dir in &self.dirs {
+            if let Some(moved) = dir.moved.lock().get_mut(topic_partition) {
+                // On a failed target, the next start may still have to rename the future log.
+                moved.is_obsolete |= self.directory_of(topic_partition) == Some(directory)
+                    && self.online_dir(directory).is_some();
+            }
+        }
+    }
+
+    /// Called when a log is deleted or set aside.
+    pub(super) fn release_moved(&self, topic_partition: &TopicPartition) {
+        for dir in &self.dirs {
+            if let Some(moved) = dir.moved.lock().get_mut(topic_partition) {
+                moved.is_obsolete = true;
+            }
+        }
+    }
+
+    pub(super) fn discard_obsolete_moved(&self, dir: &LogDirectory) {
+        let mut obsolete = dir.moved.lock().clone();
+        obsolete.retain(|_, moved| moved.is_obsolete);
+        for (name, moved) in obsolete {
+            dir.watch.note_progress();
+            let path = dir
+                .path()
+                .join(move_name(&name, moved.target, MOVED_SUFFIX));
+            if self.discard_folder(dir, &name, &path, moved.size_bytes) {
+                dir.moved.lock().remove(&name);
+            }
+        }
+    }
+
+    /// Renames a `-future` or `-moved` folder for removal, and drops its checkpoint lines. Returns whether its name is
+    /// durably gone.
+    pub(super) fn discard_folder(
+        &self,
+        dir: &LogDirectory,
+        name: &TopicPartition,
+        path: &Path,
+        size_bytes: u64,
+    ) -> bool {
+        let discard = || {
+            if !self.has_folder(dir, name)? {
+                match dir.forget_durably(name) {
+                    // The next checkpoint drops the lines, once the removal has made room.
+                    Err(error) if error.is_disk_full() => {}
+                    result => result?,
+                }
+            }
+            if self.exists(path)? {
+                let deleted = dir
+                    .path()
+                    .join(deleted_name(name, self.deps.clock.wall_ms()));
+                self.rename_folder(dir, path, &deleted)?;
+                dir.removals.lock().add_folder(0, deleted, size_bytes);
+            }
+            self.sync_names(dir)
+        };
+        let warn = |error: &Error| tracing::warn!(path = %path.display(), %error, "cannot delete a copy of a log");
+        discard().inspect_err(warn).is_ok()
+    }
+
+    /// Applies the module's table before logs are opened. Returns the moves to start again, with their targets.
+    pub(super) fn recover_moves(
+        &self,
+        listings: &mut [(&Arc<LogDirectory>, Vec<DirEntry>)],
+        decide: LoadDecider<'_>,
+    ) -> Vec<(TopicPartition, DirectoryId)> {
+        for (dir, entries) in &*listings {
+            for entry in entries {
+                if let Some((name, target)) = parse_move_name(&entry.name, MOVED_SUFFIX) {
+                    let topic_id = read_topic_id(&self.deps.disk, &dir.path().join(&entry.name));
+                    let is_obsolete = matches!(topic_id, Ok(Some(id))
+                        if matches!(decide(&name, Some(id)), LoadDecision::Stray | LoadDecision::Displaced { .. }));
+                    dir.moved.lock().insert(
+                        name,
+                        MovedLog {
+                            target,
+                            size_bytes: 0,
+                            is_obsolete,
+                        },
+                    );
+                }
+            }
+        }
+        let mut interrupted = Vec::new();
+        if self.dirs.iter().any(|dir| !dir.moved.lock().is_empty()) {
+            // A killed process may not have synced its last rename.
+            for (dir, _) in &*listings {
+                if let Err(error) = self.sync_names(dir) {
+                    dir.state().go_offline(error.to_string());
+                }
+            }
+        }
+        for (dir, entries) in listings {
+            let recovered = entries
+                .iter_mut()
+                .try_for_each(|entry| self.recover_future(dir, entry, &mut interrupted));
+            if let Err(error) = recovered {
+                dir.state()
+                    .go_offline(format!("cannot finish the move of a log: {error}"));
+            }
+        }
+        interrupted
+    }
+
+    fn recover_future(
+        &self,
+        dir: &LogDirectory,
+        entry: &mut DirEntry,
+        interrupted: &mut Vec<(TopicPartition, DirectoryId)>,
+    ) -> Result<(), Error> {
+        let Some((name, source)) = parse_move_name(&entry.name, FUTURE_SUFFIX) else {
+            return Ok(());
+        };
+        dir.state().check()?;
+        let path = dir.path().join(&entry.name);
+        let Some(source) = self.online_dir(source) else {
+            tracing::warn!(path = %path.display(), "ignoring a future log whose source directory is not online");
+            return Ok(());
+        };
+        let mut is_committed =
+            self.moved_to(&name, source.directory_id()) == Some(dir.directory_id());
+        // The replica may have been recreated while one of the two disks was away.
+        for other in self.dirs.iter().filter(|other| !other.is_offline()) {
+            is_committed = is_committed && !self.has_folder(other, &name)?;
+        }
+        if is_committed {
+            entry.name = name.to_string();
+            self.rename_folder(dir, &path, &dir.path().join(&entry.name))?;
+            return self.sync_names(dir);
+        }
+        // A killed process may have undone the commit without syncing that.
+        if self.sync_names(source).is_ok() {
+            if self.exists(&path.join(RESUME_MARKER))? {
+                interrupted.push((name.clone(), dir.directory_id()));
+            }
+            self.discard_folder(dir, &name, &path, 0);
+        }
+        Ok(())
+    }
+}
