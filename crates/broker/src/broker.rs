@@ -24,6 +24,7 @@ use crate::background::{BackgroundThreads, housekeeping};
 use crate::broker_metrics::BrokerMetricsExporter;
 use crate::broker_metrics::lag::{self, LeaderLagService};
 use crate::coordinators::group::MovedGroupsService;
+use crate::directory_moves::cordon::{self, CORDONED_KEY};
 use crate::error::BrokerError;
 use crate::executor::threads::join;
 use crate::executor::workers::run_blocking;
@@ -92,6 +93,8 @@ impl Broker {
     ) -> Result<Self, BrokerError> {
         let config = Arc::clone(&options.config);
         let cluster_id = options.cluster_id.clone();
+        let cordoned = config.properties.get(CORDONED_KEY).unwrap_or_default();
+        cordon::validate(cordoned, &config.log_dirs).map_err(BrokerError::CordonedLogDirs)?;
         let mut bound = listeners::bind_all(&config).await?;
         let remote = RemoteLogManager::open(&options)?;
         let mut broker = Self::new(BrokerState::new(options, remote));
@@ -256,6 +259,8 @@ impl Broker {
         self.spawn("directory assignment", directories);
         let telling = replica::tell_logs(Arc::clone(&state), stop.clone());
         self.spawn("log reporting", telling);
+        let reporting = replica::report_load(Arc::clone(&state), stop.clone());
+        self.spawn("load reporting", reporting);
         let config = TransportConfig::bulk();
         let (preface, connections) = InterBrokerAcceptor::pair(Arc::clone(&self.state));
         let (listener, incoming, others) = rpc::replication::listen(&config, connections);

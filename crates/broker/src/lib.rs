@@ -25,6 +25,7 @@
 //!  shares
 //!  remote
 //!  replica   audit   coordinators
+//!  directory_moves
 //!  partition   peers
 //!  quota   access   auto_create   fetch_session
 //!  metadata_cache   executor   local_events   loggers   stage   random_id   error
@@ -38,6 +39,7 @@ mod background;
 mod broker;
 mod broker_metrics;
 mod coordinators;
+mod directory_moves;
 mod error;
 mod executor;
 mod fetch_session;

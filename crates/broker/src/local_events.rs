@@ -91,6 +91,31 @@ pub(crate) fn missing(partition: &TopicPartition, offsets: &[Range<Offset>]) -> 
     of_partition(EventCode::RecordsMissing, partition, message, details)
 }
 
+/// A replica has moved between two log directories.
+pub(crate) fn log_moved(
+    partition: &TopicPartition,
+    before: &str,
+    after: &str,
+    bytes: u64,
+    reason: &str,
+) -> Event {
+    let message = format!("the replica was moved from {before} to {after}: {reason}");
+    let details = json!({ "before": before, "after": after, "bytes": bytes, "reason": reason });
+    of_partition(EventCode::LogMoved, partition, message, details)
+}
+
+/// A replica stays in its log directory, because its move has failed.
+pub(crate) fn log_move_failed(
+    partition: &TopicPartition,
+    target: &str,
+    reason: &str,
+    error: &storage::Error,
+) -> Event {
+    let message = format!("the replica cannot be moved to {target}: {error}");
+    let details = json!({ "target": target, "reason": reason, "error": error.to_string() });
+    of_partition(EventCode::LogMoveFailed, partition, message, details)
+}
+
 /// A log with these offsets was renamed to a stray. `None` if it has no records.
 pub(crate) fn set_aside(
     broker: NodeId,

@@ -28,6 +28,7 @@ use crate::coordinators::producer_ids::ProducerIdManager;
 use crate::coordinators::runtime::{AnyCoordinator, CoordinatorDeps};
 use crate::coordinators::share_state::ShareCoordinator;
 use crate::coordinators::transaction::TransactionCoordinator;
+use crate::directory_moves::DirectoryMoveQueue;
 use crate::executor::purgatory::Purgatory;
 use crate::executor::workers::WorkerPool;
 use crate::fetch_session::response_budget::ResponseBudget;
@@ -120,6 +121,7 @@ pub(crate) struct BrokerState {
     pub(crate) sync_queues: SyncQueues,
     pub(crate) response_budget: Arc<ResponseBudget>,
     pub(crate) replication: ReplicationState,
+    pub(crate) directory_moves: DirectoryMoveQueue,
     pub(crate) disk_space: Arc<DiskSpace>,
     pub(crate) events: Arc<EventRecorder>,
     pub(crate) recently_lost: RecentlyLostBrokers,
@@ -237,6 +239,7 @@ impl BrokerState {
             timers: PerThread::new(|| Arc::new(Purgatory::new())),
             response_budget: ResponseBudget::new(UNSENT_BYTES_MAX),
             replication: ReplicationState::new(),
+            directory_moves: DirectoryMoveQueue::default(),
             disk_space: Arc::new(disk_space),
             events,
             recently_lost: RecentlyLostBrokers::default(),

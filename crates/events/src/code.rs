@@ -78,6 +78,8 @@ codes! {
     IsrShrunk "isrShrunk" Warning false "Replicas left the ISR of a partition.";
     LeaderElected "leaderElected" Info false "The leader of a partition changed.";
     LeaderLost "leaderLost" Error false "A partition is offline: it has no leader.";
+    LogMoveFailed "logMoveFailed" Warning false "A replica could not be moved to another log directory of its broker.";
+    LogMoved "logMoved" Info false "A replica was moved to another log directory of its broker.";
     LogOffline "logOffline" Error false "The log of a replica cannot be opened.";
     LogRepaired "logRepaired" Warning false "Incomplete records at the end of a replica's log were truncated at startup.";
     LogSetAside "logSetAside" Warning false "A broker set a stray log aside because it is not a replica of that partition.";

@@ -7,8 +7,10 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use balance::settings::{LEAVING_KEY, LEAVING_RATE_KEY};
 use config::security_keys::dynamic_listener_of;
 use metadata::ConfigResourceType;
+use metadata::feature::RaudalVersion;
 use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::encode_body;
@@ -22,6 +24,7 @@ use super::describe_configs::{self, BROKER_LOGGER, check_broker_id};
 use super::forward::on_behalf;
 use super::partial_forward::{PartialForward, forward_rest, forward_rest_later};
 use crate::access::dynamic_security::{self, SecurityConfigs};
+use crate::directory_moves::cordon::{self, CORDONED_KEY};
 use crate::executor::workers::run_blocking;
 use crate::loggers::RuntimeLoggerManager;
 
@@ -178,9 +181,19 @@ fn handle<R: Alter>(
 where
     R::Response: Send,
 {
-    results.extend(take_refused(&mut request, |kind, name| {
-        check(kind, name, ctx.state.node_id())?;
-        check_access(ctx, kind, name)
+    let has_balancer = RaudalVersion::of(&ctx.image()).has_balancer();
+    results.extend(take_refused_resources(&mut request, |resource| {
+        let (kind, name) = R::named(resource);
+        if !(has_balancer && is_for_controller::<R>(resource)) {
+            check(kind, name, ctx.state.node_id())?;
+        }
+        check_access(ctx, kind, name)?;
+        let cordons = R::changes(resource)
+            .filter(|(key, _)| *key == CORDONED_KEY && is_one_broker(kind, name));
+        cordons
+            .filter_map(|(_, value)| value)
+            .try_for_each(|value| cordon::validate(value, &ctx.state.config.log_dirs))
+            .map_err(|message| (ErrorCode::InvalidRequest, message))
     }));
     let config = Arc::clone(&ctx.state.config);
     let current = dynamic_security::configs(&config, &ctx.image());
@@ -208,6 +221,14 @@ where
         }
         Some((forward, results))
     })
+}
+
+/// Whether only the controller reads the changed keys. Any broker forwards those, so that they can be set for a dead one.
+fn is_for_controller<R: Alter>(resource: &R::Resource) -> bool {
+    const KEYS: [&str; 3] = [metadata::BROKER_DRAIN, LEAVING_KEY, LEAVING_RATE_KEY];
+    !R::REPLACES_ALL
+        && R::changes(resource).next().is_some()
+        && R::changes(resource).all(|(key, _)| KEYS.contains(&key))
 }
 
 pub(super) const fn is_one_broker(kind: i8, name: &str) -> bool {
@@ -248,11 +269,20 @@ fn take_refused<R: Alter>(
     request: &mut R,
     check: impl Fn(i8, &str) -> Result<(), (ErrorCode, String)>,
 ) -> Vec<R::Result> {
+    take_refused_resources(request, |resource| {
+        let (kind, name) = R::named(resource);
+        check(kind, name)
+    })
+}
+
+fn take_refused_resources<R: Alter>(
+    request: &mut R,
+    check: impl Fn(&R::Resource) -> Result<(), (ErrorCode, String)>,
+) -> Vec<R::Result> {
     let all = std::mem::take(request.resources());
     let mut refused = Vec::new();
     for resource in all {
-        let (kind, name) = R::named(&resource);
-        match check(kind, name) {
+        match check(&resource) {
             Ok(()) => request.resources().push(resource),
             Err((code, message)) => refused.push(R::refused(resource, code, message.into())),
         }

@@ -1,7 +1,6 @@
 //! `DescribeLogDirs` (35): what lies on this broker's disks.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::Arc;
 
 use net::server::ServiceReply;
@@ -12,9 +11,11 @@ use protocol::messages::describe_log_dirs::{
 };
 use security::acl::Operation;
 use storage::{DirectorySize, PartitionSize};
-use types::{ErrorCode, Offset, TopicPartition};
+use types::{DirectoryId, ErrorCode, Offset, TopicPartition};
 
 use super::RequestContext;
+use crate::directory_moves::cordon::{absolute, cordoned_ids};
+use crate::state::BrokerState;
 
 /// Sizes are asked of the file system, so a worker does it.
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeLogDirsRequest) -> ServiceReply {
@@ -27,8 +28,12 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeLogDirsRequest) 
             let partition = state.partitions.get_by_name(&it.topic, it.partition)?;
             Some(partition.high_watermark())
         };
+        // Listed first, so that a move that ends meanwhile is not taken for cancelled.
+        let futures = future_logs(&state);
         response(
             state.log_dirs.sizes(),
+            futures,
+            &cordoned_ids(&state, &state.image()),
             &Wanted::of(request.topics),
             &committed,
         )
@@ -41,6 +46,38 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeLogDirsRequest) 
             .await
             .unwrap_or_else(|_| error(ErrorCode::UnknownServerError))
     })
+}
+
+/// The future logs by directory and partition.
+type FutureLogs = BTreeMap<DirectoryId, BTreeMap<TopicPartition, DescribeLogDirsPartition>>;
+
+/// Moves copy bytes instead of records, so the lag is estimated from the share of the bytes that is left.
+fn future_logs(state: &BrokerState) -> FutureLogs {
+    let mut futures = FutureLogs::new();
+    for queued in state.directory_moves.all() {
+        if state.is_on_failed_disk(&queued.partition) {
+            continue;
+        }
+        let (name, log) = (
+            queued.partition.topic_partition(),
+            queued.partition.log().lock(),
+        );
+        let (size, copied) = (log.size_bytes(), queued.copied_bytes());
+        let offsets = log.log_end_offset().abs_diff(log.log_start_offset());
+        let lag = (u128::from(offsets) * u128::from(size.saturating_sub(copied)))
+            .div_ceil(size.max(1).into());
+        let future = DescribeLogDirsPartition {
+            partition_index: name.partition,
+            partition_size: i64::try_from(copied).unwrap_or(i64::MAX),
+            offset_lag: i64::try_from(lag).unwrap_or(i64::MAX),
+            is_future_key: true,
+        };
+        futures
+            .entry(queued.target)
+            .or_default()
+            .insert(name.clone(), future);
+    }
+    futures
 }
 
 /// The code can be said from version 3 on only.
@@ -84,11 +121,13 @@ impl Wanted {
 
 fn response(
     directories: Vec<DirectorySize>,
+    mut futures: FutureLogs,
+    cordoned: &[DirectoryId],
     wanted: &Wanted,
     high_watermark: &dyn Fn(&TopicPartition) -> Option<Offset>,
 ) -> DescribeLogDirsResponse {
     let result = |directory: DirectorySize| {
-        let log_dir = absolute(&directory.status.path);
+        let log_dir = Str::from(absolute(&directory.status.path).display().to_string());
         if directory.status.offline.is_some() {
             return DescribeLogDirsResult {
                 error_code: ErrorCode::KafkaStorageError.to_wire(),
@@ -97,14 +136,18 @@ fn response(
             };
         }
         let mut topics: BTreeMap<Arc<str>, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
+        let mut logs = futures
+            .remove(&directory.status.directory_id)
+            .unwrap_or_default();
+        logs.retain(|name, _| wanted.has(name));
         for size in directory.partitions {
             if wanted.has(&size.topic_partition) {
                 let listed = listed(&size, high_watermark(&size.topic_partition));
-                topics
-                    .entry(size.topic_partition.topic)
-                    .or_default()
-                    .push(listed);
+                logs.insert(size.topic_partition, listed);
             }
+        }
+        for (name, listed) in logs {
+            topics.entry(name.topic).or_default().push(listed);
         }
         DescribeLogDirsResult {
             error_code: ErrorCode::None.to_wire(),
@@ -112,7 +155,7 @@ fn response(
             topics: topics.into_iter().map(topic).collect(),
             total_bytes: directory.total_bytes,
             usable_bytes: directory.usable_bytes,
-            is_cordoned: false,
+            is_cordoned: cordoned.contains(&directory.status.directory_id),
         }
     };
     DescribeLogDirsResponse {
@@ -132,26 +175,16 @@ fn listed(size: &PartitionSize, high_watermark: Option<Offset>) -> DescribeLogDi
     }
 }
 
-fn topic(
-    (name, mut partitions): (Arc<str>, Vec<DescribeLogDirsPartition>),
-) -> DescribeLogDirsTopic {
-    partitions.sort_unstable_by_key(|partition| partition.partition_index);
+fn topic((name, partitions): (Arc<str>, Vec<DescribeLogDirsPartition>)) -> DescribeLogDirsTopic {
     DescribeLogDirsTopic {
         name: name.as_ref().into(),
         partitions,
     }
 }
 
-fn absolute(path: &Path) -> Str {
-    let absolute = std::path::absolute(path);
-    let path = absolute.as_deref().unwrap_or(path);
-    path.to_string_lossy().as_ref().into()
-}
-
 #[cfg(test)]
 mod tests {
     use storage::DirStatus;
-    use types::DirectoryId;
 
     use super::*;
     use crate::api::testing;
@@ -180,7 +213,7 @@ mod tests {
             directory("/b", Some("gone"), &[("u", 0)]),
             directory("c", None, &[]),
         ];
-        let response = response(directories, wanted, &|partition| {
+        let response = response(directories, FutureLogs::new(), &[], wanted, &|partition| {
             (&*partition.topic == "t").then_some(12)
         });
         for version in 1..=5 {

@@ -7,6 +7,7 @@
 
 mod acls;
 mod alter_configs;
+mod alter_replica_log_dirs;
 mod api_versions;
 mod ask;
 mod auto_create;
@@ -98,6 +99,7 @@ apis! {
         AddPartitionsToTxn => transaction::add::partitions,
         ApiVersions => api_versions::handle,
         AlterConfigs => alter_configs::handle_legacy,
+        AlterReplicaLogDirs => alter_replica_log_dirs::handle,
         AlterShareGroupOffsets => group::share_offsets::alter,
         ConsumerGroupDescribe => group::consumer_group_describe::handle,
         ConsumerGroupHeartbeat => group::consumer_group_heartbeat::handle,

@@ -1,9 +1,10 @@
-//! The threads that maintain the logs while the broker runs: the log cleaner, the flusher and housekeeping.
+//! The threads that maintain the logs while the broker runs: the log cleaner, the flusher, the movers and housekeeping.
 //! [`crate::executor`] lists all threads of the broker.
 
 pub(crate) mod cleaner;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
+mod movers;
 
 use std::io;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use std::thread::JoinHandle;
 use self::cleaner::LogCleanerThreads;
 use self::flusher::LogFlusherThreads;
 use self::housekeeping::HousekeepingThreads;
+use self::movers::ReplicaMoverThreads;
 use crate::error::BrokerError;
 use crate::executor::threads::ThreadFailureHandler;
 use crate::lifecycle::heartbeat::BrokerLifecycleState;
@@ -24,6 +26,7 @@ pub(crate) struct BackgroundThreads {
     housekeeping: HousekeepingThreads,
     cleaner: LogCleanerThreads,
     flusher: LogFlusherThreads,
+    movers: ReplicaMoverThreads,
 }
 
 impl BackgroundThreads {
@@ -41,6 +44,7 @@ impl BackgroundThreads {
             housekeeping: HousekeepingThreads::start(state, lifecycle_state, &on_failure)?,
             cleaner: LogCleanerThreads::start(state, on_failure.clone())?,
             flusher: LogFlusherThreads::start(state, &on_failure)?,
+            movers: ReplicaMoverThreads::start(state, &on_failure)?,
         })
     }
 
@@ -49,6 +53,7 @@ impl BackgroundThreads {
         let mut threads = self.cleaner.stop();
         threads.extend(self.housekeeping.stop());
         threads.extend(self.flusher.stop());
+        threads.extend(self.movers.stop());
         threads
     }
 }

@@ -12,6 +12,7 @@
 //!  telemetry      1, started when needed                 reading the metrics that clients push
 //!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
 //!  cleaner        log.cleaner.threads                    compaction
+//!  mover          one per directory, if several          copying replicas into that directory
 //!  housekeeping   one per directory, and one more        flushes, retention, checkpoints, failed disks
 //! ```
 //!

@@ -18,6 +18,7 @@ use tracing::{debug, warn};
 use types::{DirectoryId, ErrorCode};
 
 use super::liveness::LoopLivenessProbe;
+use crate::directory_moves::cordon::cordoned_ids;
 use crate::error::BrokerError;
 use crate::state::BrokerState;
 
@@ -127,6 +128,7 @@ impl BrokerLifecycleState {
                 .wants_fencing(&state.image(), state.node_id()),
             want_shutdown: words.want_shutdown,
             offline_log_dirs: words.offline_log_dirs.clone(),
+            cordoned_log_dirs: cordoned_ids(state, &state.image()),
             image_hash: words.image_hash.take(),
         }
     }

@@ -165,6 +165,7 @@ mod tests {
             fenced: Some(true),
             in_controlled_shutdown: None,
             log_dirs: None,
+            cordoned_log_dirs: None,
         };
         image_with(vec![fence.into()])
     }

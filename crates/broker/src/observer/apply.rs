@@ -21,6 +21,8 @@ use metadata::{ChangeKind, ConfigResourceType, MetadataDelta, MetadataImage, Top
 use tracing::{error, info, warn};
 use types::{DirectoryId, NodeId, PartitionIndex, TopicId, TopicPartition};
 
+use crate::directory_moves::cordon::cordoned_ids;
+use crate::directory_moves::resume_for_operator;
 use crate::partition::{
     BrokerTopicSettings, EpochWrite, LocalPartitionAssignment, Partition, PartitionDeps,
     ReplicaNodeList, TopicSettings,
@@ -62,6 +64,7 @@ impl BrokerState {
             }
         }
         self.apply_tiered_states(&image, delta);
+        self.log_dirs.set_cordoned(&cordoned_ids(self, &image));
         self.assign_partitions(&image, delta, &mut touched);
         self.apply_configs(&image, delta);
         let before = Arc::clone(&self.image());
@@ -174,13 +177,7 @@ impl BrokerState {
             }
             return;
         }
-        let directory = self.log_dirs.directory_of(partition.topic_partition());
-        if let Some(directory) = directory
-            && directory != registration.directory_of(local)
-        {
-            let directories = &self.replication.directories;
-            directories.add(topic.id(), index, directory);
-        }
+        self.reconcile_directory(&partition, registration.directory_of(local));
         let replica_count = registration.replication_factor();
         let assignment = LocalPartitionAssignment {
             local,
@@ -211,6 +208,49 @@ impl BrokerState {
         }
     }
 
+    fn reconcile_directory(&self, partition: &Partition, assigned: DirectoryId) {
+        let name = partition.topic_partition();
+        match self.log_dirs.directory_of(name) {
+            Some(actual) if actual == assigned => self.log_dirs.confirm_directory(name, assigned),
+            Some(actual) => self
+                .replication
+                .directories
+                .add(partition.key(), actual, false),
+            None => {}
+        }
+    }
+
+    /// Whether the log has left its assigned directory for one in which it could not be opened. The controller is then
+    /// told of the move, and takes the replica out of service if that directory is offline.
+    fn is_moved_away(
+        &self,
+        topic_id: TopicId,
+        name: &TopicPartition,
+        assigned: DirectoryId,
+    ) -> bool {
+        let target = self.log_dirs.moved_to(name, assigned);
+        let Some(target) = target.filter(|_| self.log_dirs.log(name).is_none()) else {
+            return false;
+        };
+        error!(partition = %name, directory = %target, "the replica has moved to a log directory that is not available");
+        self.replication
+            .directories
+            .add((topic_id, name.partition), target, false);
+        true
+    }
+
+    /// The directory that an operator chose before the replica was here, if it still accepts replicas.
+    fn take_preferred_directory(
+        &self,
+        image: &MetadataImage,
+        name: &TopicPartition,
+    ) -> Option<DirectoryId> {
+        let preferred = self.directory_moves.take_preference(name)?;
+        let mut dirs = self.log_dirs.status().into_iter();
+        let is_online = dirs.any(|dir| dir.directory_id == preferred && dir.offline.is_none());
+        (is_online && !cordoned_ids(self, image).contains(&preferred)).then_some(preferred)
+    }
+
     /// The replica; its log is created if there is none. `None` if that fails: requests for it are then
     /// answered with a storage error.
     fn get_or_create(
@@ -226,6 +266,10 @@ impl BrokerState {
         }
         let topic_partition = TopicPartition::new(Arc::clone(topic.name()), index);
         let registration = topic.partition(index)?;
+        let directory = registration.directory_of(local);
+        if self.is_moved_away(topic.id(), &topic_partition, directory) {
+            return None;
+        }
         let follows = registration.leader.is_some_and(|leader| leader != local);
         if !follows
             && registration.replicas.len() > 1
@@ -240,9 +284,9 @@ impl BrokerState {
             self.failed_partitions.add((topic.id(), index));
             return None;
         }
-        let directory = registration.directory_of(local);
+        let preferred = self.take_preferred_directory(image, &topic_partition);
         let directory = match self.place_for(directory) {
-            Ok(directory) => directory,
+            Ok(directory) => directory.or(preferred),
             Err(offline) => {
                 error!(partition = %topic_partition, %directory, offline, "the replica may be on a disk that failed");
                 return None;
@@ -288,6 +332,9 @@ impl BrokerState {
         let partition = Arc::new(partition);
         self.tell_of_missing(&partition, &partition.missing());
         self.partitions.insert(Arc::clone(&partition));
+        if let Some(preferred) = preferred {
+            resume_for_operator(self, partition.topic_partition(), preferred);
+        }
         Some(partition)
     }
 

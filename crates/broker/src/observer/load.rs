@@ -12,6 +12,7 @@ use storage::{LoadDecision, RestartKind};
 use tracing::{error, info, warn};
 use types::DirectoryId;
 
+use crate::directory_moves::resume_for_operator;
 use crate::error::BrokerError;
 use crate::local_events;
 use crate::state::BrokerState;
@@ -93,6 +94,9 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     }
     let delta = MetadataDelta::between(&MetadataImage::empty(), &image);
     state.apply(image, &delta);
+    for (name, target) in &report.interrupted_moves {
+        resume_for_operator(state, name, *target);
+    }
     if state
         .log_dirs
         .status()

@@ -21,6 +21,7 @@ use rpc::client::{MetadataTail, TailEvent};
 use tokio_util::sync::CancellationToken;
 use types::BrokerEpoch;
 
+use crate::directory_moves::cordon::cordoned_ids;
 use crate::error::BrokerError;
 use crate::executor::workers::run_blocking;
 use crate::lifecycle::heartbeat::BrokerLifecycleState;
@@ -98,9 +99,11 @@ impl BrokerMetadataObserver {
                 continue;
             }
             let somebody_leaves = image.brokers().any(|it| it.in_controlled_shutdown);
+            let changes_cordon =
+                cordoned_ids(&state, &image) != cordoned_ids(&state, &state.image());
             run_blocking(move || state.apply(image, &delta)).await?;
-            if somebody_leaves {
-                // It waits until everybody has seen who leads in its place.
+            if somebody_leaves || changes_cordon {
+                // A stopping broker waits until everybody has seen who leads in its place.
                 self.lifecycle_state.beat_now();
             }
         }

@@ -127,7 +127,7 @@ impl Partition {
     /// Asks for the log start offset to be written down, if it is beyond what a restart keeps.
     pub(super) fn keep_start(&self, state: &mut State, log: &Log) {
         if state.kept_start.look(log.log_start_offset()) {
-            self.shared.sync_queue.push_log_start(self.key());
+            self.sync_queue.load().push_log_start(self.key());
         }
     }
 

@@ -74,8 +74,8 @@ impl Partition {
             return;
         };
         match ask {
-            SyncUrgency::Now => self.shared.sync_queue.push(self.key()),
-            SyncUrgency::Within(delay) => self.shared.sync_queue.push_later(self.key(), delay),
+            SyncUrgency::Now => self.sync_queue.load().push(self.key()),
+            SyncUrgency::Within(delay) => self.sync_queue.load().push_later(self.key(), delay),
         }
     }
 

@@ -160,6 +160,7 @@ impl Partition {
             state.health.is_unfit |= self.is_unfit_after(&error);
             return Err(append_failure(error));
         }
+        self.load.bytes_in.add_len(len);
         self.traffic().on_appended_as_follower(len);
         state.watchers.on_append(len);
         state.on_offsets(session, offsets, &mut log)?;

@@ -90,6 +90,9 @@ pub(crate) struct Partition {
     log: SharedLog,
     settings: ArcSwap<TopicSettings>,
     tiered_state: ArcSwapOption<TieredState>,
+    /// The queue of the log's current directory.
+    sync_queue: ArcSwap<SyncQueue>,
+    load: traffic::PartitionTraffic,
     shared: PartitionDeps,
     state: Mutex<State>,
 }
@@ -99,7 +102,7 @@ pub(crate) struct Partition {
 pub(crate) struct PartitionDeps {
     pub(crate) tail_budget: Arc<TailBudget>,
     pub(crate) disk_space: Arc<DiskSpace>,
-    /// Where partitions of the same log directory wait to be synced.
+    /// The sync queue of the directory in which the log was opened.
     pub(crate) sync_queue: Arc<SyncQueue>,
     /// The partitions whose ISR may change by time alone. The periodic ISR check covers these.
     pub(crate) isr_watch: Arc<IsrWatch>,
@@ -189,6 +192,8 @@ impl Partition {
             log,
             settings: ArcSwap::new(settings),
             tiered_state: ArcSwapOption::empty(),
+            sync_queue: ArcSwap::new(Arc::clone(&shared.sync_queue)),
+            load: traffic::PartitionTraffic::default(),
             shared,
             state: Mutex::new(state),
         }
@@ -223,6 +228,11 @@ impl Partition {
     /// What this replica knows of the high watermark, for its checkpoint.
     pub(crate) fn high_watermark(&self) -> Offset {
         self.state.lock().replica.high_watermark()
+    }
+
+    /// The log has moved to the directory with this queue.
+    pub(crate) fn set_sync_queue(&self, sync_queue: Arc<SyncQueue>) {
+        self.sync_queue.store(sync_queue);
     }
 
     /// The topic's configuration changed.

@@ -183,6 +183,7 @@ impl Partition {
         drop(state);
         effects.carry_out();
         if is_new {
+            self.load.bytes_in.add_len(batch.bytes().len());
             let record_count = batch.header().record_count;
             self.traffic()
                 .on_appended(record_count, batch.bytes().len());

@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
-use types::{DirectoryId, PartitionIndex, TopicId};
+use types::DirectoryId;
 
 use crate::error::BrokerError;
 use crate::state::BrokerState;
@@ -78,28 +78,31 @@ async fn assign(state: &BrokerState, assignments: &[DirectoryAssignment]) {
 /// The assignments that the controller does not know yet. Bounded by the number of replicas.
 #[derive(Debug, Default)]
 pub(crate) struct DirectoryQueue {
-    directories: Mutex<BTreeMap<PartitionKey, DirectoryId>>,
+    directories: Mutex<BTreeMap<PartitionKey, DirectoryAssignment>>,
     news: Notify,
 }
 
 impl DirectoryQueue {
-    /// The replica lives in that directory, and the metadata do not say so.
-    pub(crate) fn add(&self, topic_id: TopicId, index: PartitionIndex, directory: DirectoryId) {
+    /// The replica lives in that directory, and the metadata may not say so. `pins` is set if an operator chose it.
+    pub(crate) fn add(&self, key: PartitionKey, directory: DirectoryId, pins: bool) {
         let mut directories = self.directories.lock();
-        directories.insert((topic_id, index), directory);
+        let pins = pins || directories.get(&key).is_some_and(|queued| queued.pins);
+        let (topic_id, index) = key;
+        directories.insert(
+            key,
+            DirectoryAssignment {
+                topic_id,
+                index,
+                directory,
+                pins,
+            },
+        );
         drop(directories);
         self.news.notify_one();
     }
 
-    fn take(&self) -> Vec<DirectoryAssignment> {
+    pub(crate) fn take(&self) -> Vec<DirectoryAssignment> {
         let directories = std::mem::take(&mut *self.directories.lock());
-        let assignments = directories.into_iter();
-        assignments
-            .map(|((topic_id, index), directory)| DirectoryAssignment {
-                topic_id,
-                index,
-                directory,
-            })
-            .collect()
+        directories.into_values().collect()
     }
 }

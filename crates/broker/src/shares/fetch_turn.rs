@@ -308,7 +308,6 @@ impl FetchTurn {
         state.shares.counters.acquired.add(count.unsigned_abs());
         share
             .partition
-            .traffic()
             .on_fetched(slices.iter().map(Bytes::len).sum());
         TurnOutcome::Acquired(AcquiredBatches { ranges, slices })
     }

@@ -4,11 +4,13 @@ mod absent;
 mod access;
 mod admission;
 mod audit;
+mod balancer;
 mod between_images;
 mod cleaner;
 mod client_metrics;
 mod coordinators;
 mod deletion;
+mod directory_moves;
 mod failed_disk;
 mod fairness;
 mod fetch;
@@ -252,12 +254,16 @@ fn options(
         disk: Arc::new(disk.clone()),
         clock: clock.clone(),
     };
+    let config = Arc::new(server_config(properties));
     let dirs = LogDirsOptions {
-        paths: vec![PathBuf::from("/data")],
+        paths: config.log_dirs.clone(),
         cluster_id: "cluster".to_owned(),
         node_id: NodeId(1),
         recovery_threads_per_dir: 1,
-        new_directory_ids: vec![DirectoryId(Uuid::from_bytes([9; 16]))],
+        new_directory_ids: (9..)
+            .take(config.log_dirs.len())
+            .map(|byte| DirectoryId(Uuid::from_bytes([byte; 16])))
+            .collect(),
         foreign_names: Vec::new(),
     };
     let log_dirs = LogDirs::open(dirs, deps).expect("an empty disk");
@@ -267,7 +273,7 @@ fn options(
         connector,
     };
     BrokerOptions {
-        config: Arc::new(server_config(properties)),
+        config,
         cluster_id: Some("cluster".to_owned()),
         log_dirs: Arc::new(log_dirs),
         controllers: ControllerClient::new(vec![endpoint], ClientConfig::default()),

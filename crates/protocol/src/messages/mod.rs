@@ -8,6 +8,7 @@ pub mod add_raft_voter;
 pub mod alter_client_quotas;
 pub mod alter_configs;
 pub mod alter_partition_reassignments;
+pub mod alter_replica_log_dirs;
 pub mod alter_share_group_offsets;
 pub mod alter_user_scram_credentials;
 pub mod api_versions;
@@ -117,6 +118,7 @@ macro_rules! for_each_api {
             (DeleteAcls, delete_acls, DeleteAclsRequest, DeleteAclsResponse)
             (DescribeConfigs, describe_configs, DescribeConfigsRequest, DescribeConfigsResponse)
             (AlterConfigs, alter_configs, AlterConfigsRequest, AlterConfigsResponse)
+            (AlterReplicaLogDirs, alter_replica_log_dirs, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse)
             (DescribeLogDirs, describe_log_dirs, DescribeLogDirsRequest, DescribeLogDirsResponse)
             (SaslAuthenticate, sasl_authenticate, SaslAuthenticateRequest, SaslAuthenticateResponse)
             (CreatePartitions, create_partitions, CreatePartitionsRequest, CreatePartitionsResponse)
