@@ -16,10 +16,10 @@ use protocol::messages::incremental_alter_configs::{
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use protocol::{Request, Str, frame};
 use rpc::ForwardRequest;
-use types::PartitionIndex;
+use types::{NodeId, PartitionIndex};
 
 use crate::group::{OFFSETS, READ, READ_PARTITIONS};
-use crate::plan::topic_name;
+use crate::plan::{FIRST_WIDE_TOPIC, topic_name};
 use crate::transaction::{OUTPUT, TRANSACTIONS};
 
 /// An action of an administrator.
@@ -33,6 +33,8 @@ pub enum AdminAction {
     Reassign(u8, PartitionIndex, Option<Vec<i32>>),
     /// Sets a topic's `min.insync.replicas`.
     SetMinIsr(u8, u8),
+    /// Sets a boolean config of a broker.
+    SetBrokerFlag(NodeId, &'static str, bool),
     /// Sets the level of `transaction.version`.
     SetTransactionVersion(i16),
     /// Elects the preferred leaders.
@@ -43,6 +45,8 @@ pub enum AdminAction {
 
 /// How long the tools wait, in milliseconds.
 const TIMEOUT_MS: i32 = 30_000;
+const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
 const MIN_ISR: &str = "min.insync.replicas";
 
 /// The request, as a broker forwards it.
@@ -63,28 +67,16 @@ pub fn request(admin: &AdminAction) -> ForwardRequest {
         }),
         AdminAction::Reassign(topic, index, targets) => {
             forward(&AlterPartitionReassignmentsRequest {
-                topics: vec![ReassignableTopic {
-                    name: name(topic),
-                    partitions: vec![ReassignablePartition {
-                        partition_index: *index,
-                        replicas: targets.clone(),
-                    }],
-                }],
+                topics: vec![reassignment(&topic_name(*topic), *index, targets.clone())],
                 ..AlterPartitionReassignmentsRequest::default()
             })
         }
-        AdminAction::SetMinIsr(topic, min_isr) => forward(&IncrementalAlterConfigsRequest {
-            resources: vec![AlterConfigsResource {
-                resource_type: 2,
-                resource_name: name(topic),
-                configs: vec![AlterableConfig {
-                    name: Str::from(MIN_ISR),
-                    config_operation: 0,
-                    value: Some(Str::from(min_isr.to_string())),
-                }],
-            }],
-            validate_only: false,
-        }),
+        AdminAction::SetMinIsr(topic, min_isr) => {
+            set_config(TOPIC_RESOURCE, name(topic), MIN_ISR, min_isr)
+        }
+        AdminAction::SetBrokerFlag(node, key, value) => {
+            set_config(BROKER_RESOURCE, Str::from(node.to_string()), key, value)
+        }
         AdminAction::SetTransactionVersion(level) => forward(&UpdateFeaturesRequest {
             feature_updates: vec![FeatureUpdateKey {
                 feature: Str::from(TRANSACTION_VERSION),
@@ -98,6 +90,41 @@ pub fn request(admin: &AdminAction) -> ForwardRequest {
         AdminAction::Elect => elect(LeaderElectionType::Preferred),
         AdminAction::ElectUncleanly => elect(LeaderElectionType::Unclean),
     }
+}
+
+/// The entry of a request that reassigns one partition. `None` cancels.
+pub(crate) fn reassignment(
+    topic: &str,
+    partition_index: PartitionIndex,
+    replicas: Option<Vec<i32>>,
+) -> ReassignableTopic {
+    ReassignableTopic {
+        name: Str::from(topic),
+        partitions: vec![ReassignablePartition {
+            partition_index,
+            replicas,
+        }],
+    }
+}
+
+fn set_config(
+    resource_type: i8,
+    resource_name: Str,
+    key: &str,
+    value: &impl ToString,
+) -> ForwardRequest {
+    forward(&IncrementalAlterConfigsRequest {
+        resources: vec![AlterConfigsResource {
+            resource_type,
+            resource_name,
+            configs: vec![AlterableConfig {
+                name: Str::from(key),
+                config_operation: 0,
+                value: Some(Str::from(value.to_string())),
+            }],
+        }],
+        validate_only: false,
+    })
 }
 
 fn elect(election: LeaderElectionType) -> ForwardRequest {
@@ -122,6 +149,7 @@ fn create(name: Str, topic: u8, factor: u8, min_isr: u8) -> CreateTopicsRequest 
             num_partitions: match topic {
                 READ => READ_PARTITIONS,
                 OFFSETS | TRANSACTIONS | OUTPUT => 2,
+                FIRST_WIDE_TOPIC.. => 4,
                 _ => 1 + i32::from(topic % 2),
             },
             replication_factor: i16::from(factor),

@@ -69,6 +69,8 @@ pub enum SimTimer {
     Register,
     /// A broker sends a heartbeat.
     Heartbeat,
+    /// A broker sends a load report.
+    ReportLoad,
     /// A broker asks for metadata again.
     Tail,
     /// A broker applies the metadata that it has received.

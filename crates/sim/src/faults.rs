@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use balance::balancer::BalanceProposal;
 use types::NodeId;
 
 use crate::admin::{self, AdminAction};
@@ -9,7 +10,7 @@ use crate::broker::machine::SimMachine;
 use crate::event::SimEvent;
 use crate::message::{SimControllerRequest, SimMessage};
 use crate::net::is_controller;
-use crate::plan::{SimFault, topic_name};
+use crate::plan::{FAULTS_END, MoveInterference, OutageKind, SimFault, topic_name, topic_number};
 use crate::quorum::SimRaftRole;
 use crate::quorum::store::SimQuorumStore;
 use crate::random::ms;
@@ -139,7 +140,97 @@ impl SimWorld {
                 index,
                 share,
             } => self.delete_records(topic, index, share),
+            SimFault::Join { node } => {
+                self.absent.remove(&node);
+                self.queue.push(self.now, SimEvent::Start(node));
+            }
+            SimFault::Outage { node, kind } => self.begin_outage(node, kind),
+            SimFault::SetBrokerFlag { node, key, value } => {
+                self.ask_admin(AdminAction::SetBrokerFlag(node, key, value));
+            }
+            SimFault::AtNextMove(interference) => self.interferences.push(interference),
         }
+    }
+
+    /// Adds a fault whose time or nodes depend on the course of the run.
+    pub fn schedule_fault(&mut self, delay: Duration, fault: SimFault) {
+        self.queue
+            .push(self.now + delay, SimEvent::Fault(self.plan.faults.len()));
+        self.plan.faults.push((self.now + delay, fault));
+    }
+
+    /// Aims the waiting interferences at the moves that `controller` will submit after `delay`.
+    pub fn interfere(
+        &mut self,
+        controller: NodeId,
+        proposals: &[BalanceProposal],
+        delay: Duration,
+    ) {
+        if self.now >= FAULTS_END {
+            return;
+        }
+        for proposal in proposals {
+            if let Some(fault) = self.take_interference(controller, proposal) {
+                let delay = self
+                    .random
+                    .duration(delay / 2, delay + self.plan.latency_max * 4 + ms(10));
+                self.schedule_fault(delay, fault);
+            }
+        }
+    }
+
+    fn take_interference(
+        &mut self,
+        controller: NodeId,
+        proposal: &BalanceProposal,
+    ) -> Option<SimFault> {
+        let (topic, index) = proposal.partition;
+        let topic = self.truth.newest.topic_by_id(topic)?;
+        let leader = topic.partition(index)?.leader?;
+        let (target, _) = *proposal.directories.first()?;
+        let down = ms(900);
+        Some(match self.interferences.pop()? {
+            MoveInterference::LoseTarget => SimFault::Outage {
+                node: target,
+                kind: OutageKind::Crash,
+            },
+            MoveInterference::CutTarget => SimFault::Cut {
+                from: leader,
+                to: target,
+                both_ways: true,
+                lasts: ms(3000),
+            },
+            MoveInterference::KillLeader => SimFault::Kill { node: leader, down },
+            MoveInterference::KillController => SimFault::Kill {
+                node: controller,
+                down,
+            },
+            MoveInterference::Reassign => SimFault::Reassign {
+                topic: topic_number(topic.name()),
+                index,
+                from: *self.random.of(&[0, 1, 2, 3]),
+                count: 3,
+            },
+        })
+    }
+
+    fn begin_outage(&mut self, node: NodeId, kind: OutageKind) {
+        self.absent.insert(node);
+        let down = Duration::ZERO;
+        let is_registered = self
+            .brokers
+            .get(&node)
+            .is_some_and(|broker| broker.epoch.is_some());
+        if kind == OutageKind::Shutdown && is_registered {
+            return self.on_fault(SimFault::Shutdown { node, down });
+        }
+        if kind == OutageKind::Silence {
+            self.on_fault(SimFault::Isolate {
+                node,
+                lasts: self.plan.session_timeout * 2,
+            });
+        }
+        self.kill(node, down);
     }
 
     fn kill(&mut self, node: NodeId, down: Duration) {

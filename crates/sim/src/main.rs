@@ -54,6 +54,8 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
             "--recovery" => arguments.options.scene = SimScene::Recovery,
             "--shares" => arguments.options.scene = SimScene::Shares,
             "--tiering" => arguments.options.scene = SimScene::Tiering,
+            "--balance" => arguments.options.scene = SimScene::Balance,
+            "--whatif" => arguments.options.scene = SimScene::WhatIf,
             "--mutants" => arguments.all_mutants = true,
             "--seed" => arguments.seed = Some(number(&value()?)?),
             "--runs" => arguments.runs = Some(number(&value()?)?),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use balance::load::LoadReport;
 use coordinator::GroupRequest;
 use metadata::MetadataRecord;
 use rpc::{
@@ -38,6 +39,10 @@ pub enum SimMessage {
     Entries(Offset, Vec<SimMetadataEntry>),
     /// The image at that offset, as records.
     Snapshot(Offset, Arc<[MetadataRecord]>),
+    /// A broker's load report.
+    Load(Box<LoadReport>),
+    /// The controller has ignored a load report, and needs a full one.
+    WantsFullLoad,
     /// A Raft message between controllers.
     Raft(SimRaftMessage),
     /// A produce request.

@@ -76,11 +76,21 @@ pub enum ModelMutant {
     TopicNameTakenOver,
     /// A new leader reads the state of a share partition without storing its leader epoch.
     ShareReadDoesNotFence,
+    /// The balancer plans as if its ongoing moves had not started.
+    OngoingMovesNotCounted,
+    /// A proposal is accepted although its partition has changed since the round.
+    StaleProposalAccepted,
+    /// Dead brokers are healed around, however many are down.
+    NoStormGuard,
+    /// The balancer cancels an operator's reassignment whose target is down.
+    OperatorMoveCancelled,
+    /// A forecast assumes that all voters are alive.
+    ForecastCountsDeadVoters,
 }
 
 impl ModelMutant {
     /// All of them.
-    pub const ALL: [Self; 33] = [
+    pub const ALL: [Self; 38] = [
         Self::AckBeforeWrite,
         Self::EpochsNotTruncated,
         Self::ProducersNotRolledBack,
@@ -114,6 +124,11 @@ impl ModelMutant {
         Self::LateRecordOfFirstProtocol,
         Self::TopicNameTakenOver,
         Self::ShareReadDoesNotFence,
+        Self::OngoingMovesNotCounted,
+        Self::StaleProposalAccepted,
+        Self::NoStormGuard,
+        Self::OperatorMoveCancelled,
+        Self::ForecastCountsDeadVoters,
     ];
 
     /// Those that only transactions suffer from.
@@ -158,6 +173,13 @@ impl Mutant {
             Self::Product(name) if name.starts_with("delivery::") => SimScene::Shares,
             Self::Product(name) if name.starts_with("tiering::") => SimScene::Tiering,
             Self::Glue(ModelMutant::ShareReadDoesNotFence) => SimScene::Shares,
+            Self::Glue(
+                ModelMutant::OngoingMovesNotCounted
+                | ModelMutant::StaleProposalAccepted
+                | ModelMutant::NoStormGuard
+                | ModelMutant::OperatorMoveCancelled,
+            ) => SimScene::Balance,
+            Self::Glue(ModelMutant::ForecastCountsDeadVoters) => SimScene::WhatIf,
             Self::Glue(mutant) if ModelMutant::OF_TRANSACTIONS.contains(&mutant) => {
                 SimScene::Transactions
             }

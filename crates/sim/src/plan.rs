@@ -6,6 +6,8 @@
 //! never does.
 
 mod accidents;
+mod balancing;
+mod drill;
 mod fault;
 mod transactions;
 mod traps;
@@ -19,7 +21,9 @@ use rand::rngs::Xoshiro256PlusPlus;
 use types::NodeId;
 
 use crate::random::{SimRandom, ms};
-pub use fault::SimFault;
+pub use balancing::{BalancingPlan, LARGE_DISK};
+pub use drill::{DrillPlan, HISTORY_END};
+pub use fault::{MoveInterference, OutageKind, SimFault};
 pub use transactions::{IdPlan, TransactionPlan};
 use traps::TRAPS;
 
@@ -27,6 +31,8 @@ use traps::TRAPS;
 pub const FAULTS_END: Duration = ms(12_000);
 /// When everything must be well again.
 pub const HEALED_BY: Duration = ms(40_000);
+/// Topics from this number on have four partitions.
+pub const FIRST_WIDE_TOPIC: u8 = 10;
 
 /// The settings and the fault schedule of one run.
 #[derive(Clone, Debug)]
@@ -37,6 +43,8 @@ pub struct RunPlan {
     pub broker_count: i32,
     /// The number of controllers. Their ids start at 101.
     pub controller_count: i32,
+    /// The number of racks, at most 3. With 0, brokers have no rack.
+    pub rack_count: usize,
     /// The longest usual delay of a message.
     pub latency_max: Duration,
     /// Of 1000 messages without a stream, how many are late by up to three seconds.
@@ -65,6 +73,10 @@ pub struct RunPlan {
     pub groups: Option<GroupPlan>,
     /// The transactions, in a run with transactions.
     pub transactions: Option<TransactionPlan>,
+    /// The balancer, in a run that has one.
+    pub balancing: Option<BalancingPlan>,
+    /// The drill, in a run with a what-if forecast.
+    pub drill: Option<DrillPlan>,
     /// The faults with their times, in order.
     pub faults: Vec<(Duration, SimFault)>,
 }
@@ -108,6 +120,7 @@ impl RunPlan {
             seed: random.number(),
             broker_count,
             controller_count,
+            rack_count: 0,
             latency_max: *random.of(&[ms(1), ms(5), ms(50)]),
             late: *random.of(&[0, 0, 5, 50, 200]),
             session_timeout: *random.of(&[ms(600), ms(1500)]),
@@ -122,6 +135,8 @@ impl RunPlan {
             retention_ms: None,
             groups: None,
             transactions: None,
+            balancing: None,
+            drill: None,
             faults: Vec::new(),
         };
         plan.draw_faults(&mut random);
@@ -137,6 +152,23 @@ impl RunPlan {
     /// All controllers.
     pub fn controllers(&self) -> impl Iterator<Item = NodeId> + use<> {
         (101..101 + self.controller_count).map(NodeId)
+    }
+
+    /// The node's `broker.rack`.
+    #[must_use]
+    pub fn rack(&self, node: NodeId) -> Option<&'static str> {
+        let position = self.brokers().position(|id| id == node)?;
+        Some(["a", "b", "c"][position.checked_rem(self.rack_count)?])
+    }
+
+    /// The disk capacity that the broker reports to the balancer.
+    #[must_use]
+    pub fn capacity(&self, node: NodeId) -> u64 {
+        let position = self.brokers().position(|id| id == node);
+        self.balancing
+            .as_ref()
+            .zip(position)
+            .map_or(0, |(plan, position)| plan.capacities[position])
     }
 
     fn draw_faults(&mut self, random: &mut SimRandom) {
@@ -304,7 +336,14 @@ impl fmt::Display for RunPlan {
             },
             self.producer_count,
             self.produce_pause_max,
-        )
+        )?;
+        if let Some(balancing) = &self.balancing {
+            write!(f, ", {} racks, {balancing:?}", self.rack_count)?;
+        }
+        if let Some(drill) = &self.drill {
+            write!(f, ", {} racks, {drill:?}", self.rack_count)?;
+        }
+        Ok(())
     }
 }
 

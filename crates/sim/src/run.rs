@@ -1,6 +1,5 @@
 //! Runs one seed, and finds which of its faults a failure needs.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -69,7 +68,7 @@ pub fn run(options: &RunOptions) -> RunOutcome {
         acked_count: world.truth.acked_count(),
         ended_at: world.now,
         trace: world.trace.into_lines(),
-        counts: BTreeMap::new(),
+        counts: world.truth.counts,
     }
 }
 
@@ -106,6 +105,8 @@ impl RunOptions {
         match self.scene {
             SimScene::Groups => RunPlan::with_groups(self.seed),
             SimScene::Transactions => RunPlan::with_transactions(self.seed),
+            SimScene::Balance => RunPlan::with_balancer(self.seed),
+            SimScene::WhatIf => RunPlan::with_drill(self.seed),
             SimScene::Topics
             | SimScene::Voters
             | SimScene::Recovery
@@ -171,6 +172,8 @@ impl fmt::Display for RunOptions {
             SimScene::Recovery => write!(f, " --recovery")?,
             SimScene::Shares => write!(f, " --shares")?,
             SimScene::Tiering => write!(f, " --tiering")?,
+            SimScene::Balance => write!(f, " --balance")?,
+            SimScene::WhatIf => write!(f, " --whatif")?,
         }
         if !self.without.is_empty() {
             let list: Vec<String> = self.without.iter().map(usize::to_string).collect();

@@ -18,4 +18,8 @@ pub enum SimScene {
     Shares,
     /// Tiered storage, with the real archiver over the real logs.
     Tiering,
+    /// Topics, with the balancer and with brokers that join, leave and die.
+    Balance,
+    /// A what-if forecast, followed by the failure itself.
+    WhatIf,
 }

@@ -13,10 +13,11 @@ use crate::broker::machine::SimMachine;
 use crate::client::SimClients;
 use crate::event::{FaultEnd, SimEvent, SimEventQueue, SimTimer};
 use crate::group::SimGroups;
+use crate::invariants::forecast::SimDrill;
 use crate::invariants::{GroundTruth, liveness};
 use crate::message::SimPartitionKey;
 use crate::net::{SimNetwork, is_client, is_controller};
-use crate::plan::{FAULTS_END, HEALED_BY, RunPlan};
+use crate::plan::{FAULTS_END, HEALED_BY, MoveInterference, RunPlan, SimFault};
 use crate::quorum::SimController;
 use crate::quorum::store::SimQuorumStore;
 use crate::quorum::voting_role::VotingRole;
@@ -88,6 +89,12 @@ pub struct SimWorld {
     pub down_after_stop: BTreeMap<NodeId, Duration>,
     /// The skew of each wrong broker clock in milliseconds, positive if it is ahead.
     pub wrong_clocks: BTreeMap<NodeId, i64>,
+    /// Nodes that do not start, because they have not joined yet or are in an outage.
+    pub absent: BTreeSet<NodeId>,
+    /// The faults that wait for the balancer's next moves.
+    pub interferences: Vec<MoveInterference>,
+    /// The drill of a run with a what-if forecast.
+    pub drill: SimDrill,
     processes: BTreeMap<NodeId, Process>,
     is_over: bool,
 }
@@ -114,6 +121,9 @@ impl SimWorld {
             failing_starts: BTreeSet::new(),
             down_after_stop: BTreeMap::new(),
             wrong_clocks: BTreeMap::new(),
+            absent: BTreeSet::new(),
+            interferences: Vec::new(),
+            drill: SimDrill::default(),
             processes: BTreeMap::new(),
             is_over: false,
             plan,
@@ -135,8 +145,11 @@ impl SimWorld {
             self.machines.insert(id, SimMachine::new(directory));
             self.queue.push(ms(10), SimEvent::Start(id));
         }
-        for (index, (at, _)) in self.plan.faults.iter().enumerate() {
+        for (index, (at, fault)) in self.plan.faults.iter().enumerate() {
             self.queue.push(*at, SimEvent::Fault(index));
+            if let SimFault::Join { node } = fault {
+                self.absent.insert(*node);
+            }
         }
         self.queue.push(ms(1000), SimEvent::Check);
         self.start_clients();
@@ -188,6 +201,7 @@ impl SimWorld {
         match timer {
             SimTimer::Register => self.on_register_timer(node),
             SimTimer::Heartbeat => self.on_heartbeat_timer(node),
+            SimTimer::ReportLoad => self.on_load_timer(node),
             SimTimer::Tail => self.on_tail_timer(node),
             SimTimer::Apply => self.on_apply(node),
             SimTimer::Isr => self.on_isr_timer(node),
@@ -218,7 +232,7 @@ impl SimWorld {
 
     fn start(&mut self, node: NodeId) {
         let process = self.processes.entry(node).or_default();
-        if process.is_up {
+        if process.is_up || self.absent.contains(&node) {
             return;
         }
         process.is_up = true;
@@ -312,10 +326,19 @@ impl SimWorld {
     fn on_check(&mut self) {
         self.check_matching();
         self.queue.push(self.now + CHECK_EVERY, SimEvent::Check);
+        if let Some(drill) = self.plan.drill.clone() {
+            self.is_over = self.check_forecast(&drill);
+            return;
+        }
         if self.now < FAULTS_END + ms(6000) {
             return;
         }
         self.elect_what_a_blackout_left();
+        if let Some(settings) = self.plan.balancing.as_ref().map(|plan| plan.settings)
+            && !self.check_convergence(&settings)
+        {
+            return;
+        }
         match self.unwell() {
             None => {
                 self.check_final();

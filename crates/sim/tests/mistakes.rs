@@ -138,6 +138,11 @@ const KILLERS: &[(&str, u64)] = &[
     ("tiering::BytesCountedTwice", 1),
     ("tiering::RehearsalDeletes", 1),
     ("tiering::FailedUploadForgotten", 3),
+    ("glue::OngoingMovesNotCounted", 1),
+    ("glue::StaleProposalAccepted", 6),
+    ("glue::NoStormGuard", 6),
+    ("glue::OperatorMoveCancelled", 3),
+    ("glue::ForecastCountsDeadVoters", 64),
 ];
 
 /// Mistakes that need hundreds or thousands of seeds: `sim --mutants` hunts them.

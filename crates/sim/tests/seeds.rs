@@ -15,6 +15,10 @@ const RECOVERY_SEEDS: u64 = 100;
 const SHARES_SEEDS: u64 = 200;
 /// And with tiered storage.
 const TIERING_SEEDS: u64 = 100;
+/// And with the balancer, whose runs last several cooldowns.
+const BALANCE_SEEDS: u64 = 8;
+/// And with a what-if forecast.
+const WHAT_IF_SEEDS: u64 = 30;
 
 #[test]
 fn one_seed_twice_gives_identical_bytes() {
@@ -23,6 +27,7 @@ fn one_seed_twice_gives_identical_bytes() {
     assert_repeats(3, SimScene::Recovery);
     assert_repeats(3, SimScene::Shares);
     assert_repeats(3, SimScene::Tiering);
+    assert_repeats(3, SimScene::Balance);
 }
 
 #[test]
@@ -90,19 +95,26 @@ fn share_groups_keep_their_invariants() {
     assert!(accepted > SHARES_SEEDS * 50, "the runs do something");
 }
 
-#[test]
-fn tiered_storage_keeps_its_invariants() {
+/// Asserts that no seed violates an invariant, and that each of `paths` is reached by some seed.
+fn assert_reaches(scene: SimScene, seeds: u64, paths: &[&str]) {
     let (one, other) = on_two_threads(|half| {
         let mut reached = Vec::new();
-        for seed in (1..=TIERING_SEEDS).filter(|seed| seed % 2 == half) {
-            let (options, outcome) = outcome(seed, SimScene::Tiering);
+        for seed in (1..=seeds).filter(|seed| seed % 2 == half) {
+            let (options, outcome) = outcome(seed, scene);
             assert_eq!(outcome.violation, None, "{options}");
             reached.extend(outcome.counts.into_keys());
         }
         reached
     });
     let reached = [one, other].concat();
-    for path in [
+    for path in paths {
+        assert!(reached.contains(path), "no run has reached: {path}");
+    }
+}
+
+#[test]
+fn tiered_storage_keeps_its_invariants() {
+    let paths = [
         "copy replaced",
         "deletion after a take-over",
         "follower started with the leader's producers",
@@ -116,7 +128,32 @@ fn tiered_storage_keeps_its_invariants() {
         "retention",
         "retry of a batch that is only in the bucket",
         "tiering switched off",
-    ] {
-        assert!(reached.contains(&path), "no run has reached: {path}");
-    }
+    ];
+    assert_reaches(SimScene::Tiering, TIERING_SEEDS, &paths);
+}
+
+#[test]
+fn the_balancer_moves_replicas_safely_and_comes_to_rest() {
+    let paths = [
+        "evacuation",
+        "replica-counts",
+        "leader-traffic",
+        "move completed",
+        "proposal dropped",
+        "full report requested",
+        "broker empty after its outage",
+    ];
+    assert_reaches(SimScene::Balance, BALANCE_SEEDS, &paths);
+}
+
+#[test]
+fn what_if_forecasts_match_the_outcome() {
+    let paths = [
+        "drill: already impaired",
+        "drill: harmless",
+        "drill: partitions become read-only",
+        "drill: partitions go offline",
+        "drill: quorum lost",
+    ];
+    assert_reaches(SimScene::WhatIf, WHAT_IF_SEEDS, &paths);
 }

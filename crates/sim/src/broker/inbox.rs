@@ -55,6 +55,7 @@ impl SimWorld {
         } = envelope;
         match message {
             SimMessage::Answer(number, response) => self.on_answer(to, number, response),
+            SimMessage::WantsFullLoad => self.broker(to).load.tracker.request_full(),
             SimMessage::Entries(offset, entries) => self.on_entries(to, offset, &entries),
             SimMessage::Snapshot(offset, records) => self.on_snapshot(to, offset, &records),
             SimMessage::Produce {

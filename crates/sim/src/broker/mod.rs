@@ -12,6 +12,7 @@
 //! retention.rs  deletion of old records, by clocks that may be wrong
 //! full_disk.rs  full disks
 //! syncing.rs    durable topics
+//! load_reports.rs  sizes and traffic for the balancer
 //! ```
 //!
 //! The decisions come from the same code as in the crate `broker`; this module carries them out.
@@ -22,6 +23,7 @@ mod full_disk;
 mod inbox;
 pub mod isr;
 pub mod leading;
+pub mod load_reports;
 pub mod machine;
 pub mod observer;
 pub mod process;
@@ -88,6 +90,7 @@ pub struct SimBroker {
     pub groups: BrokerGroups,
     /// The broker's transaction state.
     pub transactions: transaction::BrokerTransactions,
+    load: load_reports::SimLoadReporter,
     next_number: u64,
 }
 
@@ -146,6 +149,7 @@ impl SimBroker {
             stops_since: None,
             groups: BrokerGroups::default(),
             transactions: transaction::BrokerTransactions::default(),
+            load: load_reports::SimLoadReporter::default(),
             next_number: 0,
         }
     }

@@ -62,7 +62,7 @@ impl SimWorld {
                 port: 9092,
                 security_protocol: SecurityProtocol::Plaintext,
             }],
-            rack: None,
+            rack: self.plan.rack(id).map(Into::into),
             features: features(),
             log_dirs: vec![directory],
             previous_broker_epoch,
@@ -75,6 +75,7 @@ impl SimWorld {
         self.set_timer(id, ms(50), SimTimer::Isr);
         self.set_timer(id, ms(500), SimTimer::Housekeeping);
         self.clean_later(id);
+        self.on_load_timer(id);
     }
 
     /// An id that no broker has.
@@ -139,6 +140,7 @@ impl SimWorld {
             want_fence,
             want_shutdown: broker.stops_since.is_some(),
             offline_log_dirs: Vec::new(),
+            cordoned_log_dirs: Vec::new(),
             image_hash: None,
         };
         let waits_too_long = broker

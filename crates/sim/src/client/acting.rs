@@ -8,6 +8,7 @@ use super::{Consumer, LAST_RECORD, Outstanding, SimProducer, client_of, node_of}
 use crate::broker::former::is_former;
 use crate::event::{SimEnvelope, SimEvent};
 use crate::group::FIRST_MEMBER;
+use crate::invariants::forecast::PROBE_CLIENT;
 use crate::log::SimRecord;
 use crate::message::{SimMessage, SimPartitionKey, SimProduceError};
 use crate::plan::{FAULTS_END, topic_number};
@@ -215,6 +216,9 @@ impl SimWorld {
             return self.on_client_reply(envelope);
         }
         match envelope.message {
+            SimMessage::Produced { key, result, .. } if number == PROBE_CLIENT => {
+                self.drill.on_probed(key, result);
+            }
             SimMessage::Produced {
                 attempt,
                 key,

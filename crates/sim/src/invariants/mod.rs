@@ -17,6 +17,10 @@
 //! | [`visible`] | T1, T2: `read_committed` and `OffsetFetch` show what is committed and nothing else; compaction keeps it | at each read and compaction |
 //! | [`hanging`] | T6: every transaction ends, and the last stable offset reaches the high watermark | at the end |
 //! | [`retention`] | no committed record is deleted because it is old before it is | when a broker deletes old segments |
+//! | [`proposals`] | the balancer respects disk limits, move slots, racks, pins and cooldowns, and does not heal a wide outage | at each round |
+//! | [`reassignments`] | an operator's reassignment is never changed, a stale proposal is dropped, and no move reduces redundancy | at each decision and commit |
+//! | [`convergence`] | dead and leaving brokers are emptied, replicas are spread, and the balancer comes to rest | after the faults |
+//! | [`forecast`] | a what-if forecast names exactly the partitions that become offline or read-only | after the drill |
 //! | [`liveness`] | everything is well a while after the faults ended | at the end |
 //!
 //! To add one: a module with a function on [`GroundTruth`] (what was observed) or
@@ -24,7 +28,9 @@
 
 pub mod acked;
 pub mod candidates;
+pub mod convergence;
 pub mod decided;
+pub mod forecast;
 pub mod hanging;
 pub mod leaders;
 pub mod ledger;
@@ -34,7 +40,9 @@ pub mod metadata_log;
 pub mod order;
 pub mod outcomes;
 pub mod owners;
+pub mod proposals;
 pub mod reads;
+pub mod reassignments;
 pub mod register;
 pub mod retention;
 pub mod visible;
@@ -44,6 +52,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
+use balance::steps::UnmetGoal;
 use metadata::MetadataImage;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex};
 
@@ -71,6 +80,14 @@ pub struct GroundTruth {
     pub violation: Option<InvariantViolation>,
     /// The newest committed image.
     pub newest: MetadataImage,
+    /// When the last entry with records was committed.
+    pub changed_at: Duration,
+    /// When a balancer last proposed a step.
+    pub proposed_at: Duration,
+    /// The goals that the balancer's last round could not reach.
+    pub unmet_goals: Vec<UnmetGoal>,
+    /// How often each notable event has occurred.
+    pub counts: BTreeMap<&'static str, u64>,
     entries: BTreeMap<Offset, SimMetadataEntry>,
     hashes: BTreeMap<Offset, u64>,
     term_leaders: BTreeMap<u64, NodeId>,
@@ -154,6 +171,10 @@ impl Default for GroundTruth {
         Self {
             violation: None,
             newest: MetadataImage::empty(),
+            changed_at: Duration::ZERO,
+            proposed_at: Duration::ZERO,
+            unmet_goals: Vec::new(),
+            counts: BTreeMap::new(),
             entries: BTreeMap::new(),
             hashes: BTreeMap::new(),
             term_leaders: BTreeMap::new(),
@@ -175,6 +196,11 @@ impl GroundTruth {
     pub fn violated(&mut self, invariant: &'static str, text: String) {
         self.violation
             .get_or_insert(InvariantViolation { invariant, text });
+    }
+
+    /// Counts a notable event.
+    pub fn count(&mut self, event: &'static str) {
+        *self.counts.entry(event).or_default() += 1;
     }
 
     /// A partition's name in the trace.

@@ -193,4 +193,67 @@ pub enum SimFault {
         /// The share to delete, of 256.
         share: u8,
     },
+    /// A broker starts for the first time.
+    Join {
+        /// The broker.
+        node: NodeId,
+    },
+    /// A node goes down, and stays down beyond the end of the other faults.
+    Outage {
+        /// Broker or controller.
+        node: NodeId,
+        /// How it goes down.
+        kind: OutageKind,
+    },
+    /// An operator sets a boolean config of a broker.
+    SetBrokerFlag {
+        /// The broker.
+        node: NodeId,
+        /// The config key.
+        key: &'static str,
+        /// The new value.
+        value: bool,
+    },
+    /// A fault that waits for the balancer's next move, which is too short to be hit by chance.
+    AtNextMove(MoveInterference),
+}
+
+/// How a node goes down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OutageKind {
+    /// The process is killed, so its port refuses connections.
+    Crash,
+    /// The machine stops responding, so only the session timeout reveals the failure.
+    Silence,
+    /// A broker performs a controlled shutdown.
+    Shutdown,
+}
+
+impl OutageKind {
+    pub(super) const ALL: [Self; 3] = [Self::Crash, Self::Silence, Self::Shutdown];
+}
+
+/// What happens shortly before or after a move starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MoveInterference {
+    /// The target has an outage.
+    LoseTarget,
+    /// The leader cannot reach the target, which prolongs the move.
+    CutTarget,
+    /// The partition's leader is killed.
+    KillLeader,
+    /// The active controller is killed.
+    KillController,
+    /// An operator reassigns the partition.
+    Reassign,
+}
+
+impl MoveInterference {
+    pub(super) const ALL: [Self; 5] = [
+        Self::LoseTarget,
+        Self::CutTarget,
+        Self::KillLeader,
+        Self::KillController,
+        Self::Reassign,
+    ];
 }

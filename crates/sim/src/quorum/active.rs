@@ -12,6 +12,7 @@ use metadata::{MetadataDelta, MetadataImage, MetadataRecord};
 use rand::RngExt;
 use types::{BrokerEpoch, NodeId, Offset, TimestampMs};
 
+use super::balancing::SimBalancer;
 use super::pending_call::PendingControllerCall;
 use super::{SimActiveController, SimRaftRole, Step};
 use crate::broker::former::id_of;
@@ -41,7 +42,10 @@ impl SimWorld {
         ControllerEngine::new(id, config, seed, self.now)
     }
 
-    fn active(&mut self, id: NodeId) -> Option<(&mut ControllerEngine, &mut SimActiveController)> {
+    pub(super) fn active(
+        &mut self,
+        id: NodeId,
+    ) -> Option<(&mut ControllerEngine, &mut SimActiveController)> {
         let controller = self.controller(id);
         match &mut controller.role {
             SimRaftRole::Leader(leading) => Some((&mut controller.engine, &mut leading.active)),
@@ -86,6 +90,7 @@ impl SimWorld {
             }
             Step::Committing(None) | Step::Deciding => {}
         }
+        self.run_balancer(id);
         self.decide_batch(id);
     }
 
@@ -102,6 +107,11 @@ impl SimWorld {
         let now = self.now;
         let controller = self.controller(id);
         let checks = controller.engine.begin_term(&controller.image, now);
+        if self.plan.balancing.is_some()
+            && let Some((_, active)) = self.active(id)
+        {
+            active.balancer = Some(SimBalancer::default());
+        }
         self.start_checks(id, checks);
     }
 
@@ -130,13 +140,27 @@ impl SimWorld {
         engine.on_stall(active.stalls.take(now.monotonic), now.monotonic);
         batch.set_time(now.wall_ms);
         let mut checks = Vec::new();
+        let mut balanced = None;
         while batch.has_capacity()
             && let Some(event) = active.mailbox.pop_front()
         {
+            let before =
+                matches!(event, ControllerEvent::Balance { .. }).then(|| batch.image().clone());
             checks.extend(engine.decide(&mut batch, event, now));
+            if let Some(before) = before
+                && let Some(planned) = active
+                    .balancer
+                    .as_ref()
+                    .and_then(SimBalancer::planned_image)
+            {
+                balanced = Some((planned.clone(), before, batch.image().clone()));
+            }
         }
         let has_read_all = active.mailbox.is_empty();
         let needs = engine.close_batch(&mut batch, has_read_all, now.monotonic);
+        if let Some((planned, before, after)) = balanced {
+            self.truth.check_balance_decision(&planned, &before, &after);
+        }
         self.start_checks(id, checks);
         self.deliver(id);
         match needs {
@@ -328,9 +352,18 @@ impl SimWorld {
         after: &MetadataImage,
         delta: &MetadataDelta,
     ) {
+        if let Some(balancer) = self.balancer(id) {
+            balancer.has_news = true;
+        }
         let result = self.truth.on_committed(offset, entry, before, after, delta);
         if let Some(lines) = result {
             self.check_candidates();
+            if !entry.records.is_empty() {
+                self.truth.changed_at = self.now;
+            }
+            if self.plan.balancing.is_some() {
+                self.truth.check_reassignments(before, &entry.records);
+            }
             for line in lines {
                 say!(self, id, "committed {offset}: {line}");
             }

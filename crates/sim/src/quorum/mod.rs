@@ -4,6 +4,7 @@
 //! raft.rs          terms, votes, the log, snapshots; a disk that forgets what was not synced
 //! apply.rs         what follows from a commit: replay, snapshots, brokers that wait for entries
 //! active.rs        carries out what the engine of the active controller decides
+//! balancing.rs     load reports and the rounds of the balancer
 //! pending_call.rs  requests to the engine, and their responses
 //! voting_role.rs   voters and learners
 //! ```
@@ -13,6 +14,7 @@
 
 pub mod active;
 mod apply;
+mod balancing;
 pub mod pending_call;
 pub mod raft;
 pub mod store;
@@ -116,6 +118,8 @@ pub struct SimActiveController {
     mailbox: VecDeque<ControllerEvent>,
     controller_calls: Vec<PendingControllerCall>,
     stalls: StallDetector,
+    /// Set once the term has begun, in a run with the balancer.
+    balancer: Option<balancing::SimBalancer>,
 }
 
 #[derive(Debug)]
@@ -140,6 +144,7 @@ impl SimActiveController {
             mailbox: VecDeque::new(),
             controller_calls: Vec::new(),
             stalls: StallDetector::new(now),
+            balancer: None,
         }
     }
 }

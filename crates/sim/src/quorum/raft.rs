@@ -58,6 +58,7 @@ impl SimWorld {
         match message {
             SimMessage::Raft(raft) => self.on_raft(to, from, raft),
             SimMessage::Ask(id, ask) => self.on_ask(to, (from, from_process), id, ask),
+            SimMessage::Load(report) => self.on_load_report(to, (from, from_process), &report),
             SimMessage::Tail(offset) => self.on_tail(to, (from, from_process), offset),
             _ => {}
         }

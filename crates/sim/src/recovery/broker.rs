@@ -131,6 +131,7 @@ impl RecoveryCluster<'_> {
                 topic_id: key.0,
                 index: key.1,
                 directory,
+                pins: false,
             })
         });
         assignments.collect()

@@ -102,6 +102,7 @@ impl RecoveryCluster<'_> {
             want_fence: false,
             want_shutdown: false,
             offline_log_dirs: Vec::new(),
+            cordoned_log_dirs: Vec::new(),
             image_hash: None,
         };
         let epoch = self.sender(id).epoch;

@@ -158,6 +158,7 @@ impl TieringWorld<'_> {
             want_fence: false,
             want_shutdown: false,
             offline_log_dirs: Vec::new(),
+            cordoned_log_dirs: Vec::new(),
             image_hash: None,
         };
         let decision = decide::heartbeat(&newest.image, id, newest.broker_epoch(id), &state);
