@@ -69,6 +69,7 @@ test('a user sees and does only what the ACLs allow', async () => {
     Overview: 'The resources visible to this user are healthy',
     Brokers: 'Broker 3',
     Quorum: 'This user is not authorized',
+    Balance: 'This user is not authorized',
     Charts: 'This user is not authorized',
     Timeline: 'Topic public was created',
     Groups: 'No groups yet',

@@ -26,6 +26,8 @@ const VIEWS: Record<string, View> = {
     shows: '.changes',
     press: ['Edit log.retention.ms', 'Editar log.retention.ms'],
   },
+  balance: { path: '/balance', shows: '.load-disk' },
+  simulation: { path: '/?off=broker:2', shows: '.forecast table' },
   reassignments: { path: '/reassignments', shows: '.page h1' },
   access: { path: '/access', shows: '.page h1' },
   transactions: { path: '/transactions', shows: '.page h1' },

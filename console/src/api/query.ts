@@ -25,6 +25,26 @@ export function useApi<T>(path: string, { params, every, enabled = true }: Query
   });
 }
 
+/**
+ * A response for which the active controller computes a plan. Every move causes cluster events, so neither events nor
+ * the window's focus repeat the request. It is not aborted either, because the controller would continue to plan.
+ */
+export function usePlanned<T>(
+  path: string,
+  { params, enabled = true }: Omit<QueryOptions, 'every'> = {},
+): Query<T> {
+  return useQuery<T, ApiError>({
+    queryKey: [path, params ?? {}],
+    queryFn: () => get<T>(path, params),
+    meta: { isMeasured: true },
+    refetchInterval: 15_000,
+    refetchOnWindowFocus: false,
+    retry: false,
+    gcTime: 0,
+    enabled,
+  });
+}
+
 /** An answer that failed, or lacks a broker, is asked for again so soon: no event may come to tell that all is well. */
 const MEND_MS = 5000;
 

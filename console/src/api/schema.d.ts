@@ -2,6 +2,17 @@
 
 export type AuthorizationBasis =
   'superUser' | 'allowAcl' | 'denyAcl' | 'noMatchingAcl' | 'noAcl' | 'topicWrite';
+export type BalanceGoal =
+  | 'evacuation'
+  | 'disk-space'
+  | 'rack-spread'
+  | 'leader-racks'
+  | 'leader-traffic'
+  | 'replica-counts'
+  | 'disk-usage';
+export type BalanceMode = 'off' | 'advise' | 'heal' | 'auto';
+export type PlacementRole = 'open' | 'away' | 'full' | 'leaving' | 'dead';
+export type StepKind = 'reorder' | 'move' | 'move-to-directory' | 'cancel';
 export type BrokerConfig = Config & {
   isClusterWide: boolean;
   synonyms: ConfigSynonym[];
@@ -120,6 +131,63 @@ export interface BadLogDir {
   directory: string;
   error: string;
 }
+export interface BalanceStatus {
+  brokers: BrokerBalance[];
+  bytesPerSecond: number;
+  diskPercent: number;
+  mode: BalanceMode;
+  moveCount: number;
+  moves: OngoingMove[];
+  pinnedCount: number;
+  stepBytes: number;
+  stepCount: number;
+  steps: StepDescription[];
+  unmet: UnmetGoal[];
+  waiting: string[];
+}
+export interface BrokerBalance {
+  bytes: number;
+  bytesIn: number;
+  bytesOut: number;
+  directories: DirectoryBalance[];
+  id: number;
+  leaders: number;
+  rack?: string | null;
+  replicas: number;
+  role: PlacementRole;
+}
+export interface DirectoryBalance {
+  capacityBytes: number;
+  isCordoned: boolean;
+  path: string;
+  usedBytes: number;
+}
+export interface OngoingMove {
+  bytes: number;
+  copiedBytes: number;
+  directory?: string | null;
+  from: number[];
+  partition: number;
+  reason: string;
+  to: number[];
+  topic: string;
+}
+export interface StepDescription {
+  bytes: number;
+  directory?: string | null;
+  from: number[];
+  goal: BalanceGoal;
+  kind: StepKind;
+  partition: number;
+  reason: string;
+  to: number[];
+  topic: string;
+}
+export interface UnmetGoal {
+  broker?: number | null;
+  goal: BalanceGoal;
+  reason: string;
+}
 export interface Broker {
   consoleUrl: string | null;
   host: string;
@@ -163,6 +231,22 @@ export interface ConfigSynonym {
 export interface Unreached {
   node: number;
   why: string;
+}
+export interface BrokerForecast {
+  after: ForecastLoad;
+  before: ForecastLoad;
+  id: number;
+  isDown: boolean;
+  rack?: string | null;
+  settled: ForecastLoad;
+}
+export interface ForecastLoad {
+  bytes?: number | null;
+  bytesIn?: number | null;
+  bytesOut?: number | null;
+  diskPercent?: number | null;
+  leaders: number;
+  replicas: number;
 }
 export interface Brokers {
   brokers: Broker[];
@@ -270,6 +354,13 @@ export interface MeasuredConnection {
   requestsPerSecond: number | null;
   softwareName: string | null;
   softwareVersion: string | null;
+}
+export interface CoordinatorForecast {
+  leaderChanges: number;
+  partitionCount: number;
+  service: string;
+  topic: string;
+  unavailable: number[];
 }
 export interface Created {
   name: string;
@@ -441,6 +532,14 @@ export interface MorePartitions {
   dryRun?: boolean;
   to: number;
 }
+export interface MoveForecast {
+  bytes?: number | null;
+  bytesPerSecond: number;
+  isTruncated: boolean;
+  obstacles: string[];
+  replicas: number;
+  seconds?: number | null;
+}
 export interface NewHeader {
   name: string;
   value?: Payload | null;
@@ -453,6 +552,17 @@ export interface NewTopic {
   name: string;
   partitions?: number | null;
   replicationFactor?: number | null;
+}
+export interface PartitionImpact {
+  lost: PartitionSample;
+  offline: PartitionSample;
+  readOnly: PartitionSample;
+  singleReplica: PartitionSample;
+  uncleanElection: PartitionSample;
+}
+export interface PartitionSample {
+  count: number;
+  names: string[];
 }
 export interface PartitionList {
   partitions: PartitionOfTopic[];
@@ -538,6 +648,12 @@ export interface QuorumReplica {
   logEnd: number;
   node: number;
   role: QuorumRole;
+}
+export interface QuorumForecast {
+  aliveAfter: number;
+  aliveBefore: number;
+  hasMajority: boolean;
+  voters: number;
 }
 export interface QuotaChangeRequest {
   dryRun?: boolean;
@@ -635,6 +751,17 @@ export interface ResetPartition {
   logEnd: number | null;
   partition: number;
   topic: string;
+}
+export interface ScenarioForecast {
+  brokers: BrokerForecast[];
+  coordinators: CoordinatorForecast[];
+  leaderChanges: number;
+  moves?: MoveForecast | null;
+  name: string;
+  notes: string[];
+  partitions: PartitionImpact;
+  problems: string[];
+  quorum: QuorumForecast;
 }
 export interface ScramCredentialView {
   iterations: number;
@@ -762,4 +889,9 @@ export interface TransactionView {
   state: string;
   timeoutMs: number;
   transactionalId: string;
+}
+export interface WhatIfResponse {
+  existing: PartitionImpact;
+  scenarios: ScenarioForecast[];
+  singlePointsOfFailure: string[];
 }

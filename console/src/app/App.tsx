@@ -16,6 +16,7 @@ const ROUTES = {
   '/': lazyPage(() => import('../pages/overview/index.tsx')),
   '/brokers/*?': lazyPage(() => import('../pages/brokers/index.tsx')),
   '/quorum': lazyPage(() => import('../pages/quorum/index.tsx')),
+  '/balance': lazyPage(() => import('../pages/balance/index.tsx')),
   '/reassignments': lazyPage(() => import('../pages/reassignments/index.tsx')),
   '/mirrors': lazyPage(() => import('../pages/mirrors/index.tsx')),
   '/access/*?': lazyPage(() => import('../pages/access/index.tsx')),

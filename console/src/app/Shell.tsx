@@ -22,6 +22,7 @@ const MENU: { group: 'cluster' | 'data'; pages: { path: string; name: IconName }
       { path: '/', name: 'overview' },
       { path: '/brokers', name: 'brokers' },
       { path: '/quorum', name: 'quorum' },
+      { path: '/balance', name: 'balance' },
       { path: '/reassignments', name: 'reassignments' },
       { path: '/mirrors', name: 'mirrors' },
       { path: '/access', name: 'access' },

@@ -16,6 +16,7 @@ const PATHS = {
     <path d="M7.5 3.5c-3.5 0-1 6.5-4.5 6.5 3.5 0 1 6.5 4.5 6.5M12.5 3.5c3.5 0 1 6.5 4.5 6.5-3.5 0-1 6.5-4.5 6.5" />
   ),
   transactions: <path d="M3 7h12.5M12.5 4l3 3-3 3M17 13H4.5M7.5 10l-3 3 3 3" />,
+  balance: <path d="M10 3v14M6.5 17h7M5 5.5h10M5 5.5 2.5 12h5zM15 5.5 12.5 12h5z" />,
   reassignments: <path d="M3 3.5h6v5H3zM11 11.5h6v5h-6zM6 11v3h2.5M14 9V6h-2.5" />,
   mirrors: <path d="M10 3v14M7 6.5v7H2.5zM13 6.5v7h4.5z" />,
   access: <path d="M4.5 9h11v7.5h-11zM7 9V6.5a3 3 0 0 1 6 0V9M10 12v1.5" />,

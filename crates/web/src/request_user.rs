@@ -1,12 +1,14 @@
 //! Extracts the authenticated user of a request.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::FromRequestParts;
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use client::{Admin, Producer};
 use inspect::ClusterSnapshot;
+use inspect::survey::within;
 use registry::{RegistryRequest, RegistryResponse};
 use security::Principal;
 use security::acl::{Operation, ResourceKind};
@@ -57,6 +59,20 @@ impl RequestUser {
     #[must_use]
     pub fn admin(&self) -> &Admin {
         &self.session.admin
+    }
+
+    /// Runs a query that brokers forward to the controller. It gets its own connections, because a broker responds in order:
+    /// without a quorum, all other requests of the session would wait behind it.
+    pub(crate) async fn query_controller<T, F: Future<Output = client::Result<T>>>(
+        &self,
+        timeout: Duration,
+        query: impl FnOnce(Admin) -> F,
+    ) -> Result<T> {
+        let call = Box::pin(async move {
+            let client = self.admin().client().connect_again().await?;
+            query(Admin::new(client)).await
+        });
+        Ok(within(timeout, "query the active controller", call).await?)
     }
 
     pub(crate) fn is_encrypted(&self) -> bool {

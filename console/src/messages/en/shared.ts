@@ -8,6 +8,7 @@ export default {
   groups: 'Groups',
   schemas: 'Schemas',
   transactions: 'Transactions',
+  balance: 'Balance',
   reassignments: 'Reassignments',
   connections: 'Connections',
   mirrors: 'Mirrors',

@@ -57,6 +57,8 @@ export default {
       ? `New leaders were elected for ${count} partitions`
       : `Broker ${it.leader} was elected leader of ${name}`,
   leaderLost: (name, count) => `${each(name, count)} went offline (no leader)`,
+  logMoveFailed: (name, count) => `${each(name, count)}: a move to another log directory failed`,
+  logMoved: (name, count) => `${each(name, count)}: a replica was moved to another log directory`,
   logOffline: (name, count) => `${each(name, count)}: the log of a replica could not be opened`,
   logRepaired: (name, count) => `${each(name, count)}: incomplete records were truncated`,
   logSetAside: (name, count) =>

@@ -10,6 +10,7 @@ const es: typeof en = {
   groups: 'Grupos',
   schemas: 'Esquemas',
   transactions: 'Transacciones',
+  balance: 'Balanceo',
   reassignments: 'Reasignaciones',
   connections: 'Conexiones',
   mirrors: 'Mirrors',

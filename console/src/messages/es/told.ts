@@ -55,6 +55,8 @@ const es: Record<keyof typeof en, Tell> = {
       ? `Se eligen nuevos líderes para ${count} particiones`
       : `El broker ${it.leader} es elegido líder de ${name}`,
   leaderLost: (name, count) => `${each(name, count)}: sin líder (offline)`,
+  logMoveFailed: (name, count) => `${each(name, count)}: falla un traslado a otro directorio de logs`,
+  logMoved: (name, count) => `${each(name, count)}: una réplica se traslada a otro directorio de logs`,
   logOffline: (name, count) => `${each(name, count)}: no se puede abrir el log de una réplica`,
   logRepaired: (name, count) => `${each(name, count)}: se truncan registros incompletos`,
   logSetAside: (name, count) => `${each(name, count)}: un broker que no es réplica ha apartado su log`,

@@ -2,7 +2,7 @@ import { useEffect, useRef } from 'react';
 import { Link } from 'wouter';
 import { part } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
-import type { PartitionList, PartitionOfTopic } from '../../api/types.ts';
+import type { Broker, PartitionList, PartitionOfTopic } from '../../api/types.ts';
 import { Badge } from '../../components/Badge.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { Legend, Replicas } from '../../components/Replicas.tsx';
@@ -12,6 +12,8 @@ import { useLanguage, useTexts } from '../../lib/language.tsx';
 import { SCHEMAS_TOPIC } from '../../lib/topics.ts';
 import en from '../../messages/en/overview.ts';
 import es from '../../messages/es/overview.ts';
+import { Forecast, PartitionOutcome } from './Forecast.tsx';
+import { type Simulation, SwitchOff, useSimulation } from './SwitchOff.tsx';
 
 /** More would be a list to search, which the topics page is. */
 const SHOWN = 48;
@@ -19,16 +21,18 @@ const SHOWN = 48;
 const COLUMN = 4;
 
 /** Where the copies of each partition are and which one leads: during a failover, leaders are seen to move. */
-export function PartitionMap() {
+export function PartitionMap({ brokers }: { brokers: Broker[] }) {
   const t = useTexts({ en, es });
   const { language } = useLanguage();
   const partitions = useApi<PartitionList>('/partitions', { params: { limit: SHOWN }, every: 2000 });
+  const simulation = useSimulation();
   return (
-    <section className="panel">
+    <section className={simulation.isActive ? 'panel is-simulated' : 'panel'}>
       <div className="panel-head">
         <h2>{t.partitions}</h2>
         <Legend />
       </div>
+      <SwitchOff brokers={brokers} simulation={simulation} />
       <Answer of={partitions}>
         {({ partitions, total }) =>
           partitions.every(it => it.topic === SCHEMAS_TOPIC) ? (
@@ -40,7 +44,7 @@ export function PartitionMap() {
             <>
               <ul className="partition-map">
                 {[...byTopic(partitions)].map(([topic, partitions]) => (
-                  <Topic key={topic} name={topic} partitions={partitions} />
+                  <Topic key={topic} name={topic} partitions={partitions} simulation={simulation} />
                 ))}
               </ul>
               {total > partitions.length && (
@@ -52,11 +56,20 @@ export function PartitionMap() {
           )
         }
       </Answer>
+      {simulation.isActive && <Forecast of={simulation.forecast} />}
     </section>
   );
 }
 
-function Topic({ name, partitions }: { name: string; partitions: PartitionOfTopic[] }) {
+function Topic({
+  name,
+  partitions,
+  simulation,
+}: {
+  name: string;
+  simulation: Simulation;
+  partitions: PartitionOfTopic[];
+}) {
   const t = useTexts({ en, es });
   const isSingle = partitions.some(it => it.replicas.length === 1);
   return (
@@ -73,7 +86,7 @@ function Topic({ name, partitions }: { name: string; partitions: PartitionOfTopi
       </div>
       <ol className={partitions.length > COLUMN ? 'is-long' : undefined}>
         {partitions.map(it => (
-          <Row key={it.partition} of={it} />
+          <Row key={it.partition} of={it} simulation={simulation} />
         ))}
       </ol>
     </li>
@@ -81,7 +94,7 @@ function Topic({ name, partitions }: { name: string; partitions: PartitionOfTopi
 }
 
 /** Lights up for a moment when another broker has become the leader. */
-function Row({ of }: { of: PartitionOfTopic }) {
+function Row({ of, simulation: { down, forecast } }: { of: PartitionOfTopic; simulation: Simulation }) {
   const row = useRef<HTMLLIElement>(null);
   const leader = useRef(of.leader);
   useEffect(() => {
@@ -94,10 +107,13 @@ function Row({ of }: { of: PartitionOfTopic }) {
       <span className="soft numbers">{of.partition}</span>
       <Replicas
         replicas={of.replicas}
-        leader={of.leader}
-        inSync={of.inSyncReplicas}
-        offline={of.offlineReplicas}
+        leader={down.includes(of.leader) ? -1 : of.leader}
+        inSync={of.inSyncReplicas.filter(id => !down.includes(id))}
+        offline={[...of.offlineReplicas, ...down]}
       />
+      {forecast.data && (
+        <PartitionOutcome of={of} forecast={forecast.data} losesLeader={down.includes(of.leader)} />
+      )}
     </li>
   );
 }

@@ -28,7 +28,7 @@ export default function Overview() {
             <Verdict health={health} isStale={cluster.isError} />
             <LastFailover />
             <BrokerCards brokers={brokers} controller={controller} />
-            <PartitionMap />
+            <PartitionMap brokers={brokers} />
             <Throughput />
           </>
         )}

@@ -4,11 +4,11 @@ import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { ReassignmentListView, ReassignmentView } from '../../api/types.ts';
 import { useSession } from '../../app/session.ts';
+import { CopyProgress } from '../../components/CopyProgress.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
-import { bytes } from '../../lib/format.ts';
-import { useLanguage, useTexts } from '../../lib/language.tsx';
+import { useTexts } from '../../lib/language.tsx';
 import { topicHref, useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/reassignments.ts';
 import es from '../../messages/es/reassignments.ts';
@@ -40,7 +40,7 @@ export default function Reassignments() {
       header: t.progress,
       width: '35%',
       sortBy: row => (row.totalBytes > 0 ? row.copiedBytes / row.totalBytes : null),
-      cell: row => <Progress of={row} />,
+      cell: row => <CopyProgress label={nameOf(row)} copied={row.copiedBytes} total={row.totalBytes} />,
     },
   ];
   const action: Column<ReassignmentView> = {
@@ -93,19 +93,5 @@ export default function Reassignments() {
         />
       )}
     </div>
-  );
-}
-
-function Progress({ of }: { of: ReassignmentView }) {
-  const t = useTexts({ en, es });
-  const { language } = useLanguage();
-  if (of.totalBytes === 0) return <span className="soft">{t.waiting}</span>;
-  return (
-    <span className="reassignment-progress">
-      <progress value={of.copiedBytes} max={of.totalBytes} aria-label={nameOf(of)} />
-      <span className="numbers">
-        {t.copied(bytes(of.copiedBytes, language), bytes(of.totalBytes, language))}
-      </span>
-    </span>
   );
 }

@@ -7,6 +7,7 @@
 )]
 
 mod access;
+mod balancer;
 mod brokers;
 mod charts;
 mod cluster;
@@ -68,6 +69,8 @@ pub fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(charts::group_lag))
         .routes(routes!(partitions::partitions))
         .routes(routes!(mirrors::mirrors))
+        .routes(routes!(balancer::balance_status))
+        .routes(routes!(balancer::forecast_failure))
         .merge(subjects::routes())
         .merge(topics::routes())
         .merge(records::routes())

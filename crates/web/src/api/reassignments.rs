@@ -11,7 +11,6 @@ use client::{Admin, Error};
 use inspect::reassignments::placement::PlacementSnapshot;
 use inspect::reassignments::plan::PlannedReassignment;
 use inspect::reassignments::{self, ReplicaSizes};
-use inspect::survey::within;
 use inspect::topics::{chosen, keys};
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
@@ -116,19 +115,6 @@ struct ReassignmentResultView {
     error: Option<String>,
 }
 
-/// Runs a query that brokers forward to the controller. It gets its own connections, because a broker responds in order:
-/// without a quorum, all other requests of the session would wait behind it.
-async fn query_controller<T, F: Future<Output = client::Result<T>>>(
-    user: &RequestUser,
-    query: impl FnOnce(Admin) -> F,
-) -> Result<T> {
-    let call = Box::pin(async move {
-        let client = user.admin().client().connect_again().await?;
-        query(Admin::new(client)).await
-    });
-    Ok(within(CONTROLLER_WITHIN, "query the active controller", call).await?)
-}
-
 /// Lists the partition reassignments in progress.
 #[utoipa::path(get, path = "/reassignments", responses((status = OK, body = ReassignmentListView)))]
 async fn list_reassignments(user: RequestUser) -> Result<Json<ReassignmentListView>> {
@@ -137,7 +123,7 @@ async fn list_reassignments(user: RequestUser) -> Result<Json<ReassignmentListVi
         let moving = reassignments::in_progress(&admin).await?;
         Ok((moving, admin.client().cluster()))
     };
-    let (moving, live) = query_controller(&user, list).await?;
+    let (moving, live) = user.query_controller(CONTROLLER_WITHIN, list).await?;
     let involved = moving.iter().flat_map(|moved| &moved.reassignment.replicas);
     let down: BTreeSet<_> = involved
         .filter(|id| !live.brokers.contains_key(*id))
@@ -190,10 +176,11 @@ async fn plan_reassignments(
     }
     let brokers = Box::pin(reassignments::brokers(admin, &cluster, &goal.exclude)).await;
     let snapshot = |admin: Admin| async move { PlacementSnapshot::snapshot(&admin).await };
-    let now = query_controller(&user, snapshot).await?;
+    let now = user.query_controller(CONTROLLER_WITHIN, snapshot).await?;
     let changes = now
         .resize(&partitions, &brokers, factor)
-        .map_err(ApiError::conflict)?;
+        .map_err(ApiError::conflict)?
+        .changes;
     let copy_bytes = Box::pin(bytes_to_copy(admin, &changes)).await;
     let partitions = changes.into_iter().map(|change| PartitionReplicaChange {
         partition: change.partition.partition,
@@ -253,7 +240,7 @@ async fn start_reassignments(
             return Ok(Err(ApiError::conflict(outdated).hint(hint)));
         }
         let changes: Vec<_> = changes.iter().collect();
-        reassignments::start(&admin, &changes).await.map(Ok)
+        reassignments::start_planned(&admin, &changes).await.map(Ok)
     };
     results(carry_out(&user, start).await??)
 }

@@ -1,0 +1,35 @@
+export default {
+  switchOff: 'Switch off (simulation):',
+  simulated: 'Simulation only: nothing was switched off',
+  simulatedHint: 'The dashed area shows what would happen if the selected brokers failed now.',
+  permanent: 'Data is lost, too',
+  end: 'End simulation',
+  title: 'Forecast for the whole cluster',
+  harmless: 'The cluster would keep serving all partitions',
+  noWorse: 'Some partitions are already unavailable, and this failure would add none',
+  harmful: 'This failure would cause problems',
+  conditions: {
+    lost: 'Records lost',
+    offline: 'Offline',
+    uncleanElection: 'Unclean election',
+    readOnly: 'Rejects acks=all',
+    singleReplica: 'One in-sync replica',
+  },
+  newLeader: 'New leader',
+  partitions: (count: string) => (count === '1' ? '1 partition' : `${count} partitions`),
+  voters: 'Quorum voters left',
+  alive: (alive: number, voters: number, hasMajority: boolean) =>
+    `${alive} of ${voters}, ${hasMajority ? 'a majority' : 'no majority'}`,
+  leaderChanges: 'Leader changes',
+  remaining: 'Remaining brokers',
+  load: {
+    leaders: 'Leaders',
+    bytesIn: 'Bytes in',
+    bytesOut: 'Bytes out',
+    diskPercent: 'Fullest disk after healing',
+  },
+  replicas: (count: string) => (count === '1' ? '1 replica' : `${count} replicas`),
+  healing: (figures: string, isLowerBound: boolean) =>
+    `Healing would copy${isLowerBound ? ' at least' : ''}: ${figures}.`,
+  obstacles: 'Some replicas could not be recreated on other brokers:',
+};
