@@ -154,6 +154,14 @@ groups:
     annotations:
       summary: "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours."
       runbook_url: "docs/monitoring.md#raudaldiskfillingup"
+  - alert: RaudalBalancerBlocked
+    expr: "max by (job, goal) (raudal_balance_unmet_goals{job=~\"raudal.*\",goal=~\"evacuation|disk-space\"}) > 0"
+    for: "15m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "The balancer cannot meet its {{ $labels.goal }} goal without an operator."
+      runbook_url: "docs/monitoring.md#raudalbalancerblocked"
   - alert: RaudalBucketFailing
     expr: "raudal_remote_failing{job=~\"raudal.*\"} == 1"
     for: "5m"

@@ -49,6 +49,15 @@ CASES = {
     "DiskFull": (1, {"raudal_disk_full": (1, 0)}),
     "DiskLow": (6, {'raudal_log_dir_free_bytes{dir="/d"}': (14, 16), 'raudal_log_dir_size_bytes{dir="/d"}': (100, 100)}),
     "DiskFillingUp": (40, {'raudal_log_dir_free_bytes{dir="/d"}': ("300-1x40", "500-1x40")}),
+    "BalancerBlocked": (
+        16,
+        {
+            # Another controller becomes active halfway.
+            'raudal_balance_unmet_goals{goal="evacuation"}': ("1x7 0x8", 0),
+            'raudal_balance_unmet_goals{goal="evacuation"}@2': ("0x7 1x8", "0x7 1x8"),
+            'raudal_balance_unmet_goals{goal="disk-usage"}': (1, 1),
+        },
+    ),
     "BucketFailing": (6, {"raudal_remote_failing": (1, "0x2 1x3")}),
     "BucketOutageFillsDisk": (3, {"raudal_remote_disk_full_seconds": (3600, 3600), "raudal_remote_failing@2": (1, 0)}),
     "RemoteCopyLagGrowing": (50, {"kafka_server_brokertopicmetrics_remotecopylagbytes": ("0+9x50", "0+9x9 " * 5 + "99")}),

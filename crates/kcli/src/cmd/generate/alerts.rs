@@ -107,6 +107,10 @@ alerts! {
     DiskFillingUp warning "30m"
         "predict_linear(raudal_log_dir_free_bytes{@}[1h], 6 * 3600) < 0"
         "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours.";
+    // The maximum keeps the alert's identity when another controller becomes active.
+    BalancerBlocked warning "15m"
+        "max by (job, goal) (raudal_balance_unmet_goals{@,goal=~\"evacuation|disk-space\"}) > 0"
+        "The balancer cannot meet its {{ $labels.goal }} goal without an operator.";
     BucketFailing warning "5m"
         "raudal_remote_failing{@} == 1"
         "Tiered storage is failing on {{ $labels.instance }}.";

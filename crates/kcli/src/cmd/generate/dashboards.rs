@@ -324,6 +324,22 @@ const STORAGE_ROWS: &[&[DashboardPanel]] = &[
         ]),
     ],
     &[
+        Lines("Balancer: moves and planned steps", "none", &[
+            ("max(raudal_balance_moves{@})", "ongoing moves"),
+            ("max(raudal_balance_planned_steps{@})", "planned steps"),
+        ]),
+        Lines("Balancer: bytes to move", "bytes", &[
+            ("max(raudal_balance_planned_bytes{@})", "planned"),
+            ("sum(increase(raudal_balance_started_bytes_total{@}[1h]))", "started in the last hour"),
+        ]),
+        Lines("Balancer: steps in the last hour", "none", &[
+            ("sum by (goal) (increase(raudal_balance_steps_total{@}[1h]))", "{{goal}}"),
+        ]),
+        Lines("Balancer: unmet goals", "none", &[
+            ("max by (goal) (raudal_balance_unmet_goals{@})", "{{goal}}"),
+        ]),
+    ],
+    &[
         Lines("Disk reads and writes", "Bps", &[
             (r#"rate(kafka_server_kafkaserver_linux_disk_write_bytes{@,instance=~"$node"}[$__rate_interval])"#, "{{instance}} written"),
             (r#"rate(kafka_server_kafkaserver_linux_disk_read_bytes{@,instance=~"$node"}[$__rate_interval])"#, "{{instance}} read"),
