@@ -46,6 +46,11 @@ module "raudal" {
   disk_type     = "pd-ssd"
   disk_gb       = 500
 
+  # New brokers get their share of the replicas, and those of a dead broker are recreated. See docs/balancing.md.
+  settings = {
+    "raudal.balance.mode" = "auto"
+  }
+
   nodes = {
     1 = { zone = "${var.region}-a" }
     2 = { zone = "${var.region}-b" }
