@@ -6,6 +6,8 @@
 //! the connection and must not block.
 
 mod about;
+mod audit;
+mod balancer;
 mod charts;
 mod connections;
 mod events;
@@ -19,6 +21,8 @@ use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
+use balance::queries::{BalanceStatusQuery, HealRequest, UnpinRequest};
+use balance::whatif::WhatIfQuery;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use net::server::{ConnectionContext, ConnectionListing, ResponseFrame, ServiceReply};
@@ -63,6 +67,10 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         }),
         TopicRestoreQuery::SUBJECT => call(asking, body, restore::restore_topic),
         BucketTakeOverQuery::SUBJECT => call(asking, body, restore::take_over),
+        BalanceStatusQuery::SUBJECT => call(asking, body, balancer::status),
+        WhatIfQuery::SUBJECT => call(asking, body, balancer::what_if),
+        HealRequest::SUBJECT => call(asking, body, balancer::heal),
+        UnpinRequest::SUBJECT => call(asking, body, balancer::unpin),
         ::events::EVENTS => call(asking, body, events::events),
         ::events::HISTORY => call(asking, body, events::history),
         _ => Err(Refused::new(

@@ -1,9 +1,10 @@
-//! Snapshots of a partition for metrics. They never wait long for its locks, which a thread that is
-//! blocked on a failing disk may hold.
+//! Snapshots of a partition for metrics and load reports. They never wait long for its locks, which a
+//! thread that is blocked on a failing disk may hold.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use balance::load::ReplicaSample;
 use replication::{FollowerProgress, ReplicaRole};
 use storage::LogReader;
 use types::{NodeId, Offset, TimestampMs};
@@ -38,6 +39,26 @@ impl Partition {
     /// Where the partition's records are counted.
     pub(crate) fn traffic(&self) -> &Arc<BrokerTopicMetrics> {
         &self.shared.traffic
+    }
+
+    /// Counts this partition's part of a response to a consumer or a share consumer.
+    pub(crate) fn on_fetched(&self, bytes: usize) {
+        self.load.bytes_out.add_len(bytes);
+        self.traffic().on_fetched(bytes);
+    }
+
+    /// The log's size and the traffic counters. The caller adds the directory and the role.
+    pub(crate) fn load_sample(&self) -> ReplicaSample {
+        ReplicaSample {
+            partition: self.key(),
+            bytes: self
+                .log
+                .try_lock_for(LOCK_WAIT_MAX)
+                .map(|log| log.size_bytes()),
+            total_bytes_in: self.load.bytes_in.get(),
+            total_bytes_out: self.load.bytes_out.get(),
+            ..ReplicaSample::default()
+        }
     }
 
     /// `None` if the lock is not free in time. A leader shows each follower with its own log end offset, under the lock.

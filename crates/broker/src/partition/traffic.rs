@@ -1,4 +1,4 @@
-//! Counters of records and bytes, per topic and for the whole broker. Kafka: `BrokerTopicMetrics`.
+//! Counters of records and bytes, per partition, per topic and for the whole broker. Kafka: `BrokerTopicMetrics`.
 
 use std::sync::Arc;
 
@@ -30,6 +30,15 @@ pub(crate) struct TrafficCounters {
     fetches: Counter,
     failed_produces: Counter,
     failed_fetches: Counter,
+}
+
+/// The bytes that one replica has received and served, for the balancer's load reports.
+#[derive(Debug, Default)]
+pub(crate) struct PartitionTraffic {
+    /// What the replica has appended, as the leader or as a follower.
+    pub(super) bytes_in: Counter,
+    /// What consumers and share consumers have read from this replica.
+    pub(super) bytes_out: Counter,
 }
 
 type Field = fn(&TrafficCounters) -> &Counter;

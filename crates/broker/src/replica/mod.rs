@@ -15,6 +15,7 @@ mod giving_up;
 mod isr;
 mod lazy_timer;
 mod leader_stream;
+pub(crate) mod load_reports;
 mod log_reports;
 mod peers;
 mod receiver;
@@ -39,6 +40,7 @@ pub(crate) use giving_up::give_up;
 pub(crate) use isr::keep_isrs;
 #[cfg(test)]
 pub(crate) use isr::unfit_heirs;
+pub(crate) use load_reports::report_load;
 pub(crate) use log_reports::tell_logs;
 pub(crate) use peers::ChangedPartitions;
 pub(crate) use receiver::receive;
@@ -54,8 +56,10 @@ pub(crate) struct ReplicationState {
     pub(crate) isr: IsrQueue,
     pub(crate) directories: DirectoryQueue,
     pub(crate) tail_budget: Arc<TailBudget>,
-    leader_throttle: ReplicationQuotaManager,
-    follower_throttle: ReplicationQuotaManager,
+    pub(crate) leader_throttle: ReplicationQuotaManager,
+    pub(crate) follower_throttle: ReplicationQuotaManager,
+    /// The [`inflow`](balance::load::LoadReportResponse::inflow) in the last response to a load report.
+    move_inflow: AtomicU64,
     next_session: AtomicU64,
 }
 
@@ -68,8 +72,13 @@ impl ReplicationState {
             tail_budget: TailBudget::new(TAIL_BYTES_MAX),
             leader_throttle: ReplicationQuotaManager::of_leader(),
             follower_throttle: ReplicationQuotaManager::of_follower(),
+            move_inflow: AtomicU64::new(0),
             next_session: AtomicU64::new(1),
         }
+    }
+
+    pub(crate) fn set_move_inflow(&self, bytes_per_second: u64) {
+        self.move_inflow.store(bytes_per_second, Ordering::Relaxed);
     }
 
     /// Names one opening of a partition on a stream. Never the same twice.

@@ -277,8 +277,8 @@ impl FromLeader {
                 .is_some_and(|state| state.replicas.contains(&node) && !state.isr.contains(&node))
         };
         while is_out_of_sync() {
-            let Some(pause) = throttle.pause(&state.metadata_cache, node, partition) else {
-                return throttle.spend(&state.metadata_cache, node, partition, bytes);
+            let Some(pause) = throttle.pause(state, partition, node) else {
+                return throttle.spend(state, partition, node, bytes);
             };
             sleep(pause).await;
         }

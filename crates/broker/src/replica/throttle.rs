@@ -3,7 +3,11 @@
 //! A topic names the replicas that are throttled, a broker has a rate. The leader's side counts what it
 //! reads for them, the follower's side what it takes; records that replicas in sync get as they come are
 //! never held back.
+//!
+//! The throttle of the balancer's moves is derived from the reassignment itself, so no config is left behind.
 
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metadata::{ConfigResourceType, MetadataImage};
@@ -11,7 +15,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::{NodeId, TopicPartition};
 
-use crate::metadata_cache::MetadataCache;
+use super::load_reports::balance_settings;
+use crate::state::BrokerState;
 
 /// The longest pause at once: the rate may change meanwhile.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -22,7 +27,16 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 pub(crate) struct ReplicationQuotaManager {
     rate_key: &'static str,
     replicas_key: &'static str,
-    debt: Mutex<Option<Debt>>,
+    debts: Mutex<BTreeMap<ThrottleKey, Debt>>,
+}
+
+/// Each throttle has its own debt. Otherwise, the bytes of a fast move would stall a slow one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum ThrottleKey {
+    /// Kafka's throttle configs.
+    Operator,
+    /// The balancer's moves with this configured rate.
+    Balancer(u64),
 }
 
 /// What was moved and is not paid for yet.
@@ -32,12 +46,19 @@ struct Debt {
     since: Instant,
 }
 
+impl Debt {
+    fn rest(self, rate: u64, now: Instant) -> u64 {
+        let paid = bytes_in(now.saturating_duration_since(self.since), rate);
+        self.bytes.saturating_sub(paid)
+    }
+}
+
 impl ReplicationQuotaManager {
     pub(super) fn of_leader() -> Self {
         Self {
             rate_key: "leader.replication.throttled.rate",
             replicas_key: "leader.replication.throttled.replicas",
-            debt: Mutex::new(None),
+            debts: Mutex::default(),
         }
     }
 
@@ -45,58 +66,97 @@ impl ReplicationQuotaManager {
         Self {
             rate_key: "follower.replication.throttled.rate",
             replicas_key: "follower.replication.throttled.replicas",
-            debt: Mutex::new(None),
+            debts: Mutex::default(),
         }
     }
 
-    /// How long the partition has to wait; `None` if it may go on.
-    pub(super) fn pause(
+    /// How long the partition's records for `follower` have to wait; `None` if they may go on.
+    pub(crate) fn pause(
         &self,
-        metadata_cache: &MetadataCache,
-        node: NodeId,
+        state: &BrokerState,
         partition: &TopicPartition,
+        follower: NodeId,
     ) -> Option<Duration> {
         // Without a debt there is nothing to look up.
-        let debt = (*self.debt.lock())?;
-        let rate = self.rate(metadata_cache, node, partition)?;
-        let paid = debt.since.elapsed();
-        let due = time_for(debt.bytes, rate);
-        due.checked_sub(paid)
+        if self.debts.lock().is_empty() {
+            return None;
+        }
+        let pauses = self
+            .limits(state, state.node_id(), partition, follower)
+            .filter_map(|(key, rate)| {
+                let debt = *self.debts.lock().get(&key)?;
+                time_for(debt.bytes, rate).checked_sub(debt.since.elapsed())
+            });
+        pauses
+            .max()
             .filter(|pause| !pause.is_zero())
             .map(|pause| pause.min(PAUSE_MAX))
     }
 
-    /// So much of a partition was moved.
-    pub(super) fn spend(
+    /// Charges bytes that were copied to `follower` to each throttle that applies.
+    pub(crate) fn spend(
         &self,
-        metadata_cache: &MetadataCache,
-        node: NodeId,
+        state: &BrokerState,
         partition: &TopicPartition,
+        follower: NodeId,
         bytes: usize,
     ) {
-        let Some(rate) = self.rate(metadata_cache, node, partition) else {
-            return;
-        };
-        let now = Instant::now();
-        let mut debt = self.debt.lock();
-        let rest = debt.map_or(0, |debt| {
-            let paid = bytes_in(now.saturating_duration_since(debt.since), rate);
-            debt.bytes.saturating_sub(paid)
-        });
-        *debt = Some(Debt {
-            bytes: rest.saturating_add(bytes as u64),
-            since: now,
-        });
+        for (key, rate) in self.limits(state, state.node_id(), partition, follower) {
+            let mut debts = self.debts.lock();
+            let now = Instant::now();
+            let rest = debts.get(&key).map_or(0, |debt| debt.rest(rate, now));
+            // Rates that are no longer configured must not accumulate.
+            debts.retain(|key, debt| match key {
+                ThrottleKey::Operator => true,
+                ThrottleKey::Balancer(rate) => debt.rest(*rate, now) > 0,
+            });
+            debts.insert(
+                key,
+                Debt {
+                    bytes: rest.saturating_add(bytes as u64),
+                    since: now,
+                },
+            );
+        }
     }
 
-    /// Bytes per second, if the replica on `node` is throttled at all.
+    /// The throttles that `node` applies to the partition's records for `follower`, with their bytes per second.
+    fn limits(
+        &self,
+        state: &BrokerState,
+        node: NodeId,
+        partition: &TopicPartition,
+        follower: NodeId,
+    ) -> impl Iterator<Item = (ThrottleKey, u64)> {
+        let image = state.image();
+        let inflow = state.replication.move_inflow.load(Ordering::Relaxed);
+        let operator = self
+            .operator_rate(&image, node, partition)
+            .map(|rate| (ThrottleKey::Operator, rate));
+        let balancer = balancer_rate(state, &image, partition, follower)
+            .map(|rate| (ThrottleKey::Balancer(rate), rate.saturating_add(inflow)));
+        operator.into_iter().chain(balancer)
+    }
+
+    /// The lowest rate among the throttles of `node`, in bytes per second.
     pub(super) fn rate(
         &self,
-        metadata_cache: &MetadataCache,
+        state: &BrokerState,
+        node: NodeId,
+        partition: &TopicPartition,
+        follower: NodeId,
+    ) -> Option<u64> {
+        self.limits(state, node, partition, follower)
+            .map(|(_key, rate)| rate)
+            .min()
+    }
+
+    fn operator_rate(
+        &self,
+        image: &MetadataImage,
         node: NodeId,
         partition: &TopicPartition,
     ) -> Option<u64> {
-        let image = metadata_cache.newest();
         let replicas = image.config(
             ConfigResourceType::Topic,
             &partition.topic,
@@ -105,8 +165,23 @@ impl ReplicationQuotaManager {
         if !names(replicas, partition.partition, node) {
             return None;
         }
-        broker_config(&image, node, self.rate_key)?.parse().ok()
+        broker_config(image, node, self.rate_key)?.parse().ok()
     }
+}
+
+/// The configured rate, if one of the balancer's reassignments adds `follower` to the partition.
+fn balancer_rate(
+    state: &BrokerState,
+    image: &MetadataImage,
+    partition: &TopicPartition,
+    follower: NodeId,
+) -> Option<u64> {
+    let registration = image
+        .topic(&partition.topic)?
+        .partition(partition.partition)?;
+    let is_added =
+        registration.is_moved_by_balancer && registration.adding_replicas.contains(&follower);
+    is_added.then(|| balance_settings(state, image).move_rate(image, registration))
 }
 
 fn broker_config<'a>(image: &'a MetadataImage, node: NodeId, key: &str) -> Option<&'a str> {

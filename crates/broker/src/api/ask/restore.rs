@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use metadata::{DeletedRemoteTopic, v1};
+use metadata::DeletedRemoteTopic;
 use protocol::ApiKey;
 use rpc::{RemoteStorageChange, TopicRestoration};
 use security::acl::{CLUSTER, Operation, ResourceKind};
@@ -12,12 +12,10 @@ use tiering::restore_queries::{
 };
 use types::{ErrorCode, TopicId};
 
+use super::audit::{audit, cause, check_topic_name_length, require};
 use super::remote::manager;
 use super::{Asking, Refused};
 use crate::random_id::random_uuid;
-
-/// The longest valid topic name. It bounds the lines of the audit log.
-const NAME_BYTES_MAX: usize = 249;
 
 /// The restorable topics that the client may describe.
 pub(super) fn list(
@@ -59,10 +57,8 @@ pub(super) async fn restore_topic(
     asking: Asking,
     query: TopicRestoreQuery,
 ) -> Result<Vec<RestoredOffsetRange>, Refused> {
-    if query.topic.len().max(query.new_name.len()) > NAME_BYTES_MAX {
-        let message = format!("a topic name has at most {NAME_BYTES_MAX} characters");
-        return Err(Refused::new(ErrorCode::InvalidTopicException, message));
-    }
+    check_topic_name_length(&query.topic)?;
+    check_topic_name_length(&query.new_name)?;
     authorize_restore(&asking, &query)?;
     manager(&asking.state)?;
     let deleted = find(&asking, &query)?;
@@ -162,45 +158,12 @@ fn find(asking: &Asking, query: &TopicRestoreQuery) -> Result<Arc<DeletedRemoteT
     Ok(Arc::clone(latest))
 }
 
-/// Checks a permission, and logs a denial under the Kafka API that is closest to the request.
-fn require(
-    asking: &Asking,
-    api: ApiKey,
-    permission: (Operation, ResourceKind, &str),
-) -> Result<(), Refused> {
-    let (state, (operation, resource, name)) = (&asking.state, permission);
-    asking.require(operation, resource, name).map_err(|denied| {
-        state.audit.denied(
-            state.clock.monotonic(),
-            asking.identity.named(),
-            api,
-            permission,
-        );
-        Refused::new(denied.code, format!("{} '{name}'", denied.message))
-    })
-}
-
-fn audit(asking: &Asking, api: ApiKey, resources: &[&str], message: &str) {
-    let state = &asking.state;
-    if state.config.access.is_some() {
-        state.audit.changed(
-            state.clock.monotonic(),
-            asking.identity.named(),
-            api,
-            &resources,
-            message,
-        );
-    }
-}
-
 async fn commit(asking: &Asking, change: RemoteStorageChange) -> Result<(), Refused> {
-    let (principal, host) = asking.identity.named();
-    let cause = v1::Cause {
-        principal: principal.to_string(),
-        client_host: host.to_string(),
-        ..v1::Cause::default()
-    };
-    match asking.state.alter_remote_storage(change, cause).await {
+    match asking
+        .state
+        .alter_remote_storage(change, cause(asking))
+        .await
+    {
         Ok(_) => Ok(()),
         Err(rpc::Error::Rejected { code, message }) => Err(Refused::new(code, message)),
         Err(error) => {

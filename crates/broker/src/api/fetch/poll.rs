@@ -193,7 +193,7 @@ impl DelayedFetch {
         }
         remote_read::release(&self.state, round.remote.finished_chunks);
         for seen in &round.seen {
-            seen.partition.traffic().on_fetched(seen.record_bytes);
+            seen.partition.on_fetched(seen.record_bytes);
         }
         let now = self.state.clock.monotonic();
         let sessions = &self.state.fetch_sessions;

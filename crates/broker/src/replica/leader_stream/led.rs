@@ -175,9 +175,9 @@ impl StreamLeaderPartitions {
             && partition.is_catching_up(self.connection.follower)
         {
             self.state.replication.leader_throttle.spend(
-                &self.state.metadata_cache,
-                self.state.node_id(),
+                &self.state,
                 partition.topic_partition(),
+                self.connection.follower,
                 bytes,
             );
         }
@@ -432,15 +432,15 @@ impl LedPartitions for StreamLeaderPartitions {
         let name = partition.topic_partition();
         let rates = quotas
             .into_iter()
-            .filter_map(|(quota, node)| quota.rate(&state.metadata_cache, node, name));
+            .filter_map(|(quota, node)| quota.rate(state, node, name, follower));
         rates.min()
     }
 
     fn held_back(&mut self, partition: &Arc<Partition>) -> Option<Duration> {
         self.state.replication.leader_throttle.pause(
-            &self.state.metadata_cache,
-            self.state.node_id(),
+            &self.state,
             partition.topic_partition(),
+            self.connection.follower,
         )
     }
 }
