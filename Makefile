@@ -70,7 +70,7 @@ controls: setup ## the tests that only Apache Kafka takes part in: they show tha
 		$(CARGO) nextest run --locked --workspace --ignore-default-filter -E 'not default()'
 
 .PHONY: sim
-sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery, --shares or --tiering; crates/sim)
+sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery, --shares, --tiering, --balance or --whatif; crates/sim)
 	RUSTFLAGS="--cfg tokio_unstable" $(CARGO) run --profile sim --locked -p sim -- $(SCENE) --seed $(SEED) --runs $(RUNS)
 
 .PHONY: mutants
@@ -165,6 +165,12 @@ tiered: setup ## tiered storage against SeaweedFS: kills, cuts, a replaced disk 
 	export SEAWEEDFS KAFKA_LIBS; \
 	$(CARGO) nextest run --locked --workspace -E 'package(bucket)'; \
 	CHAOS_ALL=1 tests/buckets/run s3 $(CARGO) nextest run --frozen --workspace --no-capture -E 'binary(scenarios) & test(tiered)'
+
+.PHONY: balancer
+balancer: setup ## the balancer on four brokers with small disks: a new broker, a dead one, a full disk, hot leaders (needs user namespaces)
+	KAFKA_LIBS=$$(tests/tools kafka-libs); PATH="$$(tests/tools cargo-nextest):$$PATH"; export KAFKA_LIBS; \
+	$(CARGO) nextest run --locked --workspace --no-run; \
+	CHAOS_ALL=1 unshare --map-root-user --mount $(CARGO) nextest run --frozen --workspace --no-capture raudal::the_balancer
 
 .PHONY: bench
 bench: setup ## micro-benchmarks of the hot paths, allocations counted

@@ -44,7 +44,7 @@ fn topic() -> Vec<MetadataRecord> {
     std::iter::once(topic.into()).chain(partitions).collect()
 }
 
-fn applied(image: &MetadataImage, records: &[MetadataRecord]) -> MetadataImage {
+pub(crate) fn applied(image: &MetadataImage, records: &[MetadataRecord]) -> MetadataImage {
     let applied = replay(image, image.offset() + 1, records);
     applied.expect("records that fit").0
 }

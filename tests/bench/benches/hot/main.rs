@@ -4,6 +4,7 @@
 //! throughput in bytes or items per second, and the number and size of allocations. Inputs are prepared before the
 //! clock starts.
 
+mod balancer;
 mod batches;
 mod groups;
 mod hop;

@@ -179,6 +179,7 @@ async fn live(shared: Arc<Shared>, number: u8) -> Result<()> {
             want_fence: false,
             want_shutdown: false,
             offline_log_dirs: Vec::new(),
+            cordoned_log_dirs: Vec::new(),
             image_hash: None,
         };
         let pause = match session.heartbeat(&state, TIMEOUT).await?.fenced {

@@ -3,6 +3,7 @@
 //! A scenario starts a cluster with load, causes a fault, ends it, and returns the run, whose history is then checked
 //! by [`lab::check`]. A few scenarios have checks of their own.
 
+mod balancer;
 mod cuts;
 mod disks;
 mod groups;
@@ -15,6 +16,7 @@ mod tiered;
 mod topics;
 mod transactions;
 mod upgrades;
+mod wait;
 
 use std::pin::Pin;
 use std::time::Duration;
@@ -240,6 +242,37 @@ pub fn all() -> Vec<Scenario> {
             tiered::a_replaced_broker_copies_at_most_a_tenth_of_a_tiered_topic,
             is_beyond_kafka,
             needs_s3
+        ),
+        scenario!(
+            balancer::the_balancer_gives_a_new_broker_its_share,
+            is_beyond_kafka,
+            needs_root
+        ),
+        scenario!(
+            balancer::the_balancer_finishes_its_moves_after_the_controller_is_killed,
+            is_beyond_kafka,
+            is_quick
+        ),
+        scenario!(
+            balancer::the_balancer_recreates_the_replicas_of_a_dead_broker,
+            is_beyond_kafka,
+            needs_root
+        ),
+        scenario!(
+            balancer::the_balancer_relieves_a_broker_that_is_fenced_for_a_full_disk,
+            is_beyond_kafka,
+            needs_root
+        ),
+        scenario!(
+            balancer::the_balancer_spreads_hot_leaders_without_copying,
+            is_beyond_kafka,
+            needs_root
+        ),
+        scenario!(
+            balancer::the_balancer_lets_kafka_tools_list_and_cancel_its_moves,
+            is_beyond_kafka,
+            needs_root,
+            needs_java
         ),
         scenario!(
             upgrades::a_cluster_is_upgraded_node_by_node_and_loses_nothing,

@@ -8,9 +8,10 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::storage::{SEGMENT_BYTES, ScenarioBucket};
-use super::topics::{configure, tiered_end, until};
+use super::topics::{configure, tiered_end};
 use crate::admin::{create_topic, elect_preferred, leader, reassign};
 use crate::run::{RESUMES_WITHIN, Run};
+use crate::scenario::wait::until;
 
 const VALUE_BYTES: usize = 8192;
 /// Half a segment stays unuploaded, which is about 5 %.

@@ -12,10 +12,11 @@ use lab::load::scan::{end_offset, scan};
 use lab::load::{LoadSpec, RunningLoad, stable};
 use tokio::time::Instant;
 
-use super::topics::{configure, partitions, tiered_end, until, until_only_in_bucket};
+use super::topics::{configure, partitions, tiered_end, until_only_in_bucket};
 use crate::load::transactions::GROUP;
 use crate::run::{RESUMES_WITHIN, Run};
 use crate::scenario::restores::restore;
+use crate::scenario::wait::until;
 
 /// The records of each partition and replica, without and with `read_committed`.
 type ScannedRecords = BTreeMap<(String, i32, bool), Vec<ObservedRecord>>;

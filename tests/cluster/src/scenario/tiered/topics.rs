@@ -1,17 +1,13 @@
 //! Configures tiered topics, and watches their offsets.
 
-use std::time::Duration;
-
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result};
 use client::Admin;
 use client::admin::{AlterOp, Resource, ResourceKind, TieredOffsetSpec};
 use lab::load::LoadSpec;
 use lab::load::scan::end_offset;
-use tokio::time::{Instant, sleep};
 use types::TopicPartition;
 
-const WITHIN: Duration = Duration::from_secs(90);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+use crate::scenario::wait::until;
 
 pub(super) async fn configure(admin: &Admin, topic: &str, configs: &[(&str, &str)]) -> Result<()> {
     let resource = Resource {
@@ -58,19 +54,4 @@ pub(super) async fn until_only_in_bucket(admin: &Admin, specs: &[LoadSpec]) -> R
         .await?;
     }
     Ok(())
-}
-
-pub(super) async fn until(what: &str, condition: impl AsyncFn() -> Result<bool>) -> Result<()> {
-    let deadline = Instant::now() + WITHIN;
-    loop {
-        let outcome = condition().await;
-        if matches!(outcome, Ok(true)) {
-            return Ok(());
-        }
-        ensure!(
-            Instant::now() < deadline,
-            "timed out waiting until {what}: {outcome:?}"
-        );
-        sleep(LOOK_EVERY).await;
-    }
 }
