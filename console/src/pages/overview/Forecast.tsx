@@ -33,6 +33,8 @@ export function PartitionOutcome({ of, forecast, losesLeader }: OutcomeProps) {
   const impacts = [forecast.existing, ...forecast.scenarios.map(scenario => scenario.partitions)];
   const name = `${of.topic}-${of.partition}`;
   const worst = CONDITIONS.find(condition => impacts.some(impact => impact[condition].names.includes(name)));
+  // The map already labels topics that are not replicated.
+  if (worst === 'singleReplica' && of.replicas.length === 1) return null;
   if (worst) return <Badge tone={worst === 'singleReplica' ? 'warn' : 'bad'}>{t.conditions[worst]}</Badge>;
   // A partition that is missing from an incomplete list may be offline.
   const isOnline = impacts.every(({ offline }) => offline.names.length === offline.count);

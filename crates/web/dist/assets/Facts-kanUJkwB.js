@@ -1,1 +1,0 @@
-import{n as e}from"./Term-B8iWkjjQ.js";import{s as t}from"./values-w2D7Sqyy.js";import{$ as n}from"./index-CsBeqUVS.js";var r=n();function i({of:n}){return r.jsx(`dl`,{className:`panel facts`,children:n.map(([n,i,a])=>r.jsxs(`div`,{children:[r.jsx(`dt`,{children:a?r.jsx(e,{of:a,children:n}):n}),r.jsx(`dd`,{children:i??r.jsx(t,{})})]},n))})}export{i as t};
