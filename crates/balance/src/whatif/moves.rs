@@ -10,7 +10,7 @@ use super::response::{MoveForecast, PartitionSample, ScenarioForecast};
 use super::targets::FailureScope;
 use crate::model::{BrokerModel, ClusterModel, PartitionModel, PlacementRole, ReplicaModel};
 use crate::plan::plan;
-use crate::steps::{BalanceGoal, BalancePlan, PlanRules, PlannedStep, StepAction};
+use crate::steps::{BalanceGoal, BalancePlan, PlanRules, PlannedStep, StepAction, UnmetGoal};
 
 /// The maximum number of steps that one scenario plans.
 const STEPS_MAX: usize = 100_000;
@@ -47,7 +47,7 @@ pub(super) fn scenario(
     let mut moves = complete_plan(input, &mut settled, &plan, failure);
     moves.obstacles = match evacuated {
         Some(brokers) => evacuation_obstacles(&settled, &plan, brokers),
-        None => plan.unmet.into_iter().map(|unmet| unmet.reason).collect(),
+        None => plan.unmet.iter().map(describe_unmet).collect(),
     };
     let omitted = moves.obstacles.len().saturating_sub(OBSTACLES_MAX);
     if omitted > 0 {
@@ -59,6 +59,14 @@ pub(super) fn scenario(
     ScenarioForecast {
         moves: Some(moves),
         ..projection::scenario(input, after, &settled)
+    }
+}
+
+fn describe_unmet(unmet: &UnmetGoal) -> String {
+    let (goal, reason) = (unmet.goal.name(), &unmet.reason);
+    match unmet.broker {
+        Some(broker) => format!("{goal} on broker {broker}: {reason}"),
+        None => format!("{goal}: {reason}"),
     }
 }
 
