@@ -7,6 +7,7 @@ use lab::load::numbered::NumberedReader;
 use types::PartitionIndex;
 
 use super::cluster_state::DrillClusterState;
+use super::forecast::ForecastComparison;
 use super::outcome::DrillOutcome;
 use super::plan::DrillPlan;
 use super::preflight::PreflightReport;
@@ -33,6 +34,8 @@ pub(super) struct DrillConclusion {
     pub(super) not_healed: Option<String>,
     /// Target nodes that show no evidence of the fault.
     pub(super) not_struck: Vec<i32>,
+    /// One comparison for each fault that the cluster gave a forecast for.
+    pub(super) forecasts: Vec<ForecastComparison>,
 }
 
 impl DrillConclusion {
@@ -71,6 +74,7 @@ impl DrillConclusion {
             ended: notes.loaded.ended,
             not_healed: self.not_healed,
             not_struck: self.not_struck,
+            forecasts: self.forecasts,
             is_topic_deleted: false,
             share_verdict: None,
             ledger: notes.loaded.ledger,

@@ -11,6 +11,7 @@ use super::cluster_state::DrillClusterState;
 use super::conclusion::DrillConclusion;
 use super::fault_evidence;
 use super::fields::shown;
+use super::forecast::{self, DrillForecast};
 use super::method::{FaultInjector, FaultMode, MethodArgs};
 use super::outcome::DrillOutcome;
 use super::own_topic;
@@ -75,7 +76,8 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
         known.map_err(|failure| failure.at(&"--restore"))?;
     }
     let expected = preflight(&cluster_state, &victims, kill.load.acks);
-    let plan = kill.plan(&cluster_state, &victims, &striker);
+    let mut plan = kill.plan(&cluster_state, &victims, &striker);
+    plan.extend(forecast::plan_lines(&admin, &victims, kill.mode, context).await);
     if !plan::confirm(&plan, &expected, context).await? {
         return Ok(());
     }
@@ -176,6 +178,18 @@ impl DrillKillArgs {
         let mut own = Vec::new();
         let mut injected_faults: Vec<InjectedFault> = Vec::new();
         let mut is_going = session.go_on(self.before(), &interrupt).await;
+        let mut forecast = None;
+        if is_going {
+            forecast = Box::pin(DrillForecast::request(
+                admin,
+                cluster_state,
+                victims,
+                self.mode,
+                context,
+            ))
+            .await;
+            is_going = !interrupt.is_cancelled();
+        }
         let leaders = session.leaders();
         if is_going {
             let planned = (cluster_state, &preflight);
@@ -202,8 +216,18 @@ impl DrillKillArgs {
                 restored_at: None,
             });
         }
+        let mut forecasts = Vec::new();
         if is_going {
-            is_going = session.go_on(self.down_time(), &interrupt).await;
+            let restore_at = session.zero.elapsed() + self.down_time();
+            if let Some(forecast) = forecast {
+                forecasts.push(
+                    forecast
+                        .compare(admin, &mut session, self.down_time(), context)
+                        .await,
+                );
+            }
+            let remaining = restore_at.saturating_sub(session.zero.elapsed());
+            is_going = session.go_on(remaining, &interrupt).await;
         }
         // A struck node is restored even if Ctrl-C came in between.
         if self.restore {
@@ -266,6 +290,7 @@ impl DrillKillArgs {
             leaders,
             not_healed,
             not_struck,
+            forecasts,
         };
         let outcome = ending
             .conclude(cluster_state, notes, &reader, context)

@@ -17,6 +17,7 @@ mod cluster_state;
 mod conclusion;
 mod fault_evidence;
 mod fields;
+mod forecast;
 mod kill;
 mod method;
 mod outcome;

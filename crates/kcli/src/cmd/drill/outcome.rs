@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::fields::{self, shown};
+use super::forecast::ForecastComparison;
 use super::preflight::{PreflightReport, PreflightSeverity};
 use super::share_group;
 use crate::exit::ExitReason;
@@ -40,6 +41,8 @@ pub(super) struct DrillOutcome {
     pub(super) not_healed: Option<String>,
     /// Target nodes that show no evidence of the fault.
     pub(super) not_struck: Vec<i32>,
+    /// One comparison for each fault that the cluster gave a forecast for.
+    pub(super) forecasts: Vec<ForecastComparison>,
     /// Whether the drill deleted the topic that it had created.
     pub(super) is_topic_deleted: bool,
     /// The result of reading back, or why that failed.
@@ -228,6 +231,7 @@ impl DrillOutcome {
             "began": self.began,
             "plan": plan.collect::<Vec<_>>(),
             "expected": self.preflight,
+            "forecasts": self.forecasts,
             "summary": self.sentence(),
             "exitCode": self.exit().code(),
             "notHealed": self.not_healed,

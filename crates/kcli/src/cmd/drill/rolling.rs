@@ -10,6 +10,7 @@ use super::args::LoadArgs;
 use super::cluster_state::DrillClusterState;
 use super::conclusion::DrillConclusion;
 use super::fault_evidence;
+use super::forecast::{self, DrillForecast};
 use super::kill::{refuse_compacted, tell};
 use super::method::{FaultInjector, FaultMode, MethodArgs};
 use super::outcome::DrillOutcome;
@@ -26,6 +27,8 @@ use crate::output::note;
 
 /// The pause before the first restart, between restarts, and after the last one.
 const CALM: Duration = Duration::from_secs(3);
+/// How long a broker may stay stopped so that the failover can be compared with its forecast.
+const COMPARISON_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a broker may take to get back in sync.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -52,13 +55,14 @@ pub(crate) async fn run(rolling: DrillRollingRestartArgs, context: &CommandConte
     }
     let expected = expected(&cluster_state, &order, &rolling.load);
     let mut plan = plan::load_lines(&rolling.load, &cluster_state);
-    plan.extend(order.iter().map(|id| {
+    for id in &order {
         let how = format!(
             "broker {id} is stopped and started: {}",
             striker.plan(*id, FaultMode::Stop)
         );
-        ("restart", how)
-    }));
+        plan.push(("restart", how));
+        plan.extend(forecast::plan_lines(&admin, &[*id], FaultMode::Stop, context).await);
+    }
     plan.push((
         "pace",
         "each broker is restarted only when all replicas are in sync".to_owned(),
@@ -130,10 +134,22 @@ impl DrillRollingRestartArgs {
         let interrupt = context.interrupt.clone();
         let (mut own, mut injected_faults) = (Vec::new(), Vec::new());
         let mut not_healed = None;
+        let mut forecasts = Vec::new();
         let mut is_going = session.go_on(CALM, &interrupt).await;
         let leaders = session.leaders();
         for id in order {
             if !is_going {
+                break;
+            }
+            let forecast = Box::pin(DrillForecast::request(
+                admin,
+                cluster_state,
+                &[*id],
+                FaultMode::Stop,
+                context,
+            ))
+            .await;
+            if interrupt.is_cancelled() {
                 break;
             }
             let planned = (cluster_state, &preflight);
@@ -151,6 +167,13 @@ impl DrillRollingRestartArgs {
                 DrillEventKind::Struck { node: *id, how },
                 context,
             );
+            if let Some(forecast) = forecast {
+                forecasts.push(
+                    forecast
+                        .compare(admin, &mut session, COMPARISON_TIMEOUT, context)
+                        .await,
+                );
+            }
             striker.restore(*id, FaultMode::Stop, &interrupt).await?;
             let restored_at = session.zero.elapsed();
             tell(
@@ -195,6 +218,7 @@ impl DrillRollingRestartArgs {
             leaders,
             not_healed,
             not_struck,
+            forecasts,
         };
         Ok(ending
             .conclude(cluster_state, notes, &reader, context)

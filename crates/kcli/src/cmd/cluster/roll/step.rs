@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use balance::whatif::{FailureTarget, WhatIfQuery};
 use inspect::reasons::{self, HealthReason};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -11,6 +12,7 @@ use crate::cmd::broker::{drain, draining};
 use crate::cmd::cluster::members::{ClusterMember, decides_without};
 use crate::cmd::cluster::recovery::{LOOK_EVERY, LOOK_MAX, NodeRecoveryWaiter, PASSING};
 use crate::cmd::quorum::voter_observation::VoterObservation;
+use crate::cmd::whatif::advice;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 
@@ -47,6 +49,7 @@ impl NodeRoller<'_> {
             // First, since it may take minutes in which another node dies.
             self.whole.control.copy(id, self.whole.max_wait).await?;
             if is_up {
+                self.print_forecast(id).await;
                 self.wait_for_others(id).await?;
             }
             self.mark(id, RollStage::Taken).await?;
@@ -66,6 +69,18 @@ impl NodeRoller<'_> {
         self.record.nodes.remove(&id);
         self.save().await?;
         Ok(NodeRollOutcome::Done)
+    }
+
+    /// Prints what stopping the node would do. A problem does not end the roll, because a cluster with a single voter
+    /// or an unreplicated topic could then never be upgraded.
+    async fn print_forecast(&self, id: i32) {
+        let query = WhatIfQuery::Stop {
+            targets: vec![FailureTarget::Broker(id)],
+        };
+        let scenario = advice::request(self.whole.admin, &query, self.whole.context).await;
+        for sentence in scenario.iter().flat_map(advice::sentences) {
+            self.whole.tell(id, &format!("forecast: {sentence}"));
+        }
     }
 
     /// Whether the node runs and takes part.

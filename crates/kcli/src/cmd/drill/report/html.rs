@@ -59,6 +59,7 @@ pub(super) fn page(outcome: &DrillOutcome) -> String {
     partitions(outcome, &mut out);
     latencies(outcome, &mut out);
     proof(outcome, &mut out);
+    forecasts(outcome, &mut out);
     plan(outcome, &mut out);
     out.push_str("</main>\n</body>\n</html>\n");
     out
@@ -254,6 +255,20 @@ fn proof(outcome: &DrillOutcome, out: &mut String) {
             push(out, format_args!("<li>{}</li>\n", escaped(sample)));
         }
         out.push_str("</ul>\n");
+    }
+}
+
+fn forecasts(outcome: &DrillOutcome, out: &mut String) {
+    for comparison in &outcome.forecasts {
+        let query = escaped(&comparison.query);
+        push(out, format_args!("<h2>Forecast: {query}</h2>\n<table>\n"));
+        for (label, text) in comparison.lines() {
+            push(
+                out,
+                format_args!("<tr><th>{label}</th><td>{text}</td></tr>\n"),
+            );
+        }
+        out.push_str("</table>\n");
     }
 }
 

@@ -70,6 +70,7 @@ fn outcome() -> DrillOutcome {
         ended: ms(3000),
         not_healed: None,
         not_struck: vec![],
+        forecasts: vec![],
         is_topic_deleted: false,
         share_verdict: None,
         verdict: Ok(ClaimsVerdict {

@@ -83,6 +83,12 @@ fn page(outcome: &DrillOutcome) -> ReportPage {
     if let Some(share) = outcome.share() {
         page = page.title("share group").facts(share_facts(share));
     }
+    for comparison in &outcome.forecasts {
+        let lines = comparison.lines().into_iter();
+        page = page
+            .title(format!("forecast: {}", comparison.query))
+            .facts(lines.map(|(label, text)| (label, text.into())).collect());
+    }
     page.facts(vec![(
         "verdict",
         TableCell::toned(outcome.sentence(), tone),
