@@ -83,6 +83,8 @@ pub struct BrokerRegistration {
     pub features: BTreeMap<Arc<str>, SupportedLevels>,
     /// The broker's log directories that are online.
     pub log_dirs: Vec<DirectoryId>,
+    /// The log directories that take no new replicas, as of the broker's last heartbeat (KIP-1066).
+    pub cordoned_log_dirs: Vec<DirectoryId>,
     /// The broker is out of service: it leads no partition, is in no ISR that has another member, and is not shown to
     /// clients.
     pub fenced: bool,
@@ -101,6 +103,13 @@ impl BrokerRegistration {
     #[must_use]
     pub fn has_online(&self, directory: DirectoryId) -> bool {
         directory == DirectoryId::ZERO || self.log_dirs.contains(&directory)
+    }
+
+    /// Whether all online log directories are cordoned, so that the broker takes no new replicas.
+    #[must_use]
+    pub fn is_cordoned(&self) -> bool {
+        let is_cordoned = |directory| self.cordoned_log_dirs.contains(directory);
+        !self.log_dirs.is_empty() && self.log_dirs.iter().all(is_cordoned)
     }
 
     /// The listener of that name. Names are compared without regard to case, as Kafka does.

@@ -64,6 +64,10 @@ pub const SHARE_AND_STREAMS_GROUPS_NEED: &str = "Share groups and streams groups
 pub const TIERED_STORAGE_NEEDS: &str = "Tiered storage needs version 10 of raudal.version. Upgrade all nodes, then run: kcli \
                                         cluster upgrade";
 
+/// The error message for the balancer below the level that has it.
+pub const BALANCER_NEEDS: &str = "The balancer needs version 11 of raudal.version. Upgrade all nodes, then run: kcli cluster \
+                                  upgrade";
+
 /// The features that can be enabled only at the level of [`RAUDAL_VERSION`] that has share groups and streams groups.
 pub const SHARE_AND_STREAMS_FEATURES: [&str; 2] = [SHARE_VERSION, STREAMS_VERSION];
 
@@ -156,7 +160,7 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(10);
+    pub const NEWEST: Self = Self(11);
 
     /// The level of that image.
     #[must_use]
@@ -243,6 +247,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn has_tiered_storage(self) -> bool {
         self.0 >= 10
+    }
+
+    /// Whether every node knows pinned partitions, load reports and moves between log directories.
+    #[must_use]
+    pub const fn has_balancer(self) -> bool {
+        self.0 >= 11
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

@@ -21,6 +21,9 @@ use crate::{
 /// The config that drains a broker: while it is `true`, the broker leads only what no other broker can lead.
 pub const BROKER_DRAIN: &str = "raudal.broker.drain";
 
+/// The config that decommissions a broker: while it is `true`, the controller reassigns the broker's replicas.
+pub const BROKER_LEAVING: &str = "raudal.broker.leaving";
+
 /// Index of an entry in the metadata log. Grows with every entry; -1 before the first.
 pub type MetadataOffset = i64;
 
@@ -179,6 +182,16 @@ impl MetadataImage {
         self.find(self.index.offline().iter().copied())
     }
 
+    /// The partitions with an ongoing reassignment, by topic id and index. Looks at no others.
+    pub fn reassigning_partitions(&self) -> impl Iterator<Item = Found<'_>> {
+        self.find(self.index.reassigning().iter().copied())
+    }
+
+    /// The partitions that another replica than the preferred one leads, by topic id and index. Looks at no others.
+    pub fn imbalanced_partitions(&self) -> impl Iterator<Item = Found<'_>> {
+        self.find(self.index.imbalanced().iter().copied())
+    }
+
     fn find(&self, keys: impl Iterator<Item = ReplicaIndexKey>) -> impl Iterator<Item = Found<'_>> {
         let mut last: Option<&TopicImage> = None;
         keys.filter_map(move |(topic_id, index)| {
@@ -297,13 +310,32 @@ impl MetadataImage {
     /// and get no new replicas.
     #[must_use]
     pub fn is_draining(&self, id: NodeId) -> bool {
+        self.has_broker_flag(id, BROKER_DRAIN)
+    }
+
+    /// Whether an operator has asked to move all replicas off that broker.
+    #[must_use]
+    pub fn is_leaving(&self, id: NodeId) -> bool {
+        self.has_broker_flag(id, BROKER_LEAVING)
+    }
+
+    /// Whether that broker is live, and neither cordoned, draining nor leaving.
+    #[must_use]
+    pub fn accepts_new_replicas(&self, id: NodeId) -> bool {
+        self.broker(id)
+            .is_some_and(|broker| broker.is_live() && !broker.is_cordoned())
+            && !self.is_draining(id)
+            && !self.is_leaving(id)
+    }
+
+    fn has_broker_flag(&self, id: NodeId, key: &str) -> bool {
         // Called for every partition, and most clusters have no config on any broker.
         let Some(brokers) = self.configs.get(&ConfigResourceType::Broker) else {
             return false;
         };
         let configs = brokers.get(&*id.to_string());
         configs
-            .and_then(|set| set.get(BROKER_DRAIN))
+            .and_then(|set| set.get(key))
             .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     }
 }

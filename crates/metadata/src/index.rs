@@ -9,13 +9,15 @@ use crate::PartitionRegistration;
 /// Identifies a partition in the index.
 pub(crate) type ReplicaIndexKey = (TopicId, PartitionIndex);
 
-/// The partitions of each broker, and the offline partitions. Equal partitions give equal indexes,
-/// whatever records led to them.
+/// The partitions of each broker, and those that need the controller's attention. Equal partitions
+/// give equal indexes, whatever records led to them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReplicaIndex {
     /// Contains no empty set.
     by_replica: OrdMap<NodeId, OrdSet<ReplicaIndexKey>>,
     offline: OrdSet<ReplicaIndexKey>,
+    reassigning: OrdSet<ReplicaIndexKey>,
+    imbalanced: OrdSet<ReplicaIndexKey>,
 }
 
 impl ReplicaIndex {
@@ -29,6 +31,16 @@ impl ReplicaIndex {
         &self.offline
     }
 
+    /// The partitions with an ongoing reassignment.
+    pub(crate) fn reassigning(&self) -> &OrdSet<ReplicaIndexKey> {
+        &self.reassigning
+    }
+
+    /// The partitions that another replica than the preferred one leads.
+    pub(crate) fn imbalanced(&self) -> &OrdSet<ReplicaIndexKey> {
+        &self.imbalanced
+    }
+
     /// A partition has changed. Without `before` it is new, and without `after` it is gone.
     pub(crate) fn on_change(
         &mut self,
@@ -36,13 +48,19 @@ impl ReplicaIndex {
         before: Option<&PartitionRegistration>,
         after: Option<&PartitionRegistration>,
     ) {
-        let [was_offline, is_offline] =
-            [before, after].map(|it| it.is_some_and(|it| !it.is_online()));
-        if is_offline && !was_offline {
-            self.offline.insert(key);
-        } else if was_offline && !is_offline {
-            self.offline.remove(&key);
-        }
+        let update = |set: &mut OrdSet<_>, belongs: fn(&PartitionRegistration) -> bool| {
+            let (was_member, is_member) = (before.is_some_and(belongs), after.is_some_and(belongs));
+            if is_member && !was_member {
+                set.insert(key);
+            } else if was_member && !is_member {
+                set.remove(&key);
+            }
+        };
+        update(&mut self.offline, |partition| !partition.is_online());
+        update(&mut self.reassigning, PartitionRegistration::is_reassigning);
+        update(&mut self.imbalanced, |partition| {
+            partition.is_online() && partition.leader.as_ref() != partition.replicas.first()
+        });
         let [old, new] = [before, after].map(|it| it.map_or(&[][..], |it| &it.replicas));
         for added in new.iter().filter(|node| !old.contains(node)) {
             self.by_replica.entry(*added).or_default().insert(key);

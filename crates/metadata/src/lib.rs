@@ -46,7 +46,9 @@ pub use broker::{BrokerRegistration, RegisteredListener, SecurityProtocol, Suppo
 pub use config::{ConfigResource, ConfigResourceType, ResourceConfigs};
 pub use delta::{ChangeKind, MetadataDelta, TopicDelta};
 pub use hash::content_hash;
-pub use image::{ActiveController, BROKER_DRAIN, MetadataImage, MetadataOffset, TopicNames};
+pub use image::{
+    ActiveController, BROKER_DRAIN, BROKER_LEAVING, MetadataImage, MetadataOffset, TopicNames,
+};
 pub use record::v1;
 pub use record::{Kind, MetadataRecord};
 pub use replay::{ReplayError, ReplayErrorKind, replay, replay_more};

@@ -65,12 +65,14 @@ impl Kind {
     #[must_use]
     pub const fn newest_version(&self) -> u32 {
         match self {
-            // 1: `log_dirs`.
-            Self::BrokerChange(_) => 1,
+            // 1: `log_dirs`. 2: `cordoned_log_dirs`.
+            Self::BrokerChange(_) => 2,
             // 1: `created_at_level`.
             Self::Topic(_) => 1,
-            // 1 to 9: levels 2 to 10 of `raudal.version`.
-            Self::FeatureLevel(_) => 9,
+            // 1: `pinned` and `moved_by_balancer`.
+            Self::Partition(_) | Self::PartitionChange(_) => 1,
+            // 1 to 10: levels 2 to 11 of `raudal.version`.
+            Self::FeatureLevel(_) => 10,
             _ => 0,
         }
     }
@@ -91,7 +93,11 @@ macro_rules! record_from {
 impl From<v1::BrokerChange> for MetadataRecord {
     fn from(body: v1::BrokerChange) -> Self {
         Self {
-            version: u32::from(body.log_dirs.is_some()),
+            version: if body.cordoned_log_dirs.is_some() {
+                2
+            } else {
+                u32::from(body.log_dirs.is_some())
+            },
             kind: Some(Kind::BrokerChange(body)),
         }
     }
@@ -102,6 +108,24 @@ impl From<v1::Topic> for MetadataRecord {
         Self {
             version: u32::from(body.created_at_level > 0),
             kind: Some(Kind::Topic(body)),
+        }
+    }
+}
+
+impl From<v1::Partition> for MetadataRecord {
+    fn from(body: v1::Partition) -> Self {
+        Self {
+            version: u32::from(body.pinned || body.moved_by_balancer),
+            kind: Some(Kind::Partition(body)),
+        }
+    }
+}
+
+impl From<v1::PartitionChange> for MetadataRecord {
+    fn from(body: v1::PartitionChange) -> Self {
+        Self {
+            version: u32::from(body.pinned.is_some() || body.moved_by_balancer.is_some()),
+            kind: Some(Kind::PartitionChange(body)),
         }
     }
 }
@@ -122,7 +146,7 @@ impl From<v1::FeatureLevel> for MetadataRecord {
 }
 
 record_from! {
-    RegisterBroker UnregisterBroker Partition PartitionChange RemoveTopic Config
+    RegisterBroker UnregisterBroker RemoveTopic Config
     ProducerIdBlock ControllerChange ClusterId NoOp
     Acl RemoveAcl ScramCredential RemoveScramCredential
     Quota DelegationToken RemoveDelegationToken

@@ -87,6 +87,7 @@ fn unknown_process(broker: &BrokerRegistration, offset: MetadataOffset) -> Broke
         epoch: BrokerEpoch(offset),
         // Disks may have been replaced since.
         log_dirs: Vec::new(),
+        cordoned_log_dirs: Vec::new(),
         fenced: true,
         in_controlled_shutdown: true,
         ..broker.clone()

@@ -50,6 +50,16 @@ fn before_topics(image: &MetadataImage) -> Vec<MetadataRecord> {
     push_cluster(image, &mut records);
     for broker in image.brokers() {
         records.push(register_broker(broker).into());
+        if !broker.cordoned_log_dirs.is_empty() {
+            let directories = directories(&broker.cordoned_log_dirs);
+            let change = v1::BrokerChange {
+                broker_id: broker.id.0,
+                broker_epoch: broker.epoch.0,
+                cordoned_log_dirs: Some(v1::DirectoryList { directories }),
+                ..v1::BrokerChange::default()
+            };
+            records.push(change.into());
+        }
     }
     // Starting to drain a broker moves its leaderships, and a config of all brokers may change every partition. In
     // the image that has happened already, so these records come before the topics.
@@ -165,6 +175,8 @@ pub(crate) fn partition_record(
         elr: node_ids(&partition.elr),
         last_known_elr: node_ids(&partition.last_known_elr),
         restored_ends: partition.restored_ends.iter().map(Into::into).collect(),
+        pinned: partition.is_pinned,
+        moved_by_balancer: partition.is_moved_by_balancer,
     }
 }
 

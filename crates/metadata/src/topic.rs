@@ -85,13 +85,13 @@ impl TopicImage {
         (0..).zip(self.partitions.iter())
     }
 
-    /// The number of assigned replicas of the first partition, which is the topic's replication
-    /// factor unless a reassignment made partitions differ.
+    /// The replication factor of the first partition, which is the topic's unless a reassignment made partitions
+    /// differ. Replicas that an ongoing reassignment removes do not count.
     #[must_use]
     pub fn replication_factor(&self) -> usize {
-        self.partitions
-            .get(0)
-            .map_or(0, |partition| partition.replicas.len())
+        self.partitions.get(0).map_or(0, |partition| {
+            partition.replicas.len() - partition.removing_replicas.len()
+        })
     }
 }
 
@@ -126,6 +126,10 @@ pub struct PartitionRegistration {
     pub partition_epoch: PartitionEpoch,
     /// One entry for each restore from the bucket that may have lost records, oldest first.
     pub restored_ends: Vec<RestoredEnd>,
+    /// An operator chose the replicas. The balancer moves them only off brokers that are leaving or dead.
+    pub is_pinned: bool,
+    /// The balancer started the ongoing reassignment, so it is throttled and the balancer may cancel it.
+    pub is_moved_by_balancer: bool,
 }
 
 /// Why a partition breaks the rules of [`PartitionRegistration`].

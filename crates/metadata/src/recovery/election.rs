@@ -336,6 +336,7 @@ fn led_by(
         next.directories = vec![DirectoryId::ZERO; next.replicas.len()];
         next.adding_replicas.clear();
         next.removing_replicas.clear();
+        next.is_moved_by_balancer = false;
     }
     next.leader = Some(leader);
     // The other replicas join once their logs are prefixes of the leader's.

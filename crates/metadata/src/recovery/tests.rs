@@ -324,3 +324,22 @@ fn after_a_restore_with_a_bucket_only_the_loss_of_all_disks_is_accepted_automati
     assert_eq!(blocker(&scene), unknown(&[1, 2]));
     assert_eq!(restored_end(&scene, AcceptedLoss::Anything), 9);
 }
+
+#[test]
+fn an_election_outside_the_replicas_ends_the_balancers_move() {
+    let moving = v1::Partition {
+        adding_replicas: vec![2],
+        removing_replicas: vec![1],
+        moved_by_balancer: true,
+        ..partition(1, 0, &[2, 1])
+    };
+    let backup = then(&cluster(3), &[topic(1, "t"), moving.into()]);
+    let scene = Scene {
+        image: restored(&backup, NodeId(9), NOW_MS).unwrap(),
+        reports: BTreeMap::new(),
+    };
+    let scene = scene.with([prefix(3), prefix(5), prefix(7)]);
+    let elected = scene.elect(AcceptedLoss::Anything).unwrap().partition;
+    assert_eq!(elected.replicas, nodes(&[3]));
+    assert!(!elected.is_reassigning() && !elected.is_moved_by_balancer);
+}

@@ -50,6 +50,9 @@ impl Replay {
         if let Some(list) = &body.log_dirs {
             broker.log_dirs = convert::directories(&list.directories)?;
         }
+        if let Some(list) = &body.cordoned_log_dirs {
+            broker.cordoned_log_dirs = convert::directories(&list.directories)?;
+        }
         self.image.brokers.insert(id, Arc::new(broker));
         self.delta.on_broker(id, ChangeKind::Changed);
         self.on_liveness(id);
@@ -80,6 +83,9 @@ impl Replay {
             // An unfenced broker could be elected, although it may have lost data.
             return Err(convert::illegal("fenced", &body.fenced));
         }
+        // Only heartbeats report cordoned directories, so they outlast a registration.
+        let known = self.image.broker(id);
+        let cordoned = known.map(|known| known.cordoned_log_dirs.clone());
         Ok(BrokerRegistration {
             id,
             incarnation,
@@ -88,6 +94,7 @@ impl Replay {
             rack: body.rack.as_deref().map(Arc::from),
             features: convert::features(&body.features)?,
             log_dirs,
+            cordoned_log_dirs: cordoned.unwrap_or_default(),
             fenced: body.fenced,
             in_controlled_shutdown: body.in_controlled_shutdown,
         })

@@ -81,10 +81,7 @@ impl Replay {
         let configs = self
             .image
             .configs_of(ConfigResourceType::Topic, &topic.name);
-        let removing = topic
-            .partition(0)
-            .map_or(0, |first| first.removing_replicas.len());
-        let replica_count = topic.replication_factor().saturating_sub(removing);
+        let replica_count = topic.replication_factor();
         let epochs = topic
             .partitions()
             .map(|(_, partition)| partition.leader_epoch);

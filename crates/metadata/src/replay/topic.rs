@@ -150,6 +150,8 @@ fn new_partition(body: &v1::Partition) -> Result<PartitionRegistration, ReplayEr
         leader_epoch: LeaderEpoch(body.leader_epoch),
         partition_epoch: PartitionEpoch(body.partition_epoch),
         restored_ends: body.restored_ends.iter().map(Into::into).collect(),
+        is_pinned: body.pinned,
+        is_moved_by_balancer: body.moved_by_balancer,
     })
 }
 
@@ -164,6 +166,10 @@ fn changed_partition(
     }
     let mut next = before.clone();
     next.partition_epoch = given;
+    next.is_pinned = body.pinned.unwrap_or(before.is_pinned);
+    next.is_moved_by_balancer = body
+        .moved_by_balancer
+        .unwrap_or(before.is_moved_by_balancer);
     (next.restored_ends).extend(body.restored_ends.iter().map(crate::RestoredEnd::from));
     let directories = body.directories.as_ref();
     if let Some(list) = directories {

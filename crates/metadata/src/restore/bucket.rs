@@ -85,6 +85,7 @@ fn awaited_broker(backup: &MetadataImage, id: NodeId) -> Arc<BrokerRegistration>
         rack: known.and_then(|known| known.rack.clone()),
         features: (model.map(|model| model.features.clone())).unwrap_or_default(),
         log_dirs: Vec::new(),
+        cordoned_log_dirs: Vec::new(),
         fenced: true,
         in_controlled_shutdown: true,
     })
