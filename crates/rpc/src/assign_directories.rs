@@ -1,11 +1,11 @@
 //! A broker tells the controller in which log directories it keeps its replicas (KIP-858).
 
-use types::{BrokerEpoch, DirectoryId, NodeId, PartitionIndex, TopicId, Uuid};
+use types::{BrokerEpoch, DirectoryId, NodeId, PartitionIndex, TopicId};
 
 use crate::Error;
 use crate::error::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
-use crate::wire_uuid::uuid_to_wire;
+use crate::wire_uuid::{required_uuid, uuid_to_wire};
 use wire::assign_directories_response::Result as Outcome;
 
 /// The largest number of assignments in one request.
@@ -20,6 +20,8 @@ pub struct DirectoryAssignment {
     pub index: PartitionIndex,
     /// The directory.
     pub directory: DirectoryId,
+    /// An operator chose the directory, which pins the partition.
+    pub pins: bool,
 }
 
 /// Why the controller does not record an assignment.
@@ -51,6 +53,7 @@ pub(crate) fn request_to_wire(
         topic_id: uuid_to_wire(given.topic_id.0),
         partition: given.index,
         directory_id: uuid_to_wire(given.directory.0),
+        pins: given.pins,
     };
     wire::AssignDirectoriesRequest {
         broker_id: broker.0,
@@ -67,9 +70,10 @@ pub(crate) fn request_from_wire(
     }
     let assignments = request.assignments.iter().map(|given| {
         Ok(DirectoryAssignment {
-            topic_id: TopicId(uuid(&given.topic_id, "topic id")?),
+            topic_id: TopicId(required_uuid(&given.topic_id, "topic id")?),
             index: given.partition,
-            directory: DirectoryId(uuid(&given.directory_id, "directory id")?),
+            directory: DirectoryId(required_uuid(&given.directory_id, "directory id")?),
+            pins: given.pins,
         })
     });
     Ok((
@@ -77,11 +81,6 @@ pub(crate) fn request_from_wire(
         BrokerEpoch(request.broker_epoch),
         assignments.collect::<Result<_, _>>()?,
     ))
-}
-
-fn uuid(bytes: &[u8], field: &'static str) -> Result<Uuid, InvalidRequest> {
-    let bytes = <[u8; 16]>::try_from(bytes).map_err(|_length| invalid(field))?;
-    Ok(Uuid::from_bytes(bytes))
 }
 
 pub(crate) fn response_to_wire(
@@ -128,6 +127,8 @@ fn answer_from_wire(outcome: Outcome) -> Result<AssignDirectoryOutcome, Error> {
 
 #[cfg(test)]
 mod tests {
+    use types::Uuid;
+
     use super::*;
 
     #[test]
@@ -136,6 +137,7 @@ mod tests {
             topic_id: TopicId(Uuid::ONE),
             index: 7,
             directory: DirectoryId(Uuid::from_bytes([9; 16])),
+            pins: true,
         }];
         let wire = request_to_wire(NodeId(2), BrokerEpoch(4), &given);
         let read = request_from_wire(&wire);

@@ -26,6 +26,7 @@ mod error;
 pub mod groups;
 mod http2;
 pub mod lag;
+pub mod load_reports;
 pub mod log_reports;
 pub mod proto;
 pub mod remote_storage;

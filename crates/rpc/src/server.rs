@@ -73,6 +73,7 @@ pub fn heartbeat(
         want_fence: heartbeat.want_fence,
         want_shutdown: heartbeat.want_shutdown,
         offline_log_dirs: directory_ids(&heartbeat.offline_log_dirs)?,
+        cordoned_log_dirs: directory_ids(&heartbeat.cordoned_log_dirs)?,
         image_hash: heartbeat.image_hash.map(|image| ImageHash {
             offset: image.offset,
             hash: image.hash,

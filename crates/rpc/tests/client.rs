@@ -54,6 +54,25 @@ impl Control for Script {
         Err(Status::unimplemented("not in the script"))
     }
 
+    async fn report_load(
+        &self,
+        _request: Request<wire::ReportLoadRequest>,
+    ) -> Result<Response<wire::ReportLoadResponse>, Status> {
+        Err(Status::unimplemented("not in the script"))
+    }
+
+    async fn query_balancer(
+        &self,
+        request: Request<wire::QueryBalancerRequest>,
+    ) -> Result<Response<wire::QueryBalancerResponse>, Status> {
+        let wire::QueryBalancerRequest { subject, json, .. } = request.into_inner();
+        if subject != "slow" {
+            return Err(Status::unimplemented("not in the script"));
+        }
+        tokio::time::sleep(ClientConfig::default().try_timeout * 2).await;
+        Ok(Response::new(wire::QueryBalancerResponse { json }))
+    }
+
     async fn session(
         &self,
         request: Request<Streaming<wire::Heartbeat>>,
@@ -446,12 +465,23 @@ async fn controllers_of_another_cluster_are_reported_although_one_does_not_answe
     assert_eq!(*one.forward_count.lock() - before, 2);
 }
 
+#[tokio::test(start_paused = true)]
+async fn query_balancer_outlasts_the_timeout_of_one_attempt_and_recognizes_an_older_controller() {
+    let client = client(&[(1, play(&Script::default()))]);
+    let query =
+        |subject| client.query_balancer(subject, "{}".into(), v1::Cause::default(), TIMEOUT * 2);
+    assert_eq!(query("slow").await.unwrap(), "{}");
+    let error = query("unimplemented").await.unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::UnsupportedVersion));
+}
+
 const fn alive() -> HeartbeatState {
     HeartbeatState {
         metadata_offset: 3,
         want_fence: false,
         want_shutdown: false,
         offline_log_dirs: Vec::new(),
+        cordoned_log_dirs: Vec::new(),
         image_hash: None,
     }
 }

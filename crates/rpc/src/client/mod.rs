@@ -12,15 +12,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use tonic::{Request, Status};
-use types::{BrokerEpoch, NodeId, Offset, ProducerId};
+use balance::load::{LoadReport, LoadReportResponse};
+use bytes::Bytes;
+use metadata::feature::BALANCER_NEEDS;
+use metadata::v1::Cause;
+use tonic::{Code, Request, Status};
+use types::{BrokerEpoch, ErrorCode, NodeId, Offset, ProducerId};
 
 use crate::Error;
 use crate::alter_partitions::{self, AlterPartitionOutcome, PartitionUpdate};
 use crate::assign_directories::{self, AssignDirectoryOutcome, DirectoryAssignment};
+use crate::load_reports;
 use crate::log_reports::{self, BrokerLogReport};
 use crate::proto::control::v1 as wire;
 use crate::remote_storage::{RemoteStorageRequest, RemoteStorageResponse};
+use crate::status::refused;
 use attempts::ControllerAttempts;
 use pool::{ControllerCallKind, ControllerPool, ControllerStub};
 
@@ -254,6 +260,64 @@ impl ControllerClient {
         RemoteStorageResponse::from_wire(&response.await?, &request.change)
     }
 
+    /// Sends one request of a load report. Reports are not stored, so the next active controller requests a full one.
+    ///
+    /// # Errors
+    /// `UnsupportedVersion` below level 11 of `raudal.version`, or [`Error::NoController`] after `timeout`.
+    ///
+    /// # Cancel safety
+    /// If a request is lost or repeated, the controller requests a full report.
+    pub async fn report_load(
+        &self,
+        report: &LoadReport,
+        timeout: Duration,
+    ) -> Result<LoadReportResponse, Error> {
+        let response = self.call(timeout, |mut stub, bound| {
+            let request = bounded(load_reports::request_to_wire(report), bound);
+            async move { stub.report_load(request).await }
+        });
+        load_reports::response_from_wire(response.await?)
+    }
+
+    /// Forwards a request of [`balance::queries`] or [`balance::whatif`] for the authorized client in `cause`, and
+    /// returns the response as JSON.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`], or [`Error::NoController`] after `timeout`. A controller of a version without the balancer
+    /// causes `UnsupportedVersion`.
+    ///
+    /// # Cancel safety
+    /// A dropped call may have been carried out; repeating it is harmless.
+    pub async fn query_balancer(
+        &self,
+        subject: &str,
+        json: Bytes,
+        cause: Cause,
+        timeout: Duration,
+    ) -> Result<Bytes, Error> {
+        let request = wire::QueryBalancerRequest {
+            subject: subject.to_owned(),
+            json,
+            cause: Some(cause),
+        };
+        // A retry would restart a long computation. Keepalive pings still detect a controller that has stopped.
+        let attempts = ControllerAttempts::within(&self.pool, timeout).with_try_timeout(timeout);
+        let response = self.call_with(attempts, |mut stub, bound| {
+            let request = bounded(request.clone(), bound);
+            async move {
+                stub.query_balancer(request)
+                    .await
+                    .map_err(|error| match error.code() {
+                        Code::Unimplemented => {
+                            refused(ErrorCode::UnsupportedVersion, BALANCER_NEEDS)
+                        }
+                        _ => error,
+                    })
+            }
+        });
+        Ok(response.await?.json)
+    }
+
     /// The voters and observers of the quorum, with their offsets.
     ///
     /// # Errors
@@ -276,7 +340,18 @@ impl ControllerClient {
     where
         F: Future<Output = Result<tonic::Response<T>, Status>>,
     {
-        let mut attempts = ControllerAttempts::within(&self.pool, timeout);
+        let attempts = ControllerAttempts::within(&self.pool, timeout);
+        self.call_with(attempts, ask).await
+    }
+
+    async fn call_with<T, F>(
+        &self,
+        mut attempts: ControllerAttempts<'_>,
+        ask: impl Fn(ControllerStub, Duration) -> F,
+    ) -> Result<T, Error>
+    where
+        F: Future<Output = Result<tonic::Response<T>, Status>>,
+    {
         loop {
             let asked = async {
                 let stub = attempts

@@ -52,6 +52,8 @@ pub struct HeartbeatState {
     pub want_shutdown: bool,
     /// Log directories that failed since the registration.
     pub offline_log_dirs: Vec<DirectoryId>,
+    /// Log directories that take no new replicas.
+    pub cordoned_log_dirs: Vec<DirectoryId>,
     /// A hash of its metadata image; sent from time to time.
     pub image_hash: Option<ImageHash>,
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
-use types::{BrokerEpoch, NodeId};
+use types::{BrokerEpoch, DirectoryId, NodeId};
 
 use super::attempts::ControllerAttempts;
 use super::convert;
@@ -15,6 +15,7 @@ use super::model::{HeartbeatResult, HeartbeatState};
 use super::pool::{ControllerCallKind, ControllerPeer, ControllerPool};
 use crate::Error;
 use crate::proto::control::v1 as wire;
+use crate::wire_uuid::uuid_to_wire;
 
 /// The stream of a registration to the active controller. It is opened again when the connection breaks or another
 /// controller becomes active.
@@ -150,17 +151,15 @@ impl BrokerSession {
     }
 
     fn to_wire(&self, state: &HeartbeatState) -> wire::Heartbeat {
+        let ids = |ids: &[DirectoryId]| ids.iter().map(|id| uuid_to_wire(id.0)).collect();
         wire::Heartbeat {
             broker_id: self.broker_id.0,
             broker_epoch: self.broker_epoch.0,
             metadata_offset: state.metadata_offset,
             want_fence: state.want_fence,
             want_shutdown: state.want_shutdown,
-            offline_log_dirs: state
-                .offline_log_dirs
-                .iter()
-                .map(|d| crate::wire_uuid::uuid_to_wire(d.0))
-                .collect(),
+            offline_log_dirs: ids(&state.offline_log_dirs),
+            cordoned_log_dirs: ids(&state.cordoned_log_dirs),
             sequence: self.sequence,
             image_hash: state.image_hash.map(|image| wire::ImageHash {
                 offset: image.offset,
