@@ -23,7 +23,7 @@ use tonic::service::Routes;
 use types::{Clock, DirectoryId, NodeId};
 
 use crate::Error;
-use crate::active::{ActiveConfig, ActiveTask, ControllerMailbox, EngineConfig};
+use crate::active::{ActiveConfig, ActiveTask, BalancerRuntime, ControllerMailbox, EngineConfig};
 use crate::controller_metrics::ControllerMetrics;
 use crate::decide::{ControllerSettings, FirstUser};
 use crate::exposure::warn_of_public_addresses;
@@ -180,7 +180,7 @@ impl Controller {
             stop_serving: CancellationToken::new(),
             stop_deciding,
         };
-        let routes = controller.routes(mailbox);
+        let routes = controller.routes(mailbox, Arc::clone(&task.balancer));
         controller.decider.spawn(or_abort(task.run()));
         for incoming in incomings {
             controller.serve(routes.clone(), incoming);
@@ -188,11 +188,12 @@ impl Controller {
         controller
     }
 
-    fn routes(&self, mailbox: ControllerMailbox) -> Routes {
+    fn routes(&self, mailbox: ControllerMailbox, balancer: Arc<BalancerRuntime>) -> Routes {
         let transport = TransportConfig::default();
         let control = ControlService::new(
             Arc::clone(&self.quorum),
             mailbox,
+            balancer,
             self.streams.clone(),
             self.stop_serving.clone(),
             TAIL_IDLE_INTERVAL,
@@ -306,6 +307,17 @@ impl Controller {
     #[cfg(test)]
     pub(crate) async fn make_snapshot(&self) {
         self.quorum.make_snapshot().await;
+    }
+
+    /// Commits a record that no decision would produce.
+    #[cfg(test)]
+    pub(crate) async fn commit(&self, record: metadata::MetadataRecord) {
+        let (term, offset) = (self.quorum.leadership().term, self.quorum.next_offset());
+        let entry = rpc::batch::encode(vec![record]);
+        self.quorum
+            .propose(term, offset, entry)
+            .await
+            .expect("this node leads");
     }
 
     /// Stops the controller. It makes no more decisions, hands over to another controller if it was active, and then

@@ -12,11 +12,16 @@ const NAME_BYTES_MAX: usize = 256;
 
 /// A decision on a client's request. What brokers ask for themselves has no principal.
 pub(crate) fn of_request(request: &ForwardRequest) -> v1::Cause {
+    of_client(&request.principal, &request.client_host, &request.client_id)
+}
+
+/// A decision for this client.
+pub(super) fn of_client(principal: &str, host: &str, client_id: &str) -> v1::Cause {
     let cut = |name: &str| name[..name.floor_char_boundary(NAME_BYTES_MAX)].to_owned();
     v1::Cause {
-        principal: cut(&request.principal),
-        client_host: cut(&request.client_host),
-        client_id: cut(&request.client_id),
+        principal: cut(principal),
+        client_host: cut(host),
+        client_id: cut(client_id),
         ..v1::Cause::default()
     }
 }

@@ -16,6 +16,7 @@ use security::Principal;
 use security::quota::Kind;
 use types::{BrokerEpoch, DirectoryId, ErrorCode, NodeId, TimestampMs};
 
+use super::balancer::decisions::{on_proposals, on_unpin};
 use super::batch::{BatchAppendError, DecisionBatch};
 use super::cause;
 use super::check::BackgroundCheck;
@@ -93,6 +94,12 @@ impl ControllerEngine {
             ControllerEvent::AlterRemoteStorage { request, reply } => {
                 remote_storage::on_request(batch, &mut self.random, *request, reply);
             }
+            ControllerEvent::Balance { proposals, reply } => on_proposals(batch, &proposals, reply),
+            ControllerEvent::Unpin {
+                request,
+                cause,
+                reply,
+            } => on_unpin(batch, &request, cause, reply),
             ControllerEvent::AllocateProducerIds {
                 broker,
                 epoch,

@@ -1,5 +1,8 @@
 //! The events that the engine handles, and the channels for its responses.
 
+use balance::balancer::BalanceProposal;
+use balance::queries::UnpinRequest;
+use metadata::v1;
 use rpc::alter_partitions::IsrProposals;
 use rpc::log_reports::BrokerLogReport;
 use rpc::{
@@ -8,7 +11,7 @@ use rpc::{
     RegistrationParams, RegistrationResult, RemoteStorageRequest, RemoteStorageResponse,
 };
 use tokio::sync::oneshot;
-use types::{BrokerEpoch, ErrorCode, NodeId};
+use types::{BrokerEpoch, ErrorCode, NodeId, PartitionIndex};
 
 use crate::decide::{ProposingBroker, QuorumMember};
 
@@ -99,6 +102,22 @@ pub enum ControllerEvent {
         /// Receives the response.
         reply: ControllerReplySender<RemoteStorageResponse>,
     },
+    /// The balancer proposes changes of replicas.
+    Balance {
+        /// The proposals, which are decided independently.
+        proposals: Vec<BalanceProposal>,
+        /// Receives for each proposal whether it was committed.
+        reply: ControllerReplySender<Vec<bool>>,
+    },
+    /// An operator returns partitions to the balancer.
+    Unpin {
+        /// The partitions.
+        request: UnpinRequest,
+        /// The client.
+        cause: v1::Cause,
+        /// Receives the partitions that were pinned.
+        reply: ControllerReplySender<Vec<PartitionIndex>>,
+    },
     /// A broker needs producer ids.
     AllocateProducerIds {
         /// The broker.
@@ -128,6 +147,8 @@ impl ControllerEvent {
             Self::AssignDirectories { reply, .. } => answer(reply, Err(error)),
             Self::ReportReplicaLogs { reply, .. } => answer(reply, Err(error)),
             Self::AlterRemoteStorage { reply, .. } => answer(reply, Err(error)),
+            Self::Balance { reply, .. } => answer(reply, Err(error)),
+            Self::Unpin { reply, .. } => answer(reply, Err(error)),
             Self::AllocateProducerIds { reply, .. } => answer(reply, Err(error)),
             Self::DescribeQuorum { reply, .. } => answer(reply, Err(error)),
             Self::SessionBroken { .. } | Self::DialRefused { .. } => {}

@@ -49,6 +49,8 @@ impl MailboxMessage {
             Self::Event(ControllerEvent::AlterPartitions { reply, .. }) => reply.is_closed(),
             Self::Event(ControllerEvent::AssignDirectories { reply, .. }) => reply.is_closed(),
             Self::Event(ControllerEvent::AlterRemoteStorage { reply, .. }) => reply.is_closed(),
+            // The term in which these were planned has ended.
+            Self::Event(ControllerEvent::Balance { reply, .. }) => reply.is_closed(),
             _ => false,
         }
     }

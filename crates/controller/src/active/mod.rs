@@ -14,6 +14,7 @@
 //! entries committed and looks at processes and clocks. The simulator has the same engine do its decisions.
 
 mod backlog;
+mod balancer;
 mod batch;
 pub(crate) mod cause;
 mod check;
@@ -30,6 +31,7 @@ mod task;
 mod term;
 mod upkeep;
 
+pub(crate) use balancer::BalancerRuntime;
 pub use batch::{BatchRequirement, DecisionBatch};
 pub use check::BackgroundCheck;
 pub use decisions::DecisionTime;

@@ -8,6 +8,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use types::Clock;
 
+use super::balancer::BalancerRuntime;
 use super::engine::{ControllerEngine, EngineConfig};
 use super::event::ControllerRequestError;
 use super::mailbox::{ControllerMailbox, MailboxReceiver};
@@ -30,6 +31,7 @@ pub(crate) struct ActiveTask {
     pub(super) clock: Arc<dyn Clock>,
     pub(super) engine: ControllerEngine,
     pub(crate) controller_metrics: Arc<ControllerMetrics>,
+    pub(crate) balancer: Arc<BalancerRuntime>,
     pub(super) mailbox: MailboxReceiver,
     /// Takes the results of the task's own checks.
     pub(super) own_mailbox: ControllerMailbox,
@@ -52,14 +54,23 @@ impl ActiveTask {
     ) -> Self {
         let now = clock.monotonic();
         let engine_config = config.engine.clone();
+        let controller_metrics = Arc::new(ControllerMetrics::new(
+            Arc::clone(&quorum),
+            Arc::clone(&clock),
+        ));
+        let balancer = BalancerRuntime::new(
+            Arc::clone(&quorum),
+            own_mailbox.clone(),
+            Arc::clone(&clock),
+            Arc::clone(&controller_metrics),
+            engine_config.settings.file.clone(),
+        );
         Self {
             leadership: quorum.watch_leadership(),
             engine: ControllerEngine::new(quorum.node_id(), engine_config, rand::random(), now),
             self_check: Arc::new(SelfCheck::new(Arc::clone(&clock))),
-            controller_metrics: Arc::new(ControllerMetrics::new(
-                Arc::clone(&quorum),
-                Arc::clone(&clock),
-            )),
+            controller_metrics,
+            balancer: Arc::new(balancer),
             quorum,
             config,
             clock,
@@ -101,6 +112,15 @@ impl ActiveTask {
             stop.run_until_cancelled(beating).await
         });
         guard
+    }
+
+    /// Runs the balancer's rounds while the guard lives.
+    pub(super) fn start_balancer(&self) -> DropGuard {
+        let rounds = Arc::clone(&self.balancer).run_rounds(self.balancer.begin_term());
+        let stop = self.stop.child_token();
+        self.checks
+            .spawn(stop.clone().run_until_cancelled_owned(rounds));
+        stop.drop_guard()
     }
 
     /// Handles one event while this node does not lead.

@@ -56,9 +56,13 @@ impl ActiveTask {
     pub(super) async fn lead_in_term(&mut self, term: u64) {
         let _checking = self.start_self_check();
         let end = match self.activate(term).await {
-            Ok(()) => self.decide_until_deposed(term).await,
+            Ok(()) => {
+                let _balancing = self.start_balancer();
+                self.decide_until_deposed(term).await
+            }
             Err(end) => end,
         };
+        self.balancer.end_term();
         match end {
             End::Deposed => tracing::info!(term, "no longer the active controller"),
             End::Retry => self.pause().await,

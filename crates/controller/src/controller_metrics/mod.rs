@@ -1,5 +1,6 @@
 //! The controller's metrics for `/metrics`.
 
+mod balancer;
 mod decision_counts;
 
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use metrics::{
 use types::{Clock, NodeId};
 
 use crate::quorum::{QuorumNode, QuorumNodeView};
+use balancer::BalancerMetrics;
 use decision_counts::DecisionCounts;
 
 /// The metrics of one controller, shared between tasks.
@@ -23,6 +25,7 @@ pub(crate) struct ControllerMetrics {
     elections: Counter,
     unclean_elections: Counter,
     fencings: Counter,
+    pub(crate) balancer: BalancerMetrics,
     commits: DurationHistogram,
     /// The commits, and the number of entries received.
     lately: SampleWindow<(HistogramSnapshot, u64)>,
@@ -37,6 +40,7 @@ impl ControllerMetrics {
             elections: Counter::default(),
             unclean_elections: Counter::default(),
             fencings: Counter::default(),
+            balancer: BalancerMetrics::default(),
             commits: DurationHistogram::new(),
         }
     }
@@ -80,9 +84,10 @@ impl ControllerMetrics {
         let mut voters = self.quorum.members();
         voters.retain(|member| member.is_voter);
         let majority = voters.len() / 2 + 1;
+        let alive_count = view.voters.iter().filter(|(_, is_alive)| *is_alive).count();
         page.one(&quorum::VOTERS, voters.len());
-        page.one(&quorum::VOTERS_ALIVE, view.alive_count);
-        page.one(&quorum::MARGIN, view.alive_count.saturating_sub(majority));
+        page.one(&quorum::VOTERS_ALIVE, alive_count);
+        page.one(&quorum::MARGIN, alive_count.saturating_sub(majority));
         let mut samples = page.family(&quorum::VOTER_LAG);
         for voter in voters {
             if let Some(end) = voter.log_end_offset {
@@ -107,6 +112,7 @@ impl MetricsSource for ControllerMetrics {
         page.one(&names::ELECTIONS, self.elections.get());
         page.one(&names::UNCLEAN_ELECTIONS, self.unclean_elections.get());
         page.one(&names::FENCINGS, self.fencings.get());
+        self.balancer.write(page, is_active.then_some(&*image));
 
         page.family(&quorum::STATE).add(&[view.state.into()], true);
         page.one(&quorum::LEADER, view.leader.unwrap_or(NodeId::NONE).0);
@@ -134,11 +140,8 @@ fn write_cluster(page: &mut MetricsPage<'_>, image: &MetadataImage) {
         };
         samples.add(&[broker.id.0.into()], state);
     }
-    let (mut offline_count, mut imbalance_count) = (0_usize, 0_usize);
-    for (_, partition) in image.topics().flat_map(|topic| topic.partitions()) {
-        offline_count += usize::from(partition.leader.is_none());
-        imbalance_count += usize::from(partition.leader.as_ref() != partition.replicas.first());
-    }
+    let offline_count = image.offline_partitions().count();
+    let imbalance_count = offline_count + image.imbalanced_partitions().count();
     page.one(&names::TOPICS, image.topic_count());
     page.one(&names::PARTITIONS, image.partition_count());
     page.one(&names::OFFLINE, offline_count);

@@ -168,6 +168,14 @@ impl ConfigOwner {
             return Err(AlterConfigsError::MinIsrOfOneBroker);
         }
         let current = self.current(image);
+        let of_balancer =
+            changed(&current, next).find(|(key, _)| key.starts_with("raudal.balance."));
+        if let Some((key, _)) = of_balancer.filter(|_| !is_for_all) {
+            let message = format!("{key} can only be set for all brokers, not for a single one");
+            return Err(AlterConfigsError::InvalidOfBroker(ConfigError::Conflict(
+                message,
+            )));
+        }
         let limits = |key: &str| settings.file.get(key);
         config::broker::check(is_for_all, changed(&current, next), &limits)
             .map_err(AlterConfigsError::InvalidOfBroker)?;

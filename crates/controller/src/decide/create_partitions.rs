@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, TopicImage};
 use protocol::Str;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -155,12 +156,14 @@ fn grow(
         .partitions()
         .map(|(_, partition)| partition.leader_epoch.0);
     let leader_epoch = epochs.min().unwrap_or_default();
+    let is_pinned = request.assignments.is_some() && RaudalVersion::of(image).has_balancer();
     (first..)
         .zip(&assignment)
         .map(|(index, replicas)| {
             let partition = placement::new_partition(image, topic.id(), index, replicas);
             let mut partition = partition.map_err(CreatePartitionsError::Assignment)?;
             partition.leader_epoch = leader_epoch;
+            partition.pinned = is_pinned;
             Ok(partition.into())
         })
         .collect()
@@ -189,7 +192,7 @@ fn manual<'a>(
 ) -> Result<Vec<Vec<NodeId>>, ReplicaAssignmentError> {
     let factor = Some(topic.replication_factor());
     lists
-        .map(|list| placement::check_manual(image, list, factor))
+        .map(|list| placement::check_manual(image, list, factor, &[]))
         .collect()
 }
 
@@ -197,22 +200,10 @@ fn manual<'a>(
 mod tests {
     use types::LeaderEpoch;
 
-    use super::*;
     use crate::decide::testing::{CONTROLLER, Cluster, registration};
 
     fn add_partition(cluster: &mut Cluster) -> LeaderEpoch {
-        let request = CreatePartitionsRequest {
-            topics: vec![CreatePartitionsTopic {
-                name: Str::from("t"),
-                count: 2,
-                assignments: None,
-            }],
-            ..CreatePartitionsRequest::default()
-        };
-        let random = &mut cluster.random;
-        let decision = create_partitions(&cluster.image, &cluster.settings, random, &request);
-        cluster.commit(&decision.records);
-        cluster.partition("t", 1).leader_epoch
+        cluster.add_partition("t", None).unwrap().leader_epoch
     }
 
     #[test]

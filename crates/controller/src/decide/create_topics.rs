@@ -217,9 +217,17 @@ fn create_topic(
     };
     let mut records = Vec::with_capacity(1 + assignment.len() + overrides.len());
     records.push(header.into());
+    let pinned = !topic.assignments.is_empty() && RaudalVersion::of(image).has_balancer();
     for (index, replicas) in (0..).zip(&assignment) {
         let partition = placement::new_partition(image, topic_id, index, replicas);
-        records.push(partition.map_err(CreateTopicError::Assignment)?.into());
+        let partition = partition.map_err(CreateTopicError::Assignment)?;
+        records.push(
+            v1::Partition {
+                pinned,
+                ..partition
+            }
+            .into(),
+        );
     }
     for (key, value) in overrides {
         let config = v1::Config {
@@ -256,7 +264,9 @@ fn automatic(
     let factor = match topic.replication_factor {
         // A small cluster starts with fewer replicas. More are added when there are more brokers.
         -1 if is_internal_topic(&topic.name) => {
-            let live = image.brokers().filter(|broker| broker.is_live());
+            let live = image.brokers().filter(|broker| {
+                broker.is_live() && !broker.is_cordoned() && !image.is_leaving(broker.id)
+            });
             let factor = live.count().clamp(1, INTERNAL_REPLICATION_FACTOR);
             i16::try_from(factor).unwrap_or(1)
         }
@@ -294,7 +304,7 @@ fn manual(
     let mut by_index = BTreeMap::new();
     let mut factor = None;
     for assignment in &topic.assignments {
-        let replicas = placement::check_manual(image, &assignment.broker_ids, factor)
+        let replicas = placement::check_manual(image, &assignment.broker_ids, factor, &[])
             .map_err(CreateTopicError::Assignment)?;
         factor = Some(replicas.len());
         let index = assignment.partition_index;

@@ -1,6 +1,8 @@
 //! Heartbeats, fencing and removal of brokers.
 
-use metadata::{BrokerRegistration, MetadataImage, MetadataRecord, v1};
+use balance::settings::{LEAVING_KEY, LEAVING_RATE_KEY};
+use metadata::feature::RaudalVersion;
+use metadata::{BrokerRegistration, ConfigResourceType, MetadataImage, MetadataRecord, v1};
 use rpc::{HeartbeatResult, HeartbeatState};
 use types::{BrokerEpoch, DirectoryId, NodeId};
 
@@ -51,6 +53,12 @@ pub fn heartbeat(
     }
     let failed = &state.offline_log_dirs;
     next.log_dirs.retain(|dir| !failed.contains(dir));
+    if RaudalVersion::of(image).has_balancer() {
+        let online = next.log_dirs.iter().copied();
+        next.cordoned_log_dirs = online
+            .filter(|dir| state.cordoned_log_dirs.contains(dir))
+            .collect();
+    }
     let records = next.record_after(known);
     let answer = HeartbeatResult {
         fenced: next.fenced,
@@ -99,8 +107,25 @@ pub fn unregister_broker(
         broker_id: broker.0,
         broker_epoch: known.epoch.0,
     };
+    let mut records = vec![record.into()];
+    // Otherwise, a new broker with this id would stay empty.
+    let name = broker.to_string();
+    for key in [LEAVING_KEY, LEAVING_RATE_KEY] {
+        if image
+            .config(ConfigResourceType::Broker, &name, key)
+            .is_some()
+        {
+            let deletion = v1::Config {
+                resource_type: v1::ResourceType::Broker.into(),
+                resource_name: name.clone(),
+                key: key.to_owned(),
+                value: None,
+            };
+            records.push(deletion.into());
+        }
+    }
     Ok(ControllerResult {
-        records: vec![record.into()],
+        records,
         response: (),
     })
 }
@@ -131,6 +156,7 @@ struct Liveness {
     in_controlled_shutdown: bool,
     /// The log directories that are online.
     log_dirs: Vec<DirectoryId>,
+    cordoned_log_dirs: Vec<DirectoryId>,
 }
 
 impl Liveness {
@@ -139,6 +165,7 @@ impl Liveness {
             fenced: broker.fenced,
             in_controlled_shutdown: broker.in_controlled_shutdown,
             log_dirs: broker.log_dirs.clone(),
+            cordoned_log_dirs: broker.cordoned_log_dirs.clone(),
         }
     }
 
@@ -146,17 +173,19 @@ impl Liveness {
         let fenced = self.fenced != known.fenced;
         let shutdown = self.in_controlled_shutdown != known.in_controlled_shutdown;
         let disks = self.log_dirs != known.log_dirs;
-        let log_dirs = || v1::DirectoryList {
-            directories: self.log_dirs.iter().map(|dir| id_bytes(dir.0)).collect(),
+        let cordons = self.cordoned_log_dirs != known.cordoned_log_dirs;
+        let list = |dirs: &[DirectoryId]| v1::DirectoryList {
+            directories: dirs.iter().map(|dir| id_bytes(dir.0)).collect(),
         };
         let record = v1::BrokerChange {
             broker_id: known.id.0,
             broker_epoch: known.epoch.0,
             fenced: fenced.then_some(self.fenced),
             in_controlled_shutdown: shutdown.then_some(self.in_controlled_shutdown),
-            log_dirs: disks.then(log_dirs),
+            log_dirs: disks.then(|| list(&self.log_dirs)),
+            cordoned_log_dirs: cordons.then(|| list(&self.cordoned_log_dirs)),
         };
-        (fenced || shutdown || disks).then(|| record.into())
+        (fenced || shutdown || disks || cordons).then(|| record.into())
     }
 }
 

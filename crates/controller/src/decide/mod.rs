@@ -20,6 +20,7 @@ mod acls;
 mod alter_configs;
 mod alter_partition;
 mod assign_directories;
+mod balancer;
 mod bootstrap;
 mod config_owner;
 mod create_partitions;
@@ -45,6 +46,7 @@ mod tiered_configs;
 mod tiered_states;
 mod tokens;
 mod topic_name;
+mod unpin;
 mod upkeep;
 
 use metadata::MetadataRecord;
@@ -56,6 +58,7 @@ pub use alter_configs::{
 };
 pub use alter_partition::{ProposingBroker, alter_partition};
 pub use assign_directories::assign_directories;
+pub use balancer::{BalanceProposalError, balance_partition};
 pub use bootstrap::{ActivationError, ControllerActivation, activate};
 pub use create_partitions::{CreatePartitionsError, create_partitions};
 pub use create_topics::{CreateTopicError, TopicCreation, create_topics};
@@ -87,6 +90,7 @@ pub use tokens::{
     renew_token,
 };
 pub use topic_name::{TopicNameError, check_topic_name};
+pub use unpin::unpin;
 pub use upkeep::{
     OfflinePartitions, balance_leaders, elect_unclean, grow_internal_topics, offline,
     relieve_draining,

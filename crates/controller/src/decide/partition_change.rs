@@ -73,6 +73,9 @@ pub(super) fn unclean_change(
         removing_replicas: list(&before.removing_replicas, &after.removing_replicas),
         elr: list(&before.elr, &after.elr),
         last_known_elr: list(&before.last_known_elr, &after.last_known_elr),
+        pinned: (before.is_pinned != after.is_pinned).then_some(after.is_pinned),
+        moved_by_balancer: (before.is_moved_by_balancer != after.is_moved_by_balancer)
+            .then_some(after.is_moved_by_balancer),
         restored_ends: (after.restored_ends.iter().skip(before.restored_ends.len()))
             .map(Into::into)
             .collect(),

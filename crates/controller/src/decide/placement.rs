@@ -5,7 +5,8 @@
 //! its leader, always from the rack that has the fewest replicas of the partition. The distance to the first follower
 //! changes with each round, so that the followers of one leader are on many brokers. Then followers are moved from
 //! brokers with many replicas of the topic to brokers with few, unless that would crowd a rack. Partitions that the topic
-//! already has count for both leaders and replicas. Draining brokers get replicas only if the others are too few.
+//! already has count for both leaders and replicas. Draining and leaving brokers get replicas only if the others are
+//! too few, and brokers whose log directories are all cordoned get none.
 //!
 //! ```text
 //! racks a: 1 2   b: 3 4   c: 5      ring  1 3 5 2 4
@@ -38,6 +39,24 @@ pub enum ReplicaAssignmentError {
         /// The number of registered brokers, live or not.
         registered: usize,
     },
+    /// Too many brokers have cordoned all their log directories.
+    #[error(
+        "Unable to replicate the partition {wanted} time(s): The target replication factor of \
+         {wanted} cannot be reached because only {usable} broker(s) have a log directory that is \
+         not cordoned."
+    )]
+    TooFewUncordoned {
+        /// The replication factor.
+        wanted: usize,
+        /// The number of brokers that take new replicas.
+        usable: usize,
+    },
+    /// A manual assignment adds a replica to a broker that takes none.
+    #[error(
+        "The manual partition assignment includes broker {0}, but all its log directories are \
+         cordoned."
+    )]
+    Cordoned(i32),
     /// No broker is live.
     #[error(
         "Unable to replicate the partition {wanted} time(s): All brokers are currently fenced or \
@@ -92,17 +111,30 @@ pub(super) fn place_replicas(
             registered,
         });
     }
-    let mut of = |is_wanted: &dyn Fn(&BrokerRegistration) -> bool| {
-        ring(image.brokers().filter(|broker| is_wanted(broker)), random)
-    };
-    let mut live = of(&|broker| broker.is_live() && !image.is_draining(broker.id));
-    let mut draining = of(&|broker| broker.is_live() && image.is_draining(broker.id));
-    // Brokers that are not live get replicas only if there are too few live ones. They never lead a new partition.
-    let down = of(&|broker| !broker.is_live());
-    if live.is_empty() {
-        live = std::mem::take(&mut draining);
+    let uncordoned = || image.brokers().filter(|broker| !broker.is_cordoned());
+    let usable = uncordoned().count();
+    if replication_factor > usable {
+        return Err(ReplicaAssignmentError::TooFewUncordoned {
+            wanted: replication_factor,
+            usable,
+        });
     }
-    let spare = [draining, down];
+    let mut of = |is_wanted: &dyn Fn(NodeId) -> bool| {
+        ring(uncordoned().filter(|broker| is_wanted(broker.id)), random)
+    };
+    let mut live = of(&|id| image.accepts_new_replicas(id));
+    let mut draining =
+        of(&|id| image.is_live(id) && image.is_draining(id) && !image.is_leaving(id));
+    let mut leaving = of(&|id| image.is_live(id) && image.is_leaving(id));
+    // Brokers that are not live get replicas only if there are too few live ones. They never lead a new partition.
+    let down = of(&|id| !image.is_live(id) && !image.is_leaving(id));
+    let gone = of(&|id| !image.is_live(id) && image.is_leaving(id));
+    for fallback in [&mut draining, &mut leaving] {
+        if live.is_empty() {
+            live = std::mem::take(fallback);
+        }
+    }
+    let spare = [draining, leaving, down, gone];
     if live.is_empty() {
         let wanted = replication_factor;
         return Err(ReplicaAssignmentError::NoLiveBroker { wanted });
@@ -218,9 +250,8 @@ pub(super) fn more_replicas(
         .filter(|b| has(b))
         .map(|b| of_rack(b))
         .collect();
-    let may_take = |broker: &BrokerRegistration| {
-        broker.is_live() && !image.is_draining(broker.id) && !has(broker)
-    };
+    let may_take =
+        |broker: &BrokerRegistration| image.accepts_new_replicas(broker.id) && !has(broker);
     let candidates = ring(image.brokers().filter(|broker| may_take(broker)), random);
     let mut chosen: Vec<RingBroker<'_>> = replicas
         .iter()
@@ -312,11 +343,12 @@ fn take_spread<'a>(
     }
 }
 
-/// Checks one partition of a manual assignment.
+/// Checks one partition of a manual assignment. Its `current` replicas may stay on cordoned brokers.
 pub(super) fn check_manual(
     image: &MetadataImage,
     broker_ids: &[i32],
     replication_factor: Option<usize>,
+    current: &[NodeId],
 ) -> Result<Vec<NodeId>, ReplicaAssignmentError> {
     if broker_ids.is_empty() {
         return Err(ReplicaAssignmentError::Empty);
@@ -325,8 +357,10 @@ pub(super) fn check_manual(
     let mut sorted: Vec<i32> = broker_ids.to_vec();
     sorted.sort_unstable();
     for id in broker_ids {
-        if image.broker(NodeId(*id)).is_none() {
-            return Err(ReplicaAssignmentError::UnknownBroker(*id));
+        let broker = image.broker(NodeId(*id));
+        let broker = broker.ok_or(ReplicaAssignmentError::UnknownBroker(*id))?;
+        if broker.is_cordoned() && !current.contains(&broker.id) {
+            return Err(ReplicaAssignmentError::Cordoned(*id));
         }
         nodes.push(NodeId(*id));
     }

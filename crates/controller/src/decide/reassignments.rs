@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 
+use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration};
 use protocol::Str;
 use protocol::messages::alter_partition_reassignments::ReassignableTopic;
@@ -17,6 +18,7 @@ use protocol::messages::list_partition_reassignments::ListPartitionReassignments
 use types::{DirectoryId, NodeId, PartitionIndex};
 
 use super::ControllerResult;
+use super::elect_leaders::preferred;
 use super::partition_change::change;
 use super::placement::{self, ReplicaAssignmentError};
 
@@ -70,7 +72,7 @@ pub enum ReassignmentError {
 pub type ReassignmentResult = (PartitionIndex, Result<(), ReassignmentError>);
 
 /// Decides an `AlterPartitionReassignments` request, with a result for each partition. A refused partition does not
-/// affect the others.
+/// affect the others. Each accepted partition is pinned, so that the balancer does not undo the request.
 #[must_use]
 pub fn alter_partition_reassignments(
     image: &MetadataImage,
@@ -113,8 +115,8 @@ fn reassign(
     };
     let original = original_replicas(partition);
     let next = if let Some(targets) = targets {
-        let targets =
-            placement::check_manual(image, targets, None).map_err(ReassignmentError::Assignment)?;
+        let targets = placement::check_manual(image, targets, None, &partition.replicas)
+            .map_err(ReassignmentError::Assignment)?;
         if !factor_may_change && targets.len() != original.len() {
             return Err(ReassignmentError::FactorChange {
                 current: original.len(),
@@ -130,6 +132,7 @@ fn reassign(
         with_replicas(image, partition, &original)
     };
     let mut next = completed(image, next);
+    next.is_pinned = RaudalVersion::of(image).has_balancer();
     settle_elr(image, name, &mut next);
     let had_any = !partition.isr.is_empty() || !partition.elr.is_empty();
     let loses_isr = next.isr.is_empty() && !partition.isr.is_empty();
@@ -142,7 +145,7 @@ fn reassign(
 }
 
 /// The replicas before the current reassignment, or the current ones if there is none.
-fn original_replicas(partition: &PartitionRegistration) -> Vec<NodeId> {
+pub(super) fn original_replicas(partition: &PartitionRegistration) -> Vec<NodeId> {
     without(&partition.replicas, &partition.adding_replicas)
 }
 
@@ -151,7 +154,8 @@ fn without(nodes: &[NodeId], dropped: &[NodeId]) -> Vec<NodeId> {
     kept.copied().collect()
 }
 
-fn start(
+/// The partition with a reassignment from the `original` replicas to `targets`, which replaces an ongoing one.
+pub(super) fn start(
     image: &MetadataImage,
     partition: &PartitionRegistration,
     original: &[NodeId],
@@ -166,7 +170,8 @@ fn start(
     next
 }
 
-/// The partition with a reassignment that adds these replicas.
+/// The partition with a reassignment that adds these replicas. It is not pinned, which distinguishes the
+/// reassignment from an operator's.
 pub(super) fn grown(
     image: &MetadataImage,
     partition: &PartitionRegistration,
@@ -174,11 +179,14 @@ pub(super) fn grown(
 ) -> PartitionRegistration {
     let mut targets = partition.replicas.clone();
     targets.extend(more);
-    start(image, partition, &partition.replicas, &targets)
+    PartitionRegistration {
+        is_pinned: false,
+        ..start(image, partition, &partition.replicas, &targets)
+    }
 }
 
 /// The partition with these replicas and without a reassignment. ISR, ELR and leader are adapted.
-fn with_replicas(
+pub(super) fn with_replicas(
     image: &MetadataImage,
     partition: &PartitionRegistration,
     replicas: &[NodeId],
@@ -207,6 +215,7 @@ fn with_replicas(
         replicas: replicas.to_vec(),
         adding_replicas: Vec::new(),
         removing_replicas: Vec::new(),
+        is_moved_by_balancer: false,
         ..partition.clone()
     }
 }
@@ -219,7 +228,12 @@ pub(super) fn completed(
     let targets = without(&partition.replicas, &partition.removing_replicas);
     let are_in_sync = targets.iter().all(|target| partition.isr.contains(target));
     if partition.is_reassigning() && are_in_sync {
-        return with_replicas(image, &partition, &targets);
+        let next = with_replicas(image, &partition, &targets);
+        // The balancer has planned with the preferred leader, and the periodic election may be minutes away.
+        if partition.is_moved_by_balancer {
+            return preferred(image, &next).unwrap_or(next);
+        }
+        return next;
     }
     partition
 }

@@ -10,6 +10,10 @@ use metadata::{
     SupportedLevels, replay,
 };
 use protocol::Str;
+use protocol::messages::alter_partition_reassignments::{ReassignablePartition, ReassignableTopic};
+use protocol::messages::create_partitions::{
+    CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
+};
 use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
 };
@@ -19,8 +23,10 @@ use rpc::{HeartbeatState, IsrMember, PartitionUpdate, RegistrationParams};
 use types::{BrokerEpoch, DirectoryId, NodeId, Uuid};
 
 use super::{
-    ControllerSettings, LogReports, ProposingBroker, QuorumMember, activate, alter_partition,
-    create_topics, fence, heartbeat, register_broker,
+    AlterConfigsError, ConfigEdit, ConfigEditKind, ConfigResourceEdits, ControllerSettings,
+    CreatePartitionsError, LogReports, ProposingBroker, QuorumMember, ReassignmentError, activate,
+    alter_partition, alter_partition_reassignments, create_partitions, create_topics, fence,
+    heartbeat, incremental_alter_configs, register_broker,
 };
 
 /// The active controller's node id.
@@ -92,6 +98,7 @@ impl Cluster {
             want_fence: false,
             want_shutdown: false,
             offline_log_dirs: Vec::new(),
+            cordoned_log_dirs: Vec::new(),
             image_hash: None,
         };
         edit(&mut state);
@@ -129,6 +136,87 @@ impl Cluster {
         let decision = create_topics(&self.image, &self.settings, random, &request);
         assert!(decision.response.iter().all(|(_, result)| result.is_ok()));
         self.commit(&decision.records);
+    }
+
+    /// Adds one partition to a topic, and returns it.
+    pub(crate) fn add_partition(
+        &mut self,
+        topic: &str,
+        replicas: Option<&[i32]>,
+    ) -> Result<PartitionRegistration, CreatePartitionsError> {
+        let index = i32::try_from(self.image.topic(topic).unwrap().partition_count()).unwrap();
+        let assignments = replicas.map(|ids| {
+            vec![CreatePartitionsAssignment {
+                broker_ids: ids.to_vec(),
+            }]
+        });
+        let request = CreatePartitionsRequest {
+            topics: vec![CreatePartitionsTopic {
+                name: Str::from(topic),
+                count: index + 1,
+                assignments,
+            }],
+            ..CreatePartitionsRequest::default()
+        };
+        let mut decision =
+            create_partitions(&self.image, &self.settings, &mut self.random, &request);
+        self.commit(&decision.records);
+        decision.response.remove(0).1?;
+        Ok(self.partition(topic, index))
+    }
+
+    /// An operator reassigns partition 0 of a topic, or cancels its reassignment.
+    pub(crate) fn reassign(
+        &mut self,
+        topic: &str,
+        replicas: Option<&[i32]>,
+    ) -> Result<(), ReassignmentError> {
+        let topic = ReassignableTopic {
+            name: Str::from(topic),
+            partitions: vec![ReassignablePartition {
+                partition_index: 0,
+                replicas: replicas.map(<[i32]>::to_vec),
+            }],
+        };
+        let decision = alter_partition_reassignments(&self.image, &[topic], true);
+        self.commit(&decision.records);
+        decision.response[0].1[0].1.clone()
+    }
+
+    /// Sets a config of one broker, or of all if `name` is empty.
+    pub(crate) fn configure_broker(
+        &mut self,
+        name: &str,
+        key: &str,
+        value: &str,
+    ) -> Result<(), AlterConfigsError> {
+        let resource = ConfigResourceEdits {
+            kind: metadata::ConfigResourceType::Broker.to_wire(),
+            name: Str::from(name),
+            edits: vec![ConfigEdit {
+                key: Str::from(key),
+                kind: ConfigEditKind::Set,
+                value: Some(Str::from(value)),
+            }],
+        };
+        let mut decision =
+            incremental_alter_configs(&self.image, &self.settings, None, &[resource], false);
+        self.commit(&decision.records);
+        decision.response.remove(0)
+    }
+
+    /// A heartbeat that reports these log directories as cordoned.
+    pub(crate) fn cordon(&mut self, broker: i32, directories: &[DirectoryId]) {
+        self.beat(NodeId(broker), |state| {
+            state.cordoned_log_dirs = directories.to_vec();
+        });
+    }
+
+    /// Asserts that a snapshot reproduces the image, including its indexes.
+    pub(crate) fn check_snapshot(&self) {
+        let records = metadata::snapshot(&self.image);
+        let (image, _) = replay(&MetadataImage::empty(), self.image.offset(), &records).unwrap();
+        assert_eq!(image, self.image);
     }
 
     /// Sets a topic's `min.insync.replicas`.
@@ -173,6 +261,10 @@ impl Cluster {
             .expect("a registered broker")
             .epoch
     }
+}
+
+pub(crate) fn nodes(ids: &[i32]) -> Vec<NodeId> {
+    ids.iter().copied().map(NodeId).collect()
 }
 
 /// Kafka's defaults, with nothing in the file.

@@ -1,7 +1,9 @@
 //! Tests of decisions that no client requests, and random histories of all decisions.
 
 mod activation;
+mod balancer;
 mod brokers;
+mod excluded_brokers;
 mod histories;
 mod partitions;
 mod placement;

@@ -1,16 +1,21 @@
 //! Decisions that no request asks for: moves leaderships to better replicas, and elects leaders for offline
 //! partitions.
 
+use std::sync::Arc;
+
 use metadata::feature::RaudalVersion;
 use metadata::{
     ConfigResourceType, MetadataImage, MetadataRecord, PartitionRegistration, TopicImage, derive,
 };
-use types::{PartitionIndex, SCHEMAS_TOPIC, TopicId, is_internal_topic};
+use types::{
+    NodeId, OFFSETS_TOPIC, PartitionIndex, SCHEMAS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC,
+    TopicId, is_internal_topic,
+};
 
 use super::elect_leaders::{preferred, unclean};
 use super::partition_change::{change, unclean_change};
 use super::placement;
-use super::reassignments::grown;
+use super::reassignments::{grown, settle_elr, with_replicas};
 use super::topic_name::INTERNAL_REPLICATION_FACTOR;
 use super::{ControllerSettings, LogReports};
 
@@ -23,25 +28,27 @@ const UNCLEAN: &str = "unclean.leader.election.enable";
 /// that are in sync at that moment take over by themselves, see `metadata::derive`.)
 #[must_use]
 pub fn relieve_draining(image: &MetadataImage) -> Vec<MetadataRecord> {
-    let mut draining = image
+    let draining = image
         .brokers()
-        .filter(|broker| image.is_draining(broker.id));
-    if draining.next().is_none() {
-        return Vec::new();
-    }
+        .map(|broker| broker.id)
+        .filter(|id| image.is_draining(*id));
+    let led = draining.flat_map(|id| {
+        image
+            .partitions_of(id)
+            .filter(move |(_, _, partition)| partition.leader == Some(id))
+    });
     let context = derive::DerivationContext::of(image);
-    changes(image, |_topic, partition| {
-        let leader = partition
-            .leader
-            .filter(|leader| image.is_draining(*leader))?;
-        derive::after_drain(context, partition, leader)
+    changes(led, |partition| {
+        derive::after_drain(context, partition, partition.leader?)
     })
 }
 
 /// Gives leaderships back to preferred replicas that are in sync. Also returns whether another round is needed.
 #[must_use]
 pub fn balance_leaders(image: &MetadataImage) -> (Vec<MetadataRecord>, bool) {
-    let records = changes(image, |_topic, partition| preferred(image, partition).ok());
+    let records = changes(image.imbalanced_partitions(), |partition| {
+        preferred(image, partition).ok()
+    });
     let has_more = records.len() >= ROUND_MAX;
     (records, has_more)
 }
@@ -54,9 +61,15 @@ pub fn grow_internal_topics(
 ) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     let has_schemas = RaudalVersion::of(image).has_schemas();
-    let grows = |name: &str| is_internal_topic(name) || (has_schemas && name == SCHEMAS_TOPIC);
-    for topic in image.topics().filter(|topic| grows(topic.name())) {
+    let names = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC]
+        .into_iter()
+        .chain(has_schemas.then_some(SCHEMAS_TOPIC));
+    for topic in names.filter_map(|name| image.topic(name)) {
         for (index, partition) in topic.partitions() {
+            if let Some(mut next) = end_stalled_growth(image, partition) {
+                settle_elr(image, topic.name(), &mut next);
+                records.extend(change(topic.id(), index, partition, &next));
+            }
             let is_small = partition.replicas.len() < INTERNAL_REPLICATION_FACTOR;
             // Without a leader, there is no replica to copy from.
             if !is_small || partition.is_reassigning() || !partition.is_online() {
@@ -74,6 +87,35 @@ pub fn grow_internal_topics(
         }
     }
     records
+}
+
+/// Ends a growth that waits only for replicas that are down or leaving, and keeps the new replicas that have caught up.
+/// The next round chooses other brokers, and the balancer can move the partition again.
+fn end_stalled_growth(
+    image: &MetadataImage,
+    partition: &PartitionRegistration,
+) -> Option<PartitionRegistration> {
+    // Without pins, a growth cannot be distinguished from an operator's reassignment.
+    let is_growing = partition.is_reassigning()
+        && partition.removing_replicas.is_empty()
+        && partition.replicas.len() <= INTERNAL_REPLICATION_FACTOR
+        && !partition.is_pinned
+        && RaudalVersion::of(image).has_balancer();
+    let can_catch_up = |id: &NodeId| {
+        !partition.isr.contains(id)
+            && image.is_replica_live(partition, *id)
+            && !image.is_leaving(*id)
+    };
+    if !is_growing || !partition.is_online() || partition.replicas.iter().any(can_catch_up) {
+        return None;
+    }
+    let mut kept = partition.replicas.clone();
+    kept.retain(|id| {
+        !partition.adding_replicas.contains(id)
+            || partition.isr.contains(id)
+            || partition.elr.contains(id)
+    });
+    Some(with_replicas(image, partition, &kept))
 }
 
 /// Elects replicas that are not in sync, for partitions without a leader whose topics allow it. After a restore that
@@ -151,27 +193,27 @@ pub fn offline(image: &MetadataImage) -> OfflinePartitions {
 }
 
 /// The records of one round. `next` returns the new state of a partition, if it changes.
-fn changes(
-    image: &MetadataImage,
-    next: impl Fn(&TopicImage, &PartitionRegistration) -> Option<PartitionRegistration>,
+fn changes<'a>(
+    partitions: impl Iterator<
+        Item = (
+            &'a TopicImage,
+            PartitionIndex,
+            &'a Arc<PartitionRegistration>,
+        ),
+    >,
+    next: impl Fn(&PartitionRegistration) -> Option<PartitionRegistration>,
 ) -> Vec<MetadataRecord> {
-    let mut records = Vec::new();
-    for topic in image.topics() {
-        for (index, partition) in topic.partitions() {
-            let next = next(topic, partition);
-            records.extend(next.and_then(|next| change(topic.id(), index, partition, &next)));
-            if records.len() >= ROUND_MAX {
-                return records;
-            }
-        }
-    }
-    records
+    partitions
+        .filter_map(|(topic, index, partition)| {
+            change(topic.id(), index, partition, &next(partition)?)
+        })
+        .take(ROUND_MAX)
+        .collect()
 }
 
 #[cfg(test)]
 mod tests {
     use metadata::v1::{self, Restart};
-    use types::NodeId;
 
     use super::*;
     use crate::decide::testing::{Cluster, registration, restarted};

@@ -17,8 +17,8 @@ pub(crate) struct QuorumNodeView {
     pub(crate) vote: Option<NodeId>,
     /// The offset after the last entry.
     pub(crate) log_end_offset: MetadataOffset,
-    /// Voters that have answered within an election timeout, with this node if it is one. Only a leader hears them.
-    pub(crate) alive_count: usize,
+    /// Each voter, and whether it is this node or has responded within an election timeout, which only a leader knows.
+    pub(crate) voters: Vec<(NodeId, bool)>,
 }
 
 impl QuorumNodeView {
@@ -45,7 +45,7 @@ impl QuorumNodeView {
             // Before the first term openraft names node 0.
             vote: (vote.term > 0).then(|| node_id(vote.node_id)),
             log_end_offset: MetadataOffset::try_from(end).unwrap_or(MetadataOffset::MAX),
-            alive_count: voters.filter(is_alive).count(),
+            voters: voters.map(|id| (node_id(id), is_alive(&id))).collect(),
         }
     }
 }

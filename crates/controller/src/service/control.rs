@@ -8,7 +8,7 @@ use protocol::ApiKey;
 use rpc::proto::control::v1 as wire;
 use rpc::proto::control::v1::control_server::{Control, ControlServer};
 use rpc::server::{self, InvalidRequest};
-use rpc::status;
+use rpc::{load_reports, status};
 use tokio::sync::mpsc;
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
@@ -21,7 +21,8 @@ use types::{BrokerEpoch, NodeId};
 
 use super::tail::TailStream;
 use crate::active::{
-    ControllerEvent, ControllerMailbox, ControllerRequestError, MailboxMessage, cause,
+    BalancerRuntime, ControllerEvent, ControllerMailbox, ControllerRequestError, MailboxMessage,
+    cause,
 };
 use crate::decide::ProposingBroker;
 use crate::quorum::QuorumNode;
@@ -39,6 +40,7 @@ const TAIL_PIECES_MAX: usize = 4;
 pub(crate) struct ControlService {
     quorum: Arc<QuorumNode>,
     mailbox: ControllerMailbox,
+    balancer: Arc<BalancerRuntime>,
     /// The open streams. They end when the controller stops, which waits for them.
     streams: TaskTracker,
     stop: CancellationToken,
@@ -50,6 +52,7 @@ impl ControlService {
     pub(crate) const fn new(
         quorum: Arc<QuorumNode>,
         mailbox: ControllerMailbox,
+        balancer: Arc<BalancerRuntime>,
         streams: TaskTracker,
         stop: CancellationToken,
         tail_idle_interval: Duration,
@@ -57,6 +60,7 @@ impl ControlService {
         Self {
             quorum,
             mailbox,
+            balancer,
             streams,
             stop,
             tail_idle_interval,
@@ -298,6 +302,32 @@ impl Control for ControlService {
             .ask(|reply| ControllerEvent::AlterRemoteStorage { request, reply });
         let response = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(response.to_wire()))
+    }
+
+    async fn report_load(
+        &self,
+        request: Request<wire::ReportLoadRequest>,
+    ) -> Result<Response<wire::ReportLoadResponse>, Status> {
+        let report =
+            load_reports::request_from_wire(request.get_ref()).map_err(|error| invalid(&error))?;
+        let response = self
+            .balancer
+            .on_report(report)
+            .map_err(|error| self.refused(error))?;
+        Ok(Response::new(load_reports::response_to_wire(response)))
+    }
+
+    async fn query_balancer(
+        &self,
+        request: Request<wire::QueryBalancerRequest>,
+    ) -> Result<Response<wire::QueryBalancerResponse>, Status> {
+        let request = request.into_inner();
+        let client = request.cause.unwrap_or_default();
+        let response = self
+            .balancer
+            .query(&request.subject, &request.json, &client);
+        let json = response.await.map_err(|error| self.refused(error))?;
+        Ok(Response::new(wire::QueryBalancerResponse { json }))
     }
 
     async fn describe_quorum(

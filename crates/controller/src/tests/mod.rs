@@ -1,5 +1,6 @@
 //! Whole controllers, most of them without disk and sockets, called with the client that brokers use.
 
+mod balancer;
 mod disk;
 mod harness;
 mod one;

@@ -116,6 +116,7 @@ async fn a_broker_says_in_which_directory_a_replica_is() {
         topic_id,
         index: 0,
         directory,
+        pins: false,
     });
     let answers = pair
         .client()

@@ -74,7 +74,10 @@ impl Changed<'_> {
                 derived_events.add(EventCode::LeaderLost, self.about, make);
             }
             Some(leader) => {
-                let is_unclean = !before.isr.contains(&leader)
+                // The end of a balancer's move may elect a replica in the record that adds it to the ISR.
+                let is_handed_over = before.is_moved_by_balancer && before.is_online();
+                let is_unclean = !is_handed_over
+                    && !before.isr.contains(&leader)
                     && !before.elr.contains(&leader)
                     && !before.adding_replicas.contains(&leader)
                     && reason != Some(LOSSLESS_REASON);
@@ -150,7 +153,13 @@ impl Changed<'_> {
             let from: Vec<_> = without(&before.replicas, &before.adding_replicas).collect();
             let to: Vec<_> = without(&after.replicas, &after.removing_replicas).collect();
             let details = json!({ "before": ids(&from), "after": ids(&to), "reason": reason });
-            (format!("{what}: {} → {}", list(&from), list(&to)), details)
+            let why = reason
+                .map(|reason| format!(" ({reason})"))
+                .unwrap_or_default();
+            (
+                format!("{what}: {} → {}{why}", list(&from), list(&to)),
+                details,
+            )
         });
     }
 }

@@ -105,6 +105,24 @@ fn an_election_from_outside_the_isr_is_an_error() {
 }
 
 #[test]
+fn a_reassignment_event_has_the_reason_of_its_decision() {
+    let mut log = Log::of_three();
+    log.decide("", topic(1, "t", 1));
+    let reordered = v1::PartitionChange {
+        replicas: nodes(&[2, 1]),
+        ..change(1)
+    };
+    let cause = v1::Cause {
+        reason: "balancer: broker 1 is busy".to_owned(),
+        ..v1::Cause::default()
+    };
+    assert_eq!(
+        lines(&log.append(vec![reordered.into(), cause.into()])),
+        ["replicasChanged partition/t-0: replicas: 1,2 → 2,1 (balancer: broker 1 is busy)"]
+    );
+}
+
+#[test]
 fn a_move_is_told_with_its_beginning_and_its_end() {
     let mut log = Log::of_three();
     log.decide("", topic(1, "t", 1));

@@ -22,6 +22,7 @@ macro_rules! families {
     };
 }
 
+pub mod balancer;
 pub mod clients;
 pub mod cluster;
 pub mod controller;
@@ -55,6 +56,7 @@ pub const TABLES: &[(&str, &[&MetricFamily])] = &[
     ("Disks", disks::ALL),
     ("Tiered storage", remote::ALL),
     ("Controller", controller::ALL),
+    ("Balancer", balancer::ALL),
     ("Quorum", quorum::ALL),
     ("Mirror", mirror::ALL),
     ("Metrics of clients", clients::ALL),

@@ -19,6 +19,7 @@ fn state(metadata_offset: i64) -> HeartbeatState {
         want_fence: false,
         want_shutdown: false,
         offline_log_dirs: Vec::new(),
+        cordoned_log_dirs: Vec::new(),
         image_hash: None,
     }
 }
@@ -277,6 +278,7 @@ fn create_on(cluster: &mut Cluster, name: &str, directory: DirectoryId) {
         topic_id: cluster.image.topic(name).expect("it exists").id(),
         index: 0,
         directory,
+        pins: false,
     };
     let sender = ProposingBroker {
         broker: ONE,

@@ -207,6 +207,7 @@ impl Cluster {
                     want_fence: *fence,
                     want_shutdown: *shutdown,
                     offline_log_dirs: vec![],
+                    cordoned_log_dirs: Vec::new(),
                     image_hash: None,
                 };
                 heartbeat(image, broker, epoch, &state).map_or(vec![], |decision| decision.records)
@@ -257,6 +258,7 @@ impl Cluster {
                     want_fence: false,
                     want_shutdown: false,
                     offline_log_dirs: vec![disk(*broker, 1)],
+                    cordoned_log_dirs: Vec::new(),
                     image_hash: None,
                 };
                 heartbeat(image, id, epoch, &state).map_or(vec![], |decision| decision.records)
@@ -317,6 +319,7 @@ fn assign(
         topic_id: topic.id(),
         index,
         directory: *directory,
+        pins: false,
     };
     let epoch = registered.epoch;
     let sender = ProposingBroker { broker, epoch };
