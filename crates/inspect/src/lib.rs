@@ -4,6 +4,7 @@
 
 pub mod access;
 pub mod audit;
+pub mod balancer;
 pub mod brokers;
 pub mod bytes_text;
 mod cluster_snapshot;

@@ -92,6 +92,12 @@ pub(crate) enum Command {
     /// Reassign partitions to other brokers (alias of `kcli partition move`)
     #[command(after_help = "For examples, see `kcli partition move --help`.")]
     Reassign(cmd::partition::PartitionMoveArgs),
+    /// Show the balancer's status and plan, and recreate the replicas of dead brokers
+    #[command(subcommand)]
+    Balance(cmd::balance::Command),
+    /// Forecast the effects of a failure or of a change to the cluster
+    #[command(subcommand)]
+    Whatif(cmd::whatif::Command),
     /// Describe the KRaft metadata quorum, and add or remove voters
     #[command(subcommand)]
     Quorum(cmd::quorum::Command),
@@ -167,6 +173,8 @@ pub(crate) async fn run(command: Command, global: &GlobalArgs, context: &Command
         Command::Reassign(command) => {
             cmd::partition::run(cmd::partition::Command::Move(command), context).await
         }
+        Command::Balance(command) => cmd::balance::run(command, context).await,
+        Command::Whatif(command) => cmd::whatif::run(command, context).await,
         Command::Quorum(command) => cmd::quorum::run(command, context).await,
         Command::Remote(command) => cmd::remote::run(command, context).await,
         Command::Mirror(command) => cmd::mirror::run(command, context).await,

@@ -43,7 +43,8 @@ EXIT CODES
     3  the cluster is unreachable, or a request timed out
     4  authentication or authorization failed
     5  a destructive command was not confirmed; nothing was changed
-   10  the cluster is reachable but unhealthy, or a drill or an audit could not verify everything
+   10  the cluster is reachable but unhealthy, or a drill or an audit could not verify everything,
+       or kcli whatif forecasts a problem
    11  a drill or an audit found a violated guarantee (lost acknowledged records, diverging replicas),
        or a mirrored topic is missing a record
    12  a drill found no evidence that the target node went down, so it verified nothing

@@ -1,6 +1,9 @@
 //! The cluster's brokers and their disks.
 
 use protocol::Str;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
 use protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
@@ -166,6 +169,32 @@ impl Admin {
             .iter()
             .map(|dir| log_dir(dir, tells_size))
             .collect())
+    }
+
+    /// Starts to move a replica to another log directory of its broker. The replica's current directory cancels a move.
+    ///
+    /// # Errors
+    /// The request failed or was rejected. `REPLICA_NOT_AVAILABLE` means that the broker does not have the replica yet.
+    pub async fn alter_replica_log_dir(
+        &self,
+        node_id: i32,
+        partition: &TopicPartition,
+        path: &str,
+    ) -> Result<()> {
+        let topic = AlterReplicaLogDirTopic {
+            name: Str::from(&*partition.topic),
+            partitions: vec![partition.partition],
+        };
+        let request = AlterReplicaLogDirsRequest {
+            dirs: vec![AlterReplicaLogDir {
+                path: Str::from(path),
+                topics: vec![topic],
+            }],
+        };
+        let response = self.raw(Some(node_id), &request).await?;
+        let what = || format!("move {partition} to {path} on broker {node_id}");
+        let mut results = response.results.iter().flat_map(|topic| &topic.partitions);
+        results.try_for_each(|result| Error::check(result.error_code, None, what))
     }
 }
 

@@ -305,6 +305,23 @@ impl Admin {
             .await
     }
 
+    /// As [`Admin::alter_configs`], but through any broker, so that it works for a broker that is down. Raudal accepts
+    /// this for the configs that drain and decommission a broker, from level 11 of `raudal.version` on.
+    ///
+    /// # Errors
+    /// The cluster rejected the change, or the request failed.
+    pub async fn alter_configs_through_any_broker(
+        &self,
+        resource: &Resource,
+        changes: &[(String, AlterOp)],
+    ) -> Result<()> {
+        let resource = RequestedResource {
+            node_id: None,
+            ..resource.requested()
+        };
+        self.alter_resource(resource, changes, false).await
+    }
+
     /// Sets or deletes log levels of one node: all of them or none. The levels last until the node restarts.
     ///
     /// # Errors

@@ -1,42 +1,20 @@
 //! Plans partition reassignments, starts them and measures their progress.
 
+mod model;
+mod pins;
 pub mod placement;
 pub mod plan;
+#[cfg(test)]
+mod plan_tests;
 mod progress;
 
-use client::admin::ClusterDescription;
 use client::{Admin, Result};
 use types::TopicPartition;
 
-use self::plan::{PlanBroker, PlanBrokerRole, PlannedReassignment};
+pub use self::model::{BrokerInventory, brokers};
+pub use self::pins::{start_planned, unpin};
+use self::plan::PlannedReassignment;
 pub use self::progress::{ReassignmentProgress, ReplicaSizes, in_progress};
-use crate::brokers::draining;
-
-/// The brokers and how a plan may use each. Brokers that are down or draining get no new replicas.
-pub async fn brokers(
-    admin: &Admin,
-    cluster: &ClusterDescription,
-    leaving: &[i32],
-) -> Vec<PlanBroker> {
-    let drains = draining(admin, cluster).await;
-    let mut brokers = Vec::new();
-    for described in &cluster.brokers {
-        let id = described.broker.id;
-        let role = if leaving.contains(&id) {
-            PlanBrokerRole::Leaving
-        } else if described.is_fenced == Some(true) || drains.get(&id) == Some(&true) {
-            PlanBrokerRole::Away
-        } else {
-            PlanBrokerRole::Open
-        };
-        brokers.push(PlanBroker {
-            id,
-            rack: described.broker.rack.clone(),
-            role,
-        });
-    }
-    brokers
-}
 
 /// Starts reassignments, and returns the result for each partition.
 ///

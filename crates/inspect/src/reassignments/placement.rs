@@ -1,22 +1,24 @@
 //! Where the replicas of all partitions are, and which partitions are being moved. Plans are made from it, and are
 //! compared with it before and after they are carried out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use balance::model::{PlacementRole, ReplicaModel};
 use client::admin::Reassignment;
 use client::metadata::{Cluster, Partition};
 use client::{Admin, Result};
 use types::TopicPartition;
 
-use super::plan::{self, PartitionPlacement, PlanBroker, PlannedReassignment};
+use super::BrokerInventory;
+use super::plan::{LocalPlan, PartitionPlacement, PlannedReassignment};
 
 /// A snapshot of all partitions.
 #[derive(Debug)]
 pub struct PlacementSnapshot {
-    cluster: Arc<Cluster>,
-    moving: BTreeMap<TopicPartition, Reassignment>,
+    pub(super) cluster: Arc<Cluster>,
+    pub(super) moving: BTreeMap<TopicPartition, Reassignment>,
 }
 
 impl PlacementSnapshot {
@@ -55,13 +57,9 @@ impl PlacementSnapshot {
 
     /// All partitions with a replica on this broker, in order.
     pub fn on(&self, broker: i32) -> Vec<PartitionPlacement> {
-        self.placed(|replicas| replicas.contains(&broker))
-    }
-
-    fn placed(&self, is_wanted: impl Fn(&[i32]) -> bool) -> Vec<PartitionPlacement> {
         let topics = self.cluster.topics.values();
         let all = topics.flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));
-        let wanted = all.filter(|(_, partition)| is_wanted(&partition.replicas));
+        let wanted = all.filter(|(_, partition)| partition.replicas.contains(&broker));
         let wanted = wanted.map(|(topic, partition)| PartitionPlacement {
             partition: TopicPartition::new(Arc::clone(&topic.name), partition.index),
             replicas: partition.replicas.clone(),
@@ -71,29 +69,49 @@ impl PlacementSnapshot {
         wanted
     }
 
-    /// Plans `factor` replicas for each of these partitions, as [`plan::resize`] does.
+    /// Plans `factor` replicas for each of these partitions, as [`balance::plan::resize`] does.
     ///
     /// # Errors
-    /// A partition is missing or is being reassigned, or there are too few brokers. The message says which.
+    /// A partition is missing or is being reassigned, or too few brokers have room. The message says which.
     pub fn resize<'a>(
         &self,
         partitions: impl IntoIterator<Item = &'a TopicPartition>,
-        brokers: &[PlanBroker],
+        brokers: &BrokerInventory,
         factor: NonZeroUsize,
-    ) -> Result<Vec<PlannedReassignment>, String> {
-        let mut selected = BTreeMap::new();
+    ) -> Result<LocalPlan, String> {
+        let mut selected = BTreeSet::new();
         for partition in partitions {
-            let found = find(&self.cluster, partition).ok_or_else(|| gone(partition))?;
+            find(&self.cluster, partition).ok_or_else(|| gone(partition))?;
             if self.moving(partition).is_some() {
                 return Err(format!(
                     "{} is already being reassigned; wait for the reassignment, or cancel it",
                     name(partition)
                 ));
             }
-            selected.insert(partition.clone(), found.isr.clone());
+            selected.insert(partition.clone());
         }
-        plan::resize(&self.placed(|_| true), brokers, &selected, factor)
-            .map_err(|too_few| too_few.to_string())
+        let mut model = brokers.model(self, |_| true);
+        // The planner skips offline partitions. Adding replicas to one is safe: the reassignment waits for a leader.
+        let keeps = |replica: &ReplicaModel| {
+            brokers
+                .brokers
+                .iter()
+                .any(|broker| broker.id == replica.broker && broker.role != PlacementRole::Leaving)
+        };
+        for partition in model
+            .topics
+            .iter_mut()
+            .flat_map(|topic| &mut topic.partitions)
+        {
+            let replicas = &partition.replicas;
+            if partition.leader.is_none()
+                && replicas.len() < factor.get()
+                && replicas.iter().all(keeps)
+            {
+                partition.leader = replicas.first().map(|replica| replica.broker);
+            }
+        }
+        LocalPlan::resize(&model, &brokers.settings, &selected, factor)
     }
 
     /// Checks that a partition is still where the plan found it.

@@ -1,44 +1,14 @@
-//! Plans reassignments that move as few replicas as possible. Nothing here sends a request.
-//!
-//! ```text
-//! leave     replicas on brokers that leave go to others
-//! resize    a partition loses its least useful replicas, or gets new ones on the emptiest brokers
-//! spread    two replicas on one rack, and a rack without: one moves
-//! level     the fullest broker gives to the emptiest, while they differ by two or more
-//! lead      the first replica is another one where a broker is first too often; no data moves
-//! ```
+//! Runs the planner of [`balance::plan`] on the client, and turns its steps into reassignments.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::num::NonZeroUsize;
+use std::sync::Arc;
 
-use types::TopicPartition;
-
-/// The ID of no broker, for a new replica that replaces none.
-const NO_BROKER: i32 = -1;
-
-/// A broker of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PlanBroker {
-    /// `node.id`.
-    pub id: i32,
-    /// `broker.rack`.
-    pub rack: Option<String>,
-    /// What a plan may do with it.
-    pub role: PlanBrokerRole,
-}
-
-/// How a plan may use a broker.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PlanBrokerRole {
-    /// Replicas may be added and removed.
-    Open,
-    /// The broker is down or draining, which may end soon: it gets no new replicas, and loses one only if the
-    /// replication factor decreases.
-    Away,
-    /// All its replicas must move to other brokers.
-    Leaving,
-}
+use balance::model::{BrokerModel, ClusterModel, DirectoryModel, PartitionModel, PlacementRole};
+use balance::settings::BalanceSettings;
+use balance::steps::{BalanceGoal, BalancePlan, PlanRules, PlannedStep, UnmetGoal};
+use types::{NodeId, TopicPartition};
 
 /// A partition and its replicas, preferred leader first.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -101,350 +71,243 @@ impl fmt::Display for TooFewBrokersError {
     }
 }
 
-/// Moves all replicas from leaving brokers to open ones.
-///
-/// # Errors
-/// A partition has more replicas than there are brokers.
-pub fn leave(
-    placed: &[PartitionPlacement],
-    brokers: &[PlanBroker],
-) -> Result<Vec<PlannedReassignment>, TooFewBrokersError> {
-    let mut planner = Planner::new(placed, brokers);
-    planner.evacuate()?;
-    Ok(planner.changes())
+/// A plan that the client carries out with `AlterPartitionReassignments`.
+#[derive(Debug, Default)]
+pub struct LocalPlan {
+    /// The reassignments, ordered by partition.
+    pub changes: Vec<PlannedReassignment>,
+    /// The goal, reason and size of each change.
+    pub steps: BTreeMap<TopicPartition, PlannedStep>,
+    /// The goals that the changes do not reach.
+    pub unmet: Vec<UnmetGoal>,
+    /// The disk limit in percent, if the plan had to ignore it. The replicas still fit into the free space.
+    pub ignored_disk_percent: Option<u8>,
+    /// The number of under-replicated partitions, which are not moved to even out the load.
+    skipped_count: usize,
 }
 
-/// Balances replicas and preferred leaders over open brokers and their racks, and moves all replicas off leaving
-/// brokers.
-///
-/// # Errors
-/// A partition has more replicas than there are brokers.
-pub fn balance(
-    placed: &[PartitionPlacement],
-    brokers: &[PlanBroker],
-) -> Result<Vec<PlannedReassignment>, TooFewBrokersError> {
-    let mut planner = Planner::new(placed, brokers);
-    planner.evacuate()?;
-    planner.spread();
-    planner.level();
-    planner.lead();
-    Ok(planner.changes())
-}
-
-/// Gives the `selected` partitions `factor` replicas each, none of them on a leaving broker. `selected` has the ISR of
-/// each partition. The other partitions in `placed` stay as they are, and count towards the load of their brokers.
-///
-/// # Errors
-/// There are fewer brokers than `factor`.
-pub fn resize(
-    placed: &[PartitionPlacement],
-    brokers: &[PlanBroker],
-    selected: &BTreeMap<TopicPartition, Vec<i32>>,
-    factor: NonZeroUsize,
-) -> Result<Vec<PlannedReassignment>, TooFewBrokersError> {
-    let mut planner = Planner::new(placed, brokers);
-    for (index, placement) in placed.iter().enumerate() {
-        if let Some(isr) = selected.get(&placement.partition) {
-            planner.shrink(index, factor.get(), isr);
-            planner.fill(index, factor.get())?;
-        }
-    }
-    Ok(planner.changes())
-}
-
-struct Planner<'a> {
-    before: &'a [PartitionPlacement],
-    now: Vec<Vec<i32>>,
-    /// The racks of all brokers, including those that are away or leaving.
-    racks: BTreeMap<i32, &'a str>,
-    /// Brokers whose replicas must stay.
-    away: BTreeSet<i32>,
-    /// The number of replicas on each open broker.
-    counts: BTreeMap<i32, usize>,
-    /// The number of replicas for each topic and broker.
-    topic_counts: HashMap<(&'a str, i32), usize>,
-    /// The number of partitions whose first replica is on each open broker.
-    leads: BTreeMap<i32, usize>,
-}
-
-impl<'a> Planner<'a> {
-    fn new(before: &'a [PartitionPlacement], brokers: &'a [PlanBroker]) -> Self {
-        let rack = |broker: &'a PlanBroker| (broker.id, broker.rack.as_deref().unwrap_or_default());
-        let ids = |role| {
-            let all = brokers.iter().filter(move |broker| broker.role == role);
-            all.map(|broker| broker.id)
+impl LocalPlan {
+    /// Plans the goals up to `last_goal`.
+    #[must_use]
+    pub fn new(model: &ClusterModel, settings: &BalanceSettings, last_goal: BalanceGoal) -> Self {
+        let planner = |rules: &PlanRules| balance::plan::plan(model, rules);
+        let shortfall = |plan: &Self| {
+            let is_stranded = |(name, partition): &(_, &_)| {
+                plan.target(name, partition)
+                    .iter()
+                    .any(|id| is_leaving(model, *id))
+            };
+            partitions(model).filter(is_stranded).count()
         };
-        let mut planner = Self {
-            before,
-            now: before
+        let mut plan =
+            Self::with_disk_fallback(model, settings.rules(last_goal), planner, shortfall);
+        if last_goal >= BalanceGoal::ReplicaCounts {
+            let unchanged = partitions(model).filter(|(name, _)| !plan.steps.contains_key(name));
+            plan.skipped_count = unchanged
+                .filter(|(_, partition)| {
+                    partition.replicas.iter().any(|replica| !replica.is_in_sync)
+                })
+                .count();
+        }
+        plan
+    }
+
+    /// Gives each selected partition `factor` replicas, none of them on a leaving broker.
+    pub(super) fn resize(
+        model: &ClusterModel,
+        settings: &BalanceSettings,
+        selected: &BTreeSet<TopicPartition>,
+        factor: NonZeroUsize,
+    ) -> Result<Self, String> {
+        let chosen = || partitions(model).filter(|(name, _)| selected.contains(name));
+        for (name, partition) in chosen() {
+            check_partition(model, name, partition, factor.get())
+                .map_err(|error| error.to_string())?;
+        }
+        let planner = |rules: &PlanRules| balance::plan::resize(model, selected, factor, rules);
+        let shortfall = |plan: &Self| {
+            let targets = chosen().map(|(name, partition)| plan.target(&name, partition));
+            targets
+                .filter(|ids| {
+                    ids.len() != factor.get() || ids.iter().any(|id| is_leaving(model, *id))
+                })
+                .count()
+        };
+        let plan = Self::with_disk_fallback(
+            model,
+            settings.rules(BalanceGoal::ReplicaCounts),
+            planner,
+            shortfall,
+        );
+        if shortfall(&plan) > 0 {
+            let reasons: Vec<_> = plan
+                .unmet
                 .iter()
-                .map(|placed| placed.replicas.clone())
-                .collect(),
-            racks: brokers.iter().map(rack).collect(),
-            away: ids(PlanBrokerRole::Away).collect(),
-            counts: ids(PlanBrokerRole::Open).map(|id| (id, 0)).collect(),
-            topic_counts: HashMap::new(),
-            leads: ids(PlanBrokerRole::Open).map(|id| (id, 0)).collect(),
-        };
-        for placed in before {
-            for id in &placed.replicas {
-                planner.count(&placed.partition.topic, *id, 1);
-            }
-            if let Some(first) = placed.replicas.first() {
-                planner.leads.entry(*first).and_modify(|n| *n += 1);
-            }
+                .map(|unmet| unmet.reason.as_str())
+                .collect();
+            return Err(format!(
+                "cannot set the replication factor to {factor}: {}",
+                reasons.join("; ")
+            ));
         }
-        planner
+        Ok(plan)
     }
 
-    fn count(&mut self, topic: &'a str, id: i32, by: isize) {
-        let add = |n: usize| n.saturating_add_signed(by);
-        self.counts.entry(id).and_modify(|n| *n = add(*n));
-        let of_topic = self.topic_counts.entry((topic, id)).or_default();
-        *of_topic = add(*of_topic);
-    }
-
-    fn topic_count(&self, index: usize, id: i32) -> usize {
-        let topic = &*self.before[index].partition.topic;
-        self.topic_counts.get(&(topic, id)).copied().unwrap_or(0)
-    }
-
-    /// Replaces a replica's broker by another one.
-    fn replace(&mut self, index: usize, old: i32, new: i32) {
-        let topic = &*self.before[index].partition.topic;
-        let Some(position) = self.now[index].iter().position(|id| *id == old) else {
-            return;
+    /// An operator's command must work on a cluster whose disks are all above the limit, such as one on a laptop. So
+    /// the limit is lifted in that case, and if it prevents required changes, which `shortfall` counts.
+    fn with_disk_fallback(
+        model: &ClusterModel,
+        mut rules: PlanRules,
+        planner: impl Fn(&PlanRules) -> BalancePlan,
+        shortfall: impl Fn(&Self) -> usize,
+    ) -> Self {
+        rules.moves_between_directories = false;
+        let limit = rules.disk_percent;
+        let strict = Self::from(planner(&rules));
+        let is_full = |dir: &DirectoryModel| {
+            dir.capacity_bytes > 0
+                && u128::from(dir.used_bytes) * 100
+                    >= u128::from(dir.capacity_bytes) * u128::from(limit)
         };
-        self.now[index][position] = new;
-        self.count(topic, old, -1);
-        self.count(topic, new, 1);
-        if position == 0 {
-            self.leads
-                .entry(old)
-                .and_modify(|n| *n = n.saturating_sub(1));
-            self.leads.entry(new).and_modify(|n| *n += 1);
-        }
-    }
-
-    fn rack_of(&self, id: i32) -> &'a str {
-        self.racks.get(&id).copied().unwrap_or_default()
-    }
-
-    /// The racks of a partition's replicas, without one replica.
-    fn racks_without(&self, index: usize, left_out: i32) -> BTreeSet<&'a str> {
-        let others = self.now[index].iter().filter(|id| **id != left_out);
-        others.map(|id| self.rack_of(*id)).collect()
-    }
-
-    /// The best broker for a replica that moves away from `instead_of`.
-    fn best_for(&self, index: usize, instead_of: i32) -> Option<i32> {
-        let taken = self.racks_without(index, instead_of);
-        let free = self
-            .counts
+        let mut open = model
+            .brokers
             .iter()
-            .filter(|(id, _)| !self.now[index].contains(id));
-        let best = free.min_by_key(|(id, count)| {
-            let shares_rack = taken.contains(self.rack_of(**id));
-            (shares_rack, **count, self.topic_count(index, **id), **id)
-        });
-        best.map(|(id, _)| *id)
-    }
-
-    fn is_open(&self, id: i32) -> bool {
-        self.counts.contains_key(&id)
-    }
-
-    /// Whether a broker may keep its replicas.
-    fn stays(&self, id: i32) -> bool {
-        self.is_open(id) || self.away.contains(&id)
-    }
-
-    /// Replaces replicas on brokers that are leaving or unknown to the cluster.
-    fn evacuate(&mut self) -> Result<(), TooFewBrokersError> {
-        (0..self.now.len()).try_for_each(|index| self.fill(index, self.now[index].len()))
-    }
-
-    /// Replaces the replicas of one partition that may not stay, and adds replicas until it has `factor`.
-    fn fill(&mut self, index: usize, factor: usize) -> Result<(), TooFewBrokersError> {
-        let before = self.before;
-        let partition = &before[index].partition;
-        let kept = self.now[index].iter().filter(|id| self.away.contains(id));
-        let broker_count = self.counts.len() + kept.count();
-        let too_few = || TooFewBrokersError {
-            partition: partition.clone(),
-            replica_count: factor,
-            broker_count,
-        };
-        let gone = self.now[index].iter().filter(|id| !self.stays(**id));
-        let gone: Vec<i32> = gone.copied().collect();
-        for old in gone {
-            let new = self.best_for(index, old).ok_or_else(too_few)?;
-            self.replace(index, old, new);
+            .filter(|broker| broker.role == PlacementRole::Open);
+        let has_room = open
+            .any(|broker| broker.directories.is_empty() || !broker.directories.iter().all(is_full));
+        let missing = shortfall(&strict);
+        if has_room && missing == 0 {
+            return strict;
         }
-        while self.now[index].len() < factor {
-            let new = self.best_for(index, NO_BROKER).ok_or_else(too_few)?;
-            self.now[index].push(new);
-            self.count(&partition.topic, new, 1);
-        }
-        Ok(())
-    }
-
-    /// Removes replicas of one partition until it has `factor`. Replicas outside the ISR go before those in it, because a
-    /// reassignment completes only when all remaining replicas are in sync.
-    fn shrink(&mut self, index: usize, factor: usize, isr: &[i32]) {
-        let before = self.before;
-        let placement = &before[index];
-        while self.now[index].len() > factor {
-            let worst = self.now[index].iter().copied().max_by_key(|id| {
-                (
-                    !self.stays(*id),
-                    !isr.contains(id),
-                    !self.is_open(*id),
-                    placement.replicas.first() != Some(id),
-                    self.racks_without(index, *id).contains(self.rack_of(*id)),
-                    self.counts.get(id).copied(),
-                )
-            });
-            let Some(worst) = worst else { break };
-            self.now[index].retain(|id| *id != worst);
-            self.count(&placement.partition.topic, worst, -1);
-        }
-    }
-
-    fn spread(&mut self) {
-        for index in 0..self.now.len() {
-            // Each step improves one replica, so this many are enough.
-            for _ in 0..self.now[index].len() {
-                let Some((old, new)) = self.crowded(index) else {
-                    break;
-                };
-                self.replace(index, old, new);
-            }
-        }
-    }
-
-    /// A replica that shares its rack with another one, and a broker on a rack without a replica.
-    fn crowded(&self, index: usize) -> Option<(i32, i32)> {
-        let shares = |id: &&i32| {
-            let others = self.racks_without(index, **id);
-            others.contains(self.rack_of(**id))
-        };
-        let replicas = self.now[index].iter().rev();
-        let old = *replicas.filter(|id| self.is_open(**id)).find(shares)?;
-        let new = self.best_for(index, old)?;
-        let taken = self.racks_without(index, old);
-        (!taken.contains(self.rack_of(new))).then_some((old, new))
-    }
-
-    fn level(&mut self) {
-        let most: usize = self.counts.values().sum();
-        for _ in 0..most {
-            let Some((index, old, new)) = self.uneven() else {
-                break;
+        rules.disk_percent = 100;
+        let relaxed = Self::from(planner(&rules));
+        if shortfall(&relaxed) < missing || (!has_room && relaxed.changes != strict.changes) {
+            return Self {
+                ignored_disk_percent: Some(limit),
+                ..relaxed
             };
-            self.replace(index, old, new);
         }
+        strict
     }
 
-    /// A replica that can move from a fuller broker to an emptier one without more replicas sharing a rack.
-    fn uneven(&self) -> Option<(usize, i32, i32)> {
-        for (full, empty) in pairs(&self.counts) {
-            let may_move = |index: &usize| {
-                let replicas = &self.now[*index];
-                let others = self.racks_without(*index, full);
-                let is_worse =
-                    others.contains(self.rack_of(empty)) && !others.contains(self.rack_of(full));
-                replicas.contains(&full) && !replicas.contains(&empty) && !is_worse
-            };
-            let best = (0..self.now.len()).filter(may_move).min_by_key(|index| {
-                let gain = self.topic_count(*index, empty).cast_signed()
-                    - self.topic_count(*index, full).cast_signed();
-                let is_first = self.now[*index].first() == Some(&full);
-                (gain, is_first)
-            });
-            if let Some(index) = best {
-                return Some((index, full, empty));
-            }
-        }
-        None
+    /// The replicas of a partition after this plan and the ongoing reassignments.
+    fn target(&self, name: &TopicPartition, partition: &PartitionModel) -> Vec<NodeId> {
+        let staying = partition
+            .replicas
+            .iter()
+            .filter(|replica| !replica.is_removing);
+        self.steps.get(name).map_or_else(
+            || staying.map(|replica| replica.broker).collect(),
+            |step| step.to.clone(),
+        )
     }
 
-    fn lead(&mut self) {
-        for _ in 0..self.now.len() {
-            let Some(steps) = self.unfair() else { break };
-            for (index, new) in steps {
-                self.put_first(index, new);
-            }
-        }
-    }
-
-    /// Partitions whose first replica should change to balance the leaders: one partition, or a chain of two.
-    fn unfair(&self) -> Option<Vec<(usize, i32)>> {
-        let hands = |from: i32, to: i32| {
-            let is_it = |r: &Vec<i32>| r.first() == Some(&from) && r.contains(&to);
-            self.now.iter().position(is_it)
-        };
-        for (often, seldom) in pairs(&self.leads) {
-            if let Some(index) = hands(often, seldom) {
-                return Some(vec![(index, seldom)]);
-            }
-            for between in self
-                .leads
-                .keys()
-                .filter(|id| **id != often && **id != seldom)
-            {
-                if let (Some(a), Some(b)) = (hands(often, *between), hands(*between, seldom)) {
-                    return Some(vec![(a, *between), (b, seldom)]);
+    /// What this plan for these brokers could not check, or had to ignore.
+    #[must_use]
+    pub fn caveats(&self, brokers: &[BrokerModel]) -> Vec<String> {
+        let of_brokers = brokers.iter().filter_map(|broker| {
+            let is_unmeasured = broker.directories.iter().all(|dir| dir.capacity_bytes == 0);
+            let caveat = match broker.role {
+                PlacementRole::Away => "is down or draining: it receives no new replicas",
+                PlacementRole::Open if is_unmeasured => {
+                    "did not report its disks: its free space was not checked"
                 }
-            }
-        }
-        None
+                _ => return None,
+            };
+            Some(format!("broker {} {caveat}", broker.id))
+        });
+        let of_limit = self.ignored_disk_percent.map(|percent| {
+            format!("too few disks are below {percent} %, so the plan uses all free space")
+        });
+        let skipped = self.skipped_count;
+        let of_partitions = (skipped > 0)
+            .then(|| format!("under-replicated partitions that were left as they are: {skipped}"));
+        of_brokers.chain(of_limit).chain(of_partitions).collect()
     }
 
-    fn put_first(&mut self, index: usize, new: i32) {
-        let replicas = &mut self.now[index];
-        let Some(position) = replicas.iter().position(|id| *id == new) else {
-            return;
-        };
-        let old = replicas[0];
-        replicas.swap(0, position);
-        self.leads
-            .entry(old)
-            .and_modify(|n| *n = n.saturating_sub(1));
-        self.leads.entry(new).and_modify(|n| *n += 1);
-    }
-
-    fn changes(self) -> Vec<PlannedReassignment> {
-        let pairs = self.before.iter().zip(self.now);
-        let changed = pairs.filter(|(before, now)| before.replicas != *now);
-        changed
-            .map(|(before, now)| PlannedReassignment {
-                partition: before.partition.clone(),
-                from: before.replicas.clone(),
-                to: now,
-            })
-            .collect()
+    /// Why a replica stays on a leaving broker, if one does.
+    #[must_use]
+    pub fn evacuation_obstacle(&self) -> Option<&str> {
+        let unmet = self
+            .unmet
+            .iter()
+            .find(|unmet| unmet.goal == BalanceGoal::Evacuation);
+        unmet.map(|unmet| unmet.reason.as_str())
     }
 }
 
-/// Pairs of brokers whose counts differ by two or more, the largest difference first.
-fn pairs(counts: &BTreeMap<i32, usize>) -> Vec<(i32, i32)> {
-    let mut pairs = Vec::new();
-    for (full, most) in counts {
-        for (empty, least) in counts {
-            let difference = most.saturating_sub(*least);
-            if difference >= 2 {
-                pairs.push((std::cmp::Reverse(difference), *full, *empty));
-            }
+impl From<BalancePlan> for LocalPlan {
+    fn from(plan: BalancePlan) -> Self {
+        let steps: BTreeMap<_, _> = plan
+            .steps
+            .into_iter()
+            .map(|step| (step.partition.clone(), step))
+            .collect();
+        let ids = |brokers: &[NodeId]| brokers.iter().map(|id| id.0).collect();
+        let changes = steps.values().map(|step| PlannedReassignment {
+            partition: step.partition.clone(),
+            from: ids(&step.from),
+            to: ids(&step.to),
+        });
+        Self {
+            changes: changes.collect(),
+            steps,
+            unmet: plan.unmet,
+            ..Self::default()
         }
     }
-    pairs.sort_unstable();
-    pairs
-        .into_iter()
-        .map(|(_, full, empty)| (full, empty))
-        .collect()
 }
 
-#[cfg(test)]
-#[path = "plan_tests.rs"]
-mod tests;
+/// Checks that every partition can keep its replication factor without the leaving brokers.
+///
+/// # Errors
+/// A partition has more replicas than there are brokers for it.
+pub fn check_broker_count(model: &ClusterModel) -> Result<(), TooFewBrokersError> {
+    let mut settled = partitions(model).filter(|(_, partition)| !partition.is_reassigning());
+    settled.try_for_each(|(name, partition)| {
+        check_partition(model, name, partition, partition.replicas.len())
+    })
+}
+
+fn check_partition(
+    model: &ClusterModel,
+    name: TopicPartition,
+    partition: &PartitionModel,
+    replica_count: usize,
+) -> Result<(), TooFewBrokersError> {
+    let has_replica = |id| {
+        partition
+            .replicas
+            .iter()
+            .any(|replica| replica.broker == id)
+    };
+    let usable = model.brokers.iter().filter(|broker| {
+        broker.role == PlacementRole::Open
+            || (broker.role == PlacementRole::Away && has_replica(broker.id))
+    });
+    let broker_count = usable.count();
+    if broker_count < replica_count {
+        return Err(TooFewBrokersError {
+            partition: name,
+            replica_count,
+            broker_count,
+        });
+    }
+    Ok(())
+}
+
+fn is_leaving(model: &ClusterModel, id: NodeId) -> bool {
+    let broker = model.brokers.iter().find(|broker| broker.id == id);
+    broker.is_none_or(|broker| broker.role == PlacementRole::Leaving)
+}
+
+fn partitions(model: &ClusterModel) -> impl Iterator<Item = (TopicPartition, &PartitionModel)> {
+    model.topics.iter().flat_map(|topic| {
+        topic.partitions.iter().map(|partition| {
+            (
+                TopicPartition::new(Arc::clone(&topic.name), partition.index),
+                partition,
+            )
+        })
+    })
+}

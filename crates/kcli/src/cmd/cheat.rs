@@ -72,6 +72,12 @@ partitions
   kcli partition elect-preferred                  elect the preferred leaders
   kcli partition rebalance                        even out replicas and leaders; --plan only previews
 
+balancing and forecasts
+  kcli balance status     kcli balance plan       load, disks and moves; planned steps with reasons
+  kcli balance heal                               recreate the replicas of brokers that are down
+  kcli partition unpin cities                     let the balancer move manually assigned partitions
+  kcli whatif lose broker:2                       forecast a failure; also stop, add, remove, any
+
 cluster and brokers
   kcli cluster info       kcli broker list        kcli quorum status
   kcli cluster health --wait 60s                  exit code 10 if unhealthy

@@ -2,6 +2,7 @@
 
 pub(crate) mod acl;
 pub(crate) mod audit;
+pub(crate) mod balance;
 pub(crate) mod broker;
 pub(crate) mod cheat;
 pub(crate) mod cluster;
@@ -31,3 +32,4 @@ pub(crate) mod topic;
 pub(crate) mod txn;
 pub(crate) mod user;
 pub(crate) mod version;
+pub(crate) mod whatif;

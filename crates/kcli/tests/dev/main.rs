@@ -3,6 +3,7 @@
 //! They need the server's binary: that of `RAUDAL_BIN`, or the one beside kcli's own. Without it they
 //! are listed as ignored, with the reason.
 
+mod balance;
 mod cluster;
 mod events;
 mod fields;
@@ -19,6 +20,7 @@ mod scenarios;
 mod share_consume;
 mod topic_restore;
 mod transactions;
+mod whatif;
 
 use std::process::ExitCode;
 

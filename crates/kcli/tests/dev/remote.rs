@@ -32,7 +32,7 @@ pub(crate) fn start(binary: &Path, count: u16) -> Cluster {
 }
 
 #[track_caller]
-fn until(cluster: &Cluster, line: &str, is_done: impl Fn(&Value) -> bool) -> Outcome {
+pub(crate) fn until(cluster: &Cluster, line: &str, is_done: impl Fn(&Value) -> bool) -> Outcome {
     let deadline = Instant::now() + Duration::from_mins(1);
     loop {
         let outcome = cluster.kcli(&format!("{line} -o json"));

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::{
-    events, fields, group_types, load, migrate, mirror, mirror_status, options, share_consume,
-    transactions,
+    balance, events, fields, group_types, load, migrate, mirror, mirror_status, options,
+    share_consume, transactions,
 };
 
 /// A test, given the server's binary.
@@ -20,6 +20,26 @@ type Scenario = fn(&Path);
 /// All of them.
 pub(crate) const ALL: &[(&str, Scenario)] = &[
     ("columns_and_json_fields_stay", fields::stay),
+    (
+        "whatif_forecasts_a_real_failover",
+        crate::whatif::forecasts_a_real_failover,
+    ),
+    (
+        "balance_only_manual_assignments_stay_pinned",
+        balance::only_manual_assignments_stay_pinned,
+    ),
+    (
+        "balance_decommissioning_outlives_the_command",
+        balance::decommissioning_outlives_the_command,
+    ),
+    (
+        "balance_a_dead_broker_is_healed_and_decommissioned",
+        balance::a_dead_broker_is_healed_and_decommissioned,
+    ),
+    (
+        "balance_a_reassignment_file_moves_a_replica_between_log_dirs",
+        balance::a_reassignment_file_moves_a_replica_between_log_dirs,
+    ),
     (
         "ports_that_are_taken_are_named_before_anything_starts",
         taken_ports,

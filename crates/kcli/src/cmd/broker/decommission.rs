@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use balance::steps::BalanceGoal;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
@@ -10,10 +11,10 @@ use tokio::time::Instant;
 use types::TopicPartition;
 
 use super::find::find;
-use super::{drain, draining};
+use super::{drain, draining, leaving};
 use crate::cmd::partition::moves::{self, MoveOptions};
 use crate::cmd::partition::placement::PlacementSnapshot;
-use crate::cmd::partition::plan::{self, PartitionPlacement, PlannedReassignment};
+use crate::cmd::partition::plan::{self, LocalPlan, PartitionPlacement, PlannedReassignment};
 use crate::cmd::partition::{rebalance, throttle};
 use crate::complete;
 use crate::context::CommandContext;
@@ -27,7 +28,10 @@ Examples:
   kcli broker decommission 4 --throttle 20MB/s    confirm the plan, reassign, then unregister the broker
 
 When the broker has no replicas left, stop its process. The command waits for that (--timeout) and
-then unregisters the broker. If it is interrupted, run it again to resume.";
+then unregisters the broker. If it is interrupted, run it again to resume.
+
+On Raudal, the controller moves the replicas, and continues if this command ends. To cancel, run
+`kcli broker resume ID`.";
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How often the broker is checked for partitions that were created while others moved away.
@@ -55,12 +59,16 @@ pub(crate) struct BrokerDecommissionArgs {
 /// and unregisters the broker.
 pub(super) async fn run(command: &BrokerDecommissionArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let is_up = find(&admin, command.id).await?.is_fenced != Some(true);
-    let mut changes = plan(command.id, &admin, context).await?;
+    let broker = find(&admin, command.id).await?;
+    let is_up = broker.is_fenced != Some(true);
+    let has_balancer = inspect::balancer::is_supported(&admin).await?;
+    let planned = plan(command.id, has_balancer, &admin, context).await?;
     if context.is_dry_run {
-        return context.output.print(&moves::plan().report(&changes));
+        return context
+            .output
+            .print(&moves::explained(&planned).report(&planned.changes));
     }
-    ask(command.id, &changes, context).await?;
+    ask(command.id, &planned, context).await?;
     let draining = match is_up {
         true => inspect::brokers::is_draining(&admin, command.id).await,
         false => None,
@@ -69,25 +77,62 @@ pub(super) async fn run(command: &BrokerDecommissionArgs, context: &CommandConte
         draining::set(&admin, command.id, true).await?;
         drain::wait_until_drained(&admin, command.id, context).await?;
     }
-    let (mut partitions, mut copies) = (0, 0);
+    // The controller never passes the disk limit, so kcli itself carries out a plan that does.
+    let is_delegated = has_balancer
+        && planned.ignored_disk_percent.is_none()
+        && match leaving::set(&admin, &broker, command.throttle).await {
+            Ok(()) => true,
+            // Reassignments need only Alter on the cluster, and no access to its configs.
+            Err(failure) if failure.exit == ExitReason::Denied => false,
+            Err(failure) => return Err(failure),
+        };
+    let moved = if is_delegated {
+        leaving::wait_until_empty(&admin, command.id, context).await?;
+        if !command.keep_registered {
+            leaving::finish(&admin, command.id).await?;
+        }
+        planned.changes
+    } else {
+        reassign(command, planned, &admin, context).await?
+    };
+    let result = forget(command, draining.is_some(), &admin, context).await?;
+    let copies: usize = moved.iter().map(|change| change.adding().len()).sum();
+    let item = ItemResult::done(command.id.to_string(), result).with("PARTITIONS", moved.len());
+    items::finish(context, "BROKER", &[item.with("COPIED", copies)])
+}
+
+/// Empties the broker without the controller's balancer, and returns the reassignments.
+async fn reassign(
+    command: &BrokerDecommissionArgs,
+    mut planned: LocalPlan,
+    admin: &Admin,
+    context: &CommandContext,
+) -> Result<Vec<PlannedReassignment>> {
+    let mut done = Vec::new();
     for round in 1.. {
+        let changes = planned.changes;
         if !changes.is_empty() {
             let manner = MoveOptions {
                 throttle: command.throttle,
                 is_waiting: true,
-                replaces_moves: false,
+                is_manual: false,
             };
-            let moved = moves::carry_out(context, &admin, &changes, manner).await?;
+            let moved = moves::carry_out(context, admin, &changes, manner).await?;
             if moved.iter().any(|item| item.failure.is_some()) {
-                return items::finish(context, "PARTITION", &moved);
+                items::finish(context, "PARTITION", &moved)?;
             }
-            partitions += changes.len();
-            copies += changes.iter().map(|c| c.adding().len()).sum::<usize>();
+            done.extend(changes);
         }
         // Partitions may have been created on the broker while the question was open, and a broker that cannot drain
         // still gets new ones.
-        changes = plan(command.id, &admin, context).await?;
-        if changes.is_empty() {
+        planned = plan(command.id, false, admin, context).await?;
+        if planned.changes.is_empty() {
+            if let Some(obstacle) = planned.evacuation_obstacle() {
+                return Err(CommandFailure::failed(format!(
+                    "broker {} still has replicas: {obstacle}",
+                    command.id
+                )));
+            }
             break;
         }
         if round >= ROUNDS_MAX {
@@ -98,7 +143,7 @@ pub(super) async fn run(command: &BrokerDecommissionArgs, context: &CommandConte
             return Err(CommandFailure::failed(message).hint(AGAIN));
         }
         context.remark("new partitions were assigned to the broker in the meantime");
-        ask(command.id, &changes, context).await.map_err(|no| {
+        ask(command.id, &planned, context).await.map_err(|no| {
             // Something has been done by now, so the exit code for "not confirmed, nothing was done" would be wrong.
             let exit = match no.exit {
                 ExitReason::Interrupted => ExitReason::Interrupted,
@@ -111,30 +156,29 @@ pub(super) async fn run(command: &BrokerDecommissionArgs, context: &CommandConte
             CommandFailure::new(exit, message)
         })?;
     }
-    let result = forget(command, draining.is_some(), &admin, context).await?;
-    let item = ItemResult::done(command.id.to_string(), result).with("PARTITIONS", partitions);
-    items::finish(context, "BROKER", &[item.with("COPIED", copies)])
+    Ok(done)
 }
 
 /// Shows which replicas will move, and asks.
-async fn ask(id: i32, changes: &[PlannedReassignment], context: &CommandContext) -> Result {
-    if !changes.is_empty() {
-        rebalance::show(context, changes)?;
+async fn ask(id: i32, planned: &LocalPlan, context: &CommandContext) -> Result {
+    if !planned.changes.is_empty() {
+        rebalance::show(context, planned)?;
     }
-    let question = rebalance::question(changes);
+    let question = rebalance::question(&planned.changes);
     let question = format!("decommission broker {id}: {question}");
     context.confirm(&question).await
 }
 
-/// The moves after which the broker has no replicas.
+/// The moves after which the broker has no replicas. A balancer also handles partitions that are being reassigned.
 async fn plan(
     id: i32,
+    has_balancer: bool,
     admin: &Admin,
     context: &CommandContext,
-) -> Result<Vec<PlannedReassignment>> {
+) -> Result<LocalPlan> {
     let now = PlacementSnapshot::snapshot(admin).await?;
     let held = Held::sort(id, now.on(id), |partition| now.moving(partition));
-    if let Some(first) = held.busy.first() {
+    if let Some(first) = held.busy.first().filter(|_| !has_balancer) {
         let others = and_others(held.busy.len());
         let message = format!("{first}{others} on broker {id}: a reassignment is in progress");
         return Err(CommandFailure::failed(message).hint(
@@ -142,15 +186,22 @@ async fn plan(
              cancel`)",
         ));
     }
-    let mut changes = held.leaving;
+    let mut planned = LocalPlan::default();
     if !held.staying.is_empty() {
         let cluster = admin.describe_cluster().await?;
-        let brokers = rebalance::brokers(admin, &cluster, &[id]).await;
-        rebalance::warn_about_away(context, &brokers);
-        let planned = plan::leave(&held.staying, &brokers);
-        changes.extend(planned.map_err(|no_room| rebalance::explain(&no_room))?);
+        let inventory = rebalance::brokers(admin, &cluster, &[id]).await;
+        // Other partitions count towards the load, unless the planner would also move them off an unlisted broker.
+        let is_listed = |id: &i32| cluster.brokers.iter().any(|listed| listed.broker.id == *id);
+        let model = inventory.model(&now, |name| {
+            now.replicas(name)
+                .is_some_and(|ids| ids.contains(&id) || ids.iter().all(is_listed))
+        });
+        plan::check_broker_count(&model).map_err(|too_few| rebalance::explain(&too_few))?;
+        planned = LocalPlan::new(&model, &inventory.settings, BalanceGoal::Evacuation);
+        rebalance::print_notes(context, &planned, &inventory);
     }
-    Ok(changes)
+    planned.changes.extend(held.leaving);
+    Ok(planned)
 }
 
 /// The partitions on a broker.

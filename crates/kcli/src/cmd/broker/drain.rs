@@ -9,8 +9,8 @@ use client::{Admin, Error};
 use tokio::time::Instant;
 use types::ErrorCode;
 
-use super::draining;
 use super::find::find;
+use super::{draining, leaving};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -145,12 +145,17 @@ fn alone(cluster: &Cluster, id: i32) -> usize {
         .count()
 }
 
-/// Ends draining.
+/// Ends draining and decommissioning.
 pub(super) async fn resume(resume: &BrokerResumeArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    find(&admin, resume.id).await?;
+    let is_leaving = leaving::is_set(&admin, &find(&admin, resume.id).await?).await?;
     let name = resume.id.to_string();
-    match inspect::brokers::is_draining(&admin, resume.id).await {
+    let is_paused = if is_leaving {
+        Some(true)
+    } else {
+        inspect::brokers::is_draining(&admin, resume.id).await
+    };
+    match is_paused {
         None => return Err(draining::unknown(resume.id)),
         Some(false) => {
             return items::finish(
@@ -168,7 +173,12 @@ pub(super) async fn resume(resume: &BrokerResumeArgs, context: &CommandContext) 
         }
         Some(true) => {}
     }
-    draining::set(&admin, resume.id, false).await?;
+    if is_leaving {
+        leaving::cancel(&admin, resume.id).await?;
+        context.remark("note: decommissioning is cancelled; replicas that have already moved stay where they are");
+    } else {
+        draining::set(&admin, resume.id, false).await?;
+    }
     if resume.elect {
         for refused in lead_again(&admin, resume.id).await? {
             context.remark(&format!("note: {refused}"));

@@ -6,6 +6,7 @@ mod describe;
 pub(crate) mod drain;
 pub(crate) mod draining;
 mod find;
+mod leaving;
 pub(crate) mod list;
 mod logdirs;
 
@@ -29,7 +30,7 @@ pub(crate) enum Command {
     /// Transfer a broker's leaderships to other brokers, so that it can be stopped without downtime
     #[command(after_help = drain::EXAMPLES)]
     Drain(drain::BrokerDrainArgs),
-    /// Allow a drained broker to lead partitions again
+    /// Allow a drained broker to lead partitions again, and cancel its decommissioning
     Resume(drain::BrokerResumeArgs),
     /// Reassign all replicas of a broker, then unregister it
     #[command(after_help = decommission::EXAMPLES)]

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use balance::settings::BalanceMode;
 use clap::{Args, Subcommand};
 use client::{Address, Admin};
 use inspect::ClusterSnapshot;
@@ -122,6 +123,12 @@ async fn node(new: &NewMachineArgs, context: &CommandContext) -> Result {
         wait_for(&admin, new.wait, context, &what, has_joined).await?;
     }
     context.remark(&format!("node {id} has joined"));
+    if inspect::balancer::is_supported(&admin).await?
+        && inspect::balancer::status(&admin).await?.mode == BalanceMode::Auto
+    {
+        context.remark("the balancer moves replicas to it: see `kcli balance status`");
+        return items::finish(context, "PARTITION", &[]);
+    }
     Box::pin(rebalance::run(PartitionRebalanceArgs::default(), context)).await
 }
 
@@ -217,7 +224,7 @@ async fn disk(new: &NewDiskArgs, context: &CommandContext) -> Result {
     }
     context.remark(
         "new replicas are placed on the disk with the fewest replicas; existing replicas are not \
-         moved",
+         moved, except by the balancer (raudal.balance.mode)",
     );
     let item = ItemResult::done(new.id.to_string(), "has the disk").with("FOLDER", folder);
     items::finish(context, "NODE", &[item])

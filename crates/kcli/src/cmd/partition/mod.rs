@@ -11,6 +11,7 @@ mod replication_factor;
 mod status;
 pub(crate) mod throttle;
 mod transfer;
+mod unpin;
 pub(crate) mod unthrottle;
 
 use clap::Subcommand;
@@ -47,6 +48,9 @@ pub(crate) enum Command {
     Status(status::PartitionStatusArgs),
     /// Cancel partition reassignments and keep the original replicas
     Cancel(cancel::PartitionCancelArgs),
+    /// Allow the balancer to move partitions that were assigned manually
+    #[command(after_help = unpin::EXAMPLES)]
+    Unpin(unpin::PartitionUnpinArgs),
     /// Remove replication throttles that an interrupted reassignment left behind
     Unthrottle,
 }
@@ -63,6 +67,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Rebalance(rebalance) => rebalance::run(rebalance, context).await,
         Command::Status(status) => status::run(status, context).await,
         Command::Cancel(cancel) => cancel::run(cancel, context).await,
+        Command::Unpin(args) => unpin::run(args, context).await,
         Command::Unthrottle => unthrottle::run(context).await,
     }
 }

@@ -85,7 +85,7 @@ pub(crate) async fn run(command: PartitionMoveArgs, context: &CommandContext) ->
         let manner = MoveOptions {
             throttle: command.throttle,
             is_waiting: !command.no_wait,
-            replaces_moves: true,
+            is_manual: true,
         };
         items.extend(moves::carry_out(context, &admin, &changes, manner).await?);
     }

@@ -14,7 +14,7 @@ use types::TopicPartition;
 
 use super::list::text;
 use super::placement::{PlacementSnapshot, arrived, replicas};
-use super::plan::PlannedReassignment;
+use super::plan::{LocalPlan, PlannedReassignment};
 use super::throttle::ReassignmentThrottle;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -35,8 +35,8 @@ pub(crate) struct MoveOptions {
     pub(crate) throttle: Option<u64>,
     /// Whether to wait until all moves are done.
     pub(crate) is_waiting: bool,
-    /// Whether to replace moves of the same partitions that are already under way.
-    pub(crate) replaces_moves: bool,
+    /// Whether the operator chose the brokers. Such moves replace ongoing ones, and leave their partitions pinned.
+    pub(crate) is_manual: bool,
 }
 
 /// The fields of a planned move.
@@ -53,6 +53,22 @@ pub(crate) fn plan<'a>() -> RowFields<'a, PlannedReassignment> {
         .json_only("removing", |change| fact(change.removing()))
 }
 
+/// The fields of [`plan`], followed by the planner's explanation.
+pub(crate) fn explained(local: &LocalPlan) -> RowFields<'_, PlannedReassignment> {
+    let step = |change: &PlannedReassignment| local.steps.get(&change.partition);
+    plan()
+        .number("SIZE", "bytes", move |change| {
+            let bytes = step(change).and_then(|step| step.bytes.try_into().ok());
+            fact(bytes).shown(TableCell::bytes(bytes))
+        })
+        .wide("GOAL", "goal", move |change| {
+            fact(step(change).map(|step| step.goal))
+        })
+        .text("REASON", "reason", move |change| {
+            fact(step(change).map(|step| &step.reason))
+        })
+}
+
 /// Carries out moves, and returns the result of each. Partitions that have changed since the plan was made are not
 /// moved, and fail.
 ///
@@ -66,7 +82,7 @@ pub(crate) async fn carry_out(
 ) -> Result<Vec<ItemResult>> {
     let mut failed: BTreeMap<TopicPartition, CommandFailure> = BTreeMap::new();
     let now = PlacementSnapshot::snapshot(admin).await?;
-    if !manner.replaces_moves {
+    if !manner.is_manual {
         let outdated = changes.iter().filter_map(|change| {
             let failure = CommandFailure::failed(now.check(change).err()?)
                 .hint("run the command again to make a new plan");
@@ -83,7 +99,7 @@ pub(crate) async fn carry_out(
         _ => None,
     };
     let mut left = Vec::new();
-    match order(admin, &open).await {
+    match order(admin, &open, manner).await {
         Ok(refused) => failed.extend(refused),
         Err(failure) => {
             if let Some(throttle) = throttle {
@@ -169,9 +185,15 @@ fn open<'a>(
 async fn order(
     admin: &Admin,
     changes: &[&PlannedReassignment],
+    options: MoveOptions,
 ) -> Result<Vec<(TopicPartition, CommandFailure)>> {
-    let refused = reassignments::start(admin, changes).await?.into_iter();
-    Ok(refused
+    let results = if options.is_manual {
+        reassignments::start(admin, changes).await?
+    } else {
+        reassignments::start_planned(admin, changes).await?
+    };
+    Ok(results
+        .into_iter()
         .filter_map(|(partition, result)| Some((partition, CommandFailure::from(result.err()?))))
         .collect())
 }

@@ -1,17 +1,20 @@
 //! `kcli partition rebalance`.
 
+use std::collections::BTreeSet;
+
+use balance::steps::BalanceGoal;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
 use client::admin::Election;
+use inspect::reassignments::BrokerInventory;
 pub(crate) use inspect::reassignments::brokers;
 use types::ErrorCode;
 
 use super::moves::{self, MoveOptions};
 use super::names::{self, PartitionSelector};
-use super::plan::{
-    self, PartitionPlacement, PlanBroker, PlanBrokerRole, PlannedReassignment, TooFewBrokersError,
-};
+use super::placement::PlacementSnapshot;
+use super::plan::{self, LocalPlan, PlannedReassignment, TooFewBrokersError};
 use super::throttle;
 use crate::complete;
 use crate::context::CommandContext;
@@ -58,40 +61,64 @@ pub(crate) async fn run(rebalance: PartitionRebalanceArgs, context: &CommandCont
         .hint("see `kcli partition status`"));
     }
     let cluster = admin.describe_cluster().await?;
-    let brokers = brokers(&admin, &cluster, &rebalance.exclude).await;
-    warn_about_away(context, &brokers);
-    let placed = placed(&admin, &rebalance.topics).await?;
-    let changes = plan::balance(&placed, &brokers).map_err(|no_room| explain(&no_room))?;
+    let mut inventory = brokers(&admin, &cluster, &rebalance.exclude).await;
+    let selected = BTreeSet::from_iter(names::resolve(&admin, &rebalance.topics).await?.1);
+    let now = PlacementSnapshot::snapshot(&admin).await?;
+    inventory.read_leader_racks(&admin, &now).await?;
+    let model = inventory.model(&now, |name| selected.contains(name));
+    plan::check_broker_count(&model).map_err(|too_few| explain(&too_few))?;
+    let plan = LocalPlan::new(&model, &inventory.settings, BalanceGoal::DiskUsage);
+    print_notes(context, &plan, &inventory);
+    let changes = &plan.changes;
     let is_only_plan = rebalance.plan || context.is_dry_run;
+    if !is_only_plan
+        && !rebalance.exclude.is_empty()
+        && let Some(obstacle) = plan.evacuation_obstacle()
+    {
+        return Err(CommandFailure::failed(format!(
+            "the excluded brokers cannot be emptied: {obstacle}"
+        ))
+        .hint("nothing was changed; name the topics that can move"));
+    }
     if is_only_plan || changes.is_empty() {
         if changes.is_empty() {
-            context.remark("replicas and preferred leaders are balanced: nothing to reassign");
+            let is_checked = plan.unmet.is_empty() && plan.caveats(&inventory.brokers).is_empty();
+            context.remark(if is_checked {
+                "replicas and preferred leaders are balanced: nothing to reassign"
+            } else {
+                "nothing to reassign"
+            });
         }
-        let plan = moves::plan();
-        let page = ReportPage::unless_empty(plan.table(&changes), &context.output);
+        let rows = moves::explained(&plan);
+        let page = ReportPage::unless_empty(rows.table(changes), &context.output);
         return context
             .output
-            .print(&CommandReport::new(&plan.objects(&changes), page));
+            .print(&CommandReport::new(&rows.objects(changes), page));
     }
-    show(context, &changes)?;
-    context.confirm(&question(&changes)).await?;
+    show(context, &plan)?;
+    context.confirm(&question(changes)).await?;
     let manner = MoveOptions {
         throttle: rebalance.throttle,
         is_waiting: !rebalance.no_wait,
-        replaces_moves: false,
+        is_manual: false,
     };
-    let items = moves::carry_out(context, &admin, &changes, manner).await?;
+    let items = moves::carry_out(context, &admin, changes, manner).await?;
     if manner.is_waiting {
-        elect(&admin, &changes).await;
+        elect(&admin, changes).await;
     }
     items::finish(context, "PARTITION", &items)
 }
 
 /// Prints the plan to standard error, before the question.
-pub(crate) fn show(context: &CommandContext, changes: &[PlannedReassignment]) -> Result {
+pub(crate) fn show(context: &CommandContext, plan: &LocalPlan) -> Result {
     let mut output = context.output.clone();
     output.format = crate::output::OutputFormat::Table;
-    note(moves::plan().table(changes).text(&output)?.trim_end());
+    note(
+        moves::explained(plan)
+            .table(&plan.changes)
+            .text(&output)?
+            .trim_end(),
+    );
     Ok(())
 }
 
@@ -109,30 +136,18 @@ pub(crate) fn question(changes: &[PlannedReassignment]) -> String {
     )
 }
 
-/// Says which brokers the plan leaves out because they are down or draining.
-pub(crate) fn warn_about_away(context: &CommandContext, brokers: &[PlanBroker]) {
-    for broker in brokers
-        .iter()
-        .filter(|broker| broker.role == PlanBrokerRole::Away)
-    {
+/// Prints the plan's caveats and unmet goals to standard error.
+pub(crate) fn print_notes(context: &CommandContext, plan: &LocalPlan, inventory: &BrokerInventory) {
+    for caveat in plan.caveats(&inventory.brokers) {
+        context.remark(&format!("note: {caveat}"));
+    }
+    for unmet in &plan.unmet {
         context.remark(&format!(
-            "note: broker {} is down or draining: it keeps its replicas and receives no new ones",
-            broker.id
+            "note: unmet goal {}: {}",
+            unmet.goal.name(),
+            unmet.reason
         ));
     }
-}
-
-/// The partitions of these topics, or of all topics.
-async fn placed(admin: &Admin, topics: &[PartitionSelector]) -> Result<Vec<PartitionPlacement>> {
-    let (cluster, partitions) = names::resolve(admin, topics).await?;
-    let placed = partitions.into_iter().filter_map(|name| {
-        let partition = cluster.topics.get(&name.topic)?.partition(name.partition)?;
-        Some(PartitionPlacement {
-            replicas: partition.replicas.clone(),
-            partition: name,
-        })
-    });
-    Ok(placed.collect())
 }
 
 /// The failure if no plan is possible.

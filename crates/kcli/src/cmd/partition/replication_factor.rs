@@ -4,7 +4,6 @@ use std::num::NonZeroUsize;
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use inspect::reassignments::plan::PlanBrokerRole;
 
 use super::moves::{self, MoveOptions};
 use super::names::{self, PartitionSelector};
@@ -20,7 +19,7 @@ Examples:
   kcli partition set-replication-factor cities --to 3 --throttle 10MB/s
   kcli partition set-replication-factor cities rivers --to 2 -y
 
-New replicas are placed on racks without a replica, and then on the brokers with the fewest replicas. \
+New replicas are placed on racks without a replica, and then on the least loaded brokers. \
 A decrease removes out-of-sync replicas first, and asks for confirmation.";
 
 /// Increase or decrease the replication factor of topics.
@@ -46,35 +45,31 @@ pub(crate) async fn run(set: SetReplicationFactorArgs, context: &CommandContext)
     let (_, partitions) = names::resolve(&admin, &set.names).await?;
     let cluster = admin.describe_cluster().await?;
     let brokers = rebalance::brokers(&admin, &cluster, &[]).await;
-    for broker in &brokers {
-        if broker.role == PlanBrokerRole::Away {
-            context.remark(&format!(
-                "note: broker {} is down or draining: it receives no new replicas",
-                broker.id
-            ));
-        }
-    }
     let now = PlacementSnapshot::snapshot(&admin).await?;
-    let changes = now
+    let plan = now
         .resize(&partitions, &brokers, set.to)
         .map_err(CommandFailure::failed)?;
+    rebalance::print_notes(context, &plan, &brokers);
+    let changes = &plan.changes;
     if changes.is_empty() {
         context.remark(&format!("the replication factor is already {}", set.to));
         return items::finish(context, "PARTITION", &[]);
     }
     if context.is_dry_run {
-        return context.output.print(&moves::plan().report(&changes));
+        return context
+            .output
+            .print(&moves::explained(&plan).report(changes));
     }
     if changes.iter().any(|change| !change.removing().is_empty()) {
-        rebalance::show(context, &changes)?;
+        rebalance::show(context, &plan)?;
         let question = format!("reduce the replication factor to {}", set.to);
         context.confirm(&question).await?;
     }
     let options = MoveOptions {
         throttle: set.throttle,
         is_waiting: !set.no_wait,
-        replaces_moves: false,
+        is_manual: false,
     };
-    let items = moves::carry_out(context, &admin, &changes, options).await?;
+    let items = moves::carry_out(context, &admin, changes, options).await?;
     items::finish(context, "PARTITION", &items)
 }

@@ -1,12 +1,14 @@
 //! `kafka-reassign-partitions --execute`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use client::Admin;
-use client::admin::{LogDir, Reassignment};
+use client::admin::Reassignment;
 use types::TopicPartition;
 
 use super::file::{ReassignmentPlan, ReplicaAssignment, joined, plan_json, plural};
+use super::log_dir_moves;
 use crate::cmd::partition::plan::PlannedReassignment;
 use crate::cmd::partition::throttle::{self, ReassignmentThrottle};
 use crate::compat::message;
@@ -21,6 +23,10 @@ pub(super) struct ExecuteOptions {
     pub(super) keeps_replication_factor: bool,
     /// Bytes per second.
     pub(super) throttle: Option<u64>,
+    /// Bytes per second between the log directories of a broker.
+    pub(super) log_dir_throttle: Option<u64>,
+    /// The longest wait for a new replica whose log directory the plan names.
+    pub(super) timeout: Duration,
 }
 
 /// Checks the plan, prints the rollback plan, sets the throttles and starts the reassignment.
@@ -42,18 +48,26 @@ pub(super) async fn run(admin: &Admin, plan: &ReassignmentPlan, options: Execute
         return Err(CommandFailure::failed(format!("Unknown broker id {id}")));
     }
     let current = current_assignment(admin, plan, &active).await?;
-    check_log_dirs(admin, plan).await?;
+    let targets = log_dir_moves::required(admin, plan).await?;
     print_text(&format!(
         "Current partition replica assignment\n\n{}\n\nSave this to use as the --reassignment-json-file option during rollback\n",
         plan_json(&current)
     ))?;
+    if options.throttle.or(options.log_dir_throttle).is_some() {
+        print_text(
+            "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is \
+             removed.\n",
+        )?;
+    }
     if let Some(rate) = options.throttle {
         let changes = changes(&active, &current, &plan.replicas);
         ReassignmentThrottle::set(admin, &changes.iter().collect::<Vec<_>>(), rate).await?;
         print_text(&format!(
-            "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is \
-             removed.\nThe inter-broker throttle limit was set to {rate} B/s\n"
+            "The inter-broker throttle limit was set to {rate} B/s\n"
         ))?;
+    }
+    if let Some(rate) = options.log_dir_throttle {
+        log_dir_moves::set_throttle(admin, &targets, rate).await?;
     }
     let orders = plan
         .replicas
@@ -70,7 +84,8 @@ pub(super) async fn run(admin: &Admin, plan: &ReassignmentPlan, options: Execute
         "Successfully started partition reassignment{} for {}\n",
         plural(orders.len()),
         joined(plan.replicas.keys())
-    ))
+    ))?;
+    log_dir_moves::start(admin, &targets, options.timeout).await
 }
 
 /// Prints the partitions that failed under a heading, and fails if there are any.
@@ -134,53 +149,6 @@ fn changes(
         to: to.clone(),
     });
     others.chain(own).collect()
-}
-
-/// The log directories of the brokers for which the plan names one.
-pub(super) async fn log_dirs(
-    admin: &Admin,
-    plan: &ReassignmentPlan,
-) -> Result<BTreeMap<i32, Vec<LogDir>>> {
-    let mut dirs = BTreeMap::new();
-    for id in plan
-        .log_dirs
-        .keys()
-        .map(|(id, _)| *id)
-        .collect::<BTreeSet<_>>()
-    {
-        dirs.insert(id, admin.describe_log_dirs(id).await?);
-    }
-    Ok(dirs)
-}
-
-/// The directory of a partition's current replica, or of the future one that is being copied from another directory.
-pub(super) fn dir_of<'a>(
-    dirs: &'a [LogDir],
-    partition: &TopicPartition,
-    is_future: bool,
-) -> Option<&'a str> {
-    let found = dirs.iter().find(|dir| {
-        let mut replicas = dir.replicas.iter();
-        replicas.any(|replica| replica.partition == *partition && replica.is_future == is_future)
-    });
-    found.map(|dir| dir.path.as_str())
-}
-
-/// Accepts a named directory if the replica is there already or can go nowhere else. Kafka's rollback plans name the
-/// directory of every replica.
-async fn check_log_dirs(admin: &Admin, plan: &ReassignmentPlan) -> Result {
-    let dirs = log_dirs(admin, plan).await?;
-    for ((id, partition), wanted) in &plan.log_dirs {
-        let dirs = dirs.get(id).map_or(&[][..], Vec::as_slice);
-        let is_only_dir = matches!(dirs, [only] if only.path == *wanted);
-        if !is_only_dir && dir_of(dirs, partition, false) != Some(wanted.as_str()) {
-            return Err(CommandFailure::failed(format!(
-                "log_dirs: moving {partition} to {wanted} on broker {id} is not supported"
-            ))
-            .hint(r#"specify "any" for this replica, or remove log_dirs from the file"#));
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -3,10 +3,12 @@
 mod execute;
 mod file;
 mod generate;
+mod log_dir_moves;
 mod verify;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{ArgGroup, Parser};
 use client::Admin;
@@ -64,10 +66,10 @@ struct Options {
     /// With --verify or --cancel, keep the throttles
     #[arg(long, conflicts_with_all = ["generate", "execute", "list"])]
     preserve_throttles: bool,
-    /// Not supported: replicas are not moved between log directories
+    /// With --execute, limit moves between log directories to this many bytes per second; -1 sets no throttle
     #[arg(long, value_name = "BYTES", conflicts_with_all = NOT_EXECUTE)]
     replica_alter_log_dirs_throttle: Option<i64>,
-    /// The longest wait for moves between log directories, which are never started here
+    /// The longest wait for a new replica whose log directory the plan names [default: 10000]
     #[arg(long, value_name = "MS", conflicts_with_all = ["generate", "verify", "list"])]
     timeout: Option<u64>,
 }
@@ -91,14 +93,6 @@ pub(super) fn run(words: &[OsString]) -> Result {
 
 impl Options {
     fn act(&self) -> Result {
-        if self
-            .replica_alter_log_dirs_throttle
-            .is_some_and(|rate| rate >= 0)
-        {
-            return Err(CommandFailure::usage(
-                "--replica-alter-log-dirs-throttle is not supported: replicas are not moved between log directories",
-            ));
-        }
         // Throttles and the assignments of topics are read from brokers.
         let needs_brokers = !(self.list || self.cancel && self.preserve_throttles);
         if needs_brokers && self.cluster.is_to_controllers() {
@@ -127,6 +121,10 @@ impl Options {
                     is_additional: self.additional,
                     keeps_replication_factor: self.disallow_replication_factor_change,
                     throttle: self.throttle.and_then(|rate| u64::try_from(rate).ok()),
+                    log_dir_throttle: self
+                        .replica_alter_log_dirs_throttle
+                        .and_then(|rate| u64::try_from(rate).ok()),
+                    timeout: Duration::from_millis(self.timeout.unwrap_or(10_000)),
                 };
                 execute::run(admin, &plan, options).await
             }

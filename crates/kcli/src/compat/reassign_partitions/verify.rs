@@ -1,15 +1,17 @@
 //! `kafka-reassign-partitions --verify` and `--cancel`, which both remove the throttles.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use client::Admin;
 use client::admin::AlterOp;
 use types::{ErrorCode, TopicPartition};
 
-use super::execute::{check_results, dir_of, log_dirs};
+use super::execute::check_results;
 use super::file::{ReassignmentPlan, joined, plural};
+use super::log_dir_moves::{self, LOG_DIR_RATE, dir_of, log_dirs};
 use crate::cmd::partition::throttle::{self, FOLLOWERS, LEADERS, RATES};
-use crate::failure::{CommandFailure, Result};
+use crate::failure::Result;
 use crate::output::print_text;
 
 /// Prints the state of each partition of the plan. Throttles stay while any reassignment of the cluster is active,
@@ -49,11 +51,6 @@ pub(super) async fn cancel(
     plan: &ReassignmentPlan,
     preserves_throttles: bool,
 ) -> Result {
-    if let (_, true) = log_dir_states(admin, plan).await? {
-        return Err(CommandFailure::failed(
-            "log_dirs: cancelling a move between log directories is not supported",
-        ));
-    }
     let mut active = active_partitions(admin).await?;
     active.retain(|partition| plan.replicas.contains_key(partition));
     if active.is_empty() {
@@ -71,8 +68,12 @@ pub(super) async fn cancel(
             joined(&active)
         ))?;
     }
-    // Kafka's tool prints no line break here.
-    print_text("None of the specified partition moves are active.")?;
+    let targets = log_dir_moves::cancellations(admin, plan).await?;
+    if targets.is_empty() {
+        // Kafka's tool prints no line break here.
+        print_text("None of the specified partition moves are active.")?;
+    }
+    log_dir_moves::start(admin, &targets, Duration::ZERO).await?;
     if !preserves_throttles {
         clear_throttles(admin, plan).await?;
     }
@@ -122,9 +123,11 @@ async fn clear_throttles(admin: &Admin, plan: &ReassignmentPlan) -> Result {
         plural(brokers.len()),
         joined(&brokers)
     ))?;
+    let mut rates = deletions(RATES).to_vec();
+    rates.push((LOG_DIR_RATE.to_owned(), AlterOp::Delete));
     for id in brokers {
         admin
-            .alter_configs(&throttle::broker(id), &deletions(RATES), false)
+            .alter_configs(&throttle::broker(id), &rates, false)
             .await?;
     }
     let topics = plan.topics();

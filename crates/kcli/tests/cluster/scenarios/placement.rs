@@ -149,6 +149,14 @@ pub(crate) fn a_lopsided_topic_is_spread(cluster: &mut Cluster) {
         .iter()
         .map(|c| ids(&c["adding"]).len());
     assert_eq!(copies.sum::<usize>(), 4, "{plan}");
+    assert!(plan[0]["reason"].is_string(), "{plan}");
+    if cluster.kind == ServerSoftware::ApacheKafka {
+        let local = run(cluster, "balance plan -o json").json();
+        assert_eq!(local["plannedBy"], "kcli");
+        assert_eq!(local["state"], "unbalanced", "{local}");
+        let refused = run(cluster, "balance status").fails(1);
+        assert!(refused.contains("does not run Raudal"), "{refused}");
+    }
     run(cluster, "partition rebalance lopsided -y").ok();
     let now = partitions(cluster, "lopsided");
     for id in 1..=3_i64 {

@@ -1,0 +1,92 @@
+//! Requests to the controller's balancer, which any live broker forwards.
+
+use std::time::Duration;
+
+use balance::queries::{BalanceStatus, BalanceStatusQuery, HealRequest, UnpinRequest};
+use balance::whatif::{WhatIfQuery, WhatIfResponse};
+use client::admin::AskError;
+use client::{Admin, Error};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::time::{Instant, sleep};
+use types::ErrorCode;
+
+use crate::RAUDAL_VERSION;
+
+/// The first level of `raudal.version` that has the balancer.
+const BALANCER_LEVEL: i16 = 11;
+const RETRY_BACKOFF: Duration = Duration::from_millis(250);
+
+/// Whether the cluster has a balancer. Apache Kafka has none, nor has Raudal below level 11 of `raudal.version`.
+///
+/// # Errors
+/// No broker can be reached.
+pub async fn is_supported(admin: &Admin) -> client::Result<bool> {
+    let versions = admin.api_versions(None).await?;
+    let level = versions.finalized_features.get(RAUDAL_VERSION);
+    Ok(level.is_some_and(|level| *level >= BALANCER_LEVEL))
+}
+
+/// The load of the brokers, the ongoing moves and the planned steps.
+///
+/// # Errors
+/// The cluster has no balancer or no active controller, or the user may not describe the cluster.
+pub async fn status(admin: &Admin) -> Result<BalanceStatus, AskError> {
+    request(admin, BalanceStatusQuery::SUBJECT, &BalanceStatusQuery {}).await
+}
+
+/// Forecasts the effects of a failure or of a change to the cluster.
+///
+/// # Errors
+/// As [`status`], or the query names something that the cluster does not have.
+pub async fn what_if(admin: &Admin, query: &WhatIfQuery) -> Result<WhatIfResponse, AskError> {
+    request(admin, WhatIfQuery::SUBJECT, query).await
+}
+
+/// Starts to recreate the replicas of brokers that are down.
+///
+/// # Errors
+/// As [`status`], or a broker is not down, or the user may not alter the cluster.
+pub async fn heal(admin: &Admin, heal: &HealRequest) -> Result<(), AskError> {
+    request(admin, HealRequest::SUBJECT, heal).await
+}
+
+/// Returns partitions to the balancer. The result lists those that were pinned.
+///
+/// # Errors
+/// As [`status`], or a partition does not exist, or the user may not alter the cluster.
+pub async fn unpin(admin: &Admin, unpin: &UnpinRequest) -> Result<Vec<i32>, AskError> {
+    request(admin, UnpinRequest::SUBJECT, unpin).await
+}
+
+/// Tries the brokers in turn until `default.api.timeout.ms` has passed. All requests are idempotent.
+async fn request<R: DeserializeOwned>(
+    admin: &Admin,
+    subject: &str,
+    body: &(impl Serialize + Sync),
+) -> Result<R, AskError> {
+    let deadline = Instant::now() + admin.client().config().api_timeout;
+    let mut attempt = 0;
+    loop {
+        let cluster = admin.describe_cluster().await?;
+        let live = cluster
+            .brokers
+            .iter()
+            .filter(|described| described.is_fenced != Some(true));
+        let live: Vec<_> = live.map(|described| described.broker.id).collect();
+        let id = live
+            .get(attempt % live.len().max(1))
+            .unwrap_or(&cluster.controller_id);
+        match admin.ask(*id, subject, body).await {
+            Err(AskError::Failed(error)) if is_transient(&error) && Instant::now() < deadline => {}
+            result => return result,
+        }
+        attempt += 1;
+        sleep(RETRY_BACKOFF).await;
+    }
+}
+
+fn is_transient(error: &Error) -> bool {
+    // The controller's metadata is never behind, so a retry cannot find a missing topic.
+    error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition)
+}
