@@ -128,11 +128,15 @@ impl BalanceSettings {
 
     /// The rules for a complete plan of the goals up to `last_goal`.
     #[must_use]
-    pub const fn rules(&self, last_goal: BalanceGoal) -> PlanRules {
+    pub fn rules(&self, last_goal: BalanceGoal) -> PlanRules {
         PlanRules {
             last_goal,
             disk_percent: self.disk_percent,
-            bytes_per_second: self.bytes_per_second,
+            // The concurrent moves of a broker share its throttle.
+            bytes_per_second: self
+                .bytes_per_second
+                .div_ceil(self.moves_per_broker.max(1) as u64),
+            slot_bytes_min: 0,
             moves_per_broker: None,
             steps_max: usize::MAX,
             moves_between_directories: true,

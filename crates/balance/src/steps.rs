@@ -61,10 +61,12 @@ pub struct PlanRules {
     pub last_goal: BalanceGoal,
     /// `raudal.balance.disk.percent`.
     pub disk_percent: u8,
-    /// The rate of moves, from which the growth of a partition during its move is estimated.
+    /// The rate of one move, from which the growth of a partition during its move is estimated.
     pub bytes_per_second: u64,
     /// The limit on concurrent moves from or to a broker, including ongoing ones. With `None`, the plan is complete.
     pub moves_per_broker: Option<usize>,
+    /// The move of a smaller partition takes no slot. Neither does that of an empty one.
+    pub slot_bytes_min: u64,
     /// The maximum number of steps.
     pub steps_max: usize,
     /// Whether replicas may move between the log directories of a broker.

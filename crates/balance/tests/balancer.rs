@@ -263,6 +263,20 @@ fn a_wide_outage_is_reported_instead_of_healed() {
 }
 
 #[test]
+fn a_move_to_a_failed_disk_is_cancelled() {
+    let (mut cluster, balancer) = (Cluster::new(BalanceMode::Auto), &mut Balancer::default());
+    cluster.reassign(false);
+    let directories = [9, 9, 8, 9].map(|byte| vec![byte; 16].into()).to_vec();
+    cluster.commit(v1::PartitionChange {
+        topic_id: vec![7; 16].into(),
+        partition_epoch: 2,
+        directories: Some(v1::DirectoryList { directories }),
+        ..Default::default()
+    });
+    assert_eq!(cluster.proposed(balancer, 1), Some(None));
+}
+
+#[test]
 fn a_finished_move_counts_before_the_brokers_have_reported_it() {
     let (mut cluster, balancer) = (Cluster::new(BalanceMode::Auto), &mut Balancer::default());
     cluster.run(balancer, 1);

@@ -185,6 +185,8 @@ impl Balancer {
             }
             if acts && !assessment.awaits_report {
                 let rules = PlanRules {
+                    // A move that takes less time than a round would leave its slot unused for most of the time.
+                    slot_bytes_min: settings.bytes_per_second / 25,
                     moves_per_broker: Some(settings.moves_per_broker),
                     // Some steps remain possible, so that blocked moves can be cancelled.
                     steps_max: ROUND_STEPS_MAX
@@ -198,8 +200,11 @@ impl Balancer {
         if settings.mode >= BalanceMode::Heal {
             round.unmet.extend(assessment.storm.clone());
         }
+        let cooling_count = self.recent.len();
         self.recent
             .retain(|_, change| input.now < change.at + settings.cooldown());
+        // This round has still skipped the partitions whose cooldown ends now.
+        self.is_preview_outdated |= self.recent.len() < cooling_count;
         self.last_basis = Some(basis);
         round
     }
@@ -241,6 +246,19 @@ impl Balancer {
     #[must_use]
     pub fn model(&self, input: &BalancerInput<'_>) -> ClusterModel {
         self.model_of(input, &self.brokers.assess(input))
+    }
+
+    /// Treats the dead brokers that the mode does not heal as away.
+    fn apply_mode(&self, input: &BalancerInput<'_>, model: &mut ClusterModel) {
+        if input.settings.mode < BalanceMode::Heal {
+            for broker in &mut model.brokers {
+                if broker.role == PlacementRole::Dead
+                    && !self.brokers.is_healing_requested(broker.id)
+                {
+                    broker.role = PlacementRole::Away;
+                }
+            }
+        }
     }
 
     fn basis(&self, input: &BalancerInput<'_>) -> RoundBasis {
@@ -304,15 +322,7 @@ impl Balancer {
         rules: &PlanRules,
         round: &mut BalanceRound,
     ) {
-        if input.settings.mode < BalanceMode::Heal {
-            for broker in &mut model.brokers {
-                if broker.role == PlacementRole::Dead
-                    && !self.brokers.is_healing_requested(broker.id)
-                {
-                    broker.role = PlacementRole::Away;
-                }
-            }
-        }
+        self.apply_mode(input, model);
         let planned = plan(model, rules);
         // Relief has to continue down to the stop threshold even if it began between two previews.
         for imbalance in planned

@@ -61,6 +61,7 @@ impl Balancer {
                 .filter_map(|(topic, index, partition)| {
                     let change = self.recent.get(&(topic.id(), index))?;
                     let is_stalled = partition.is_moved_by_balancer
+                        && partition.is_online()
                         && change.at >= change.least_remaining.1 + period;
                     is_stalled.then_some((change.goal, topic.name(), index, partition))
                 });
@@ -98,8 +99,10 @@ pub(super) fn progress(partition: &PartitionModel) -> (u64, u64) {
 fn inherited(input: &BalancerInput<'_>, partition: &PartitionRegistration) -> RecentChange {
     let goal = if evacuates(input, partition) {
         BalanceGoal::Evacuation
+    } else if input.settings.mode < BalanceMode::Auto {
+        BalanceGoal::DiskSpace
     } else {
-        input.settings.mode.max(BalanceMode::Heal).last_goal()
+        BalanceGoal::DiskUsage
     };
     RecentChange {
         at: input.now,
@@ -128,10 +131,19 @@ fn cancellation(
         .adding_replicas
         .iter()
         .any(|id| partition.isr.contains(id) || partition.elr.contains(id));
-    if has_caught_up || partition.leader.is_none() || evacuates(input, partition) {
+    let has_lost_disk = partition
+        .adding_replicas
+        .iter()
+        .any(|id| input.image.is_live(*id) && !input.image.is_replica_live(partition, *id));
+    if has_caught_up
+        || partition.leader.is_none()
+        || (evacuates(input, partition) && !has_lost_disk)
+    {
         return None;
     }
-    let reason = if goal == BalanceGoal::Evacuation {
+    let reason = if has_lost_disk {
+        "the target's log directory is offline".to_owned()
+    } else if goal == BalanceGoal::Evacuation {
         "the source broker is back in service".to_owned()
     } else if goal > mode.last_goal() {
         format!("raudal.balance.mode is {}", mode.name())

@@ -14,7 +14,7 @@ use crate::queries::{
     StepKind,
 };
 use crate::settings::{BalanceMode, BalanceSettings};
-use crate::steps::{BalancePlan, ImbalanceKey, PlannedStep, StepAction};
+use crate::steps::{BalanceGoal, BalancePlan, ImbalanceKey, PlannedStep, StepAction};
 
 impl Balancer {
     /// Computes the complete plan, and describes it with the ongoing moves. It visits all partitions.
@@ -31,6 +31,14 @@ impl Balancer {
                 let cooldown = input.settings.cooldown();
                 status.waiting.push(format!("{count} step(s) concern partitions that were changed less than {cooldown:?} ago"));
             }
+        }
+        // A dead broker that this mode does not heal can block an evacuation that the preview completes.
+        if assessment.has_evacuation && input.settings.mode < BalanceMode::Heal {
+            self.apply_mode(input, &mut model);
+            let rules = self.rules(input, BalanceGoal::Evacuation);
+            let mut unmet = crate::plan::plan(&model, &rules).unmet;
+            unmet.retain(|goal| !status.unmet.contains(goal));
+            status.unmet.extend(unmet);
         }
         status.unmet.extend(assessment.storm);
         status.unmet.extend(self.stalled_move(input));

@@ -44,7 +44,12 @@ impl<'a> PlannedDisk<'a> {
             used: model.used_bytes.into(),
             peak: i128::from(model.used_bytes) + i128::from(model.deleted_bytes),
             limit: share(percent),
-            relieved: share(percent - RELIEF_PERCENT.min(percent / 2)),
+            // No disk exceeds a limit of 100 %, so that limit needs no margin.
+            relieved: share(if percent == 100 {
+                percent
+            } else {
+                percent - RELIEF_PERCENT.min(percent / 2)
+            }),
             needs_relief: false,
         }
     }

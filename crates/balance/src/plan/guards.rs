@@ -6,6 +6,9 @@ use super::obstacles::Obstacle;
 use crate::model::PartitionMobility;
 use crate::steps::BalanceGoal;
 
+/// A longer partition name leaves no room for the suffix of a future log's folder.
+const MOVABLE_NAME_BYTES_MAX: usize = 215;
+
 impl Layout<'_> {
     /// Whether the broker's replica is in sync, or is new and will be. A reassignment completes only when all its targets
     /// are in sync.
@@ -138,6 +141,10 @@ impl Layout<'_> {
         let (Some(directory), Some(disk)) = (site.directory, self.disk_of(site)) else {
             return Ok(());
         };
+        // Keeping a replica that a blocked move was going to remove needs no room, and lets that move complete.
+        if goal == BalanceGoal::Evacuation && !self.is_new(partition, site) {
+            return Ok(());
+        }
         if self.brokers[site.broker].model.directories[usize::from(directory)].is_cordoned {
             return Err(Obstacle::Cordoned);
         }
@@ -285,6 +292,7 @@ impl Layout<'_> {
             result => result.is_ok(),
         };
         if !is_allowed
+            || self.name(partition).to_string().len() > MOVABLE_NAME_BYTES_MAX
             || !self.rules.moves_between_directories
             || self.partitions[partition].cause.is_some()
         {

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::layout::Layout;
 use super::obstacles::Obstacle;
 use super::thresholds::{LoadGauge, LoadKind};
+use crate::model::PartitionMobility;
 use crate::steps::BalanceGoal;
 
 pub(super) fn level_traffic(layout: &mut Layout<'_>) {
@@ -151,6 +152,14 @@ pub(super) fn level_counts(layout: &mut Layout<'_>) {
     }
     while let Some(source) = busiest(layout, &sources) {
         let Some(chain) = graph.chain(layout, source) else {
+            let pinned = layout.partitions.iter().position(|planned| {
+                planned.preferred_leader() == Some(source)
+                    && planned.sites.len() > 1
+                    && planned.model.mobility == PartitionMobility::Pinned
+            });
+            if pinned.is_some() {
+                layout.report(goal, Some(source), pinned, Obstacle::Pinned);
+            }
             sources.retain(|broker| *broker != source);
             continue;
         };

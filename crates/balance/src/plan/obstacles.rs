@@ -106,7 +106,7 @@ fn explain(obstacle: Obstacle, subject: &str, disk_percent: u8) -> String {
         Obstacle::SpaceNotReleased => "other moves or deletions must release disk space first",
         Obstacle::NoLeader => "the partition has no leader",
         Obstacle::OutOfSync => {
-            "a remaining replica is out of sync, so the reassignment could not complete"
+            "a remaining replica is out of sync, so the reassignment could not complete; if its broker is lost, run `kcli balance heal`"
         }
         Obstacle::Pinned => {
             "pinned by a manual assignment (see kcli partition unpin) or by raudal.balance.enable=false"

@@ -188,7 +188,9 @@ impl CountLevelling {
                 layout.emptiest_site(partition, layout.target_sites(partition, to), GOAL)
             }) {
                 Ok(site) => best = Some((rank, (partition, site))),
-                Err(obstacle @ (Obstacle::Pinned | Obstacle::NoRoom)) => {
+                Err(
+                    obstacle @ (Obstacle::Pinned | Obstacle::NoRoom | Obstacle::SpaceNotReleased),
+                ) => {
                     example = example.or(Some((from, partition, obstacle)));
                 }
                 Err(_) => {}

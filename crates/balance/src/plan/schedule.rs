@@ -185,7 +185,7 @@ impl MoveSlots {
                     && layout.can_complete(partition);
                 involved.extend(participants(layout, model, copying, removed));
             }
-            if !is_empty(model) {
+            if takes_slot(layout, model) {
                 slots.take(involved);
             }
         }
@@ -224,7 +224,7 @@ impl MoveSlots {
                     .collect()
             };
             match step.action {
-                _ if is_empty(model) => {}
+                _ if !takes_slot(layout, model) => {}
                 StepAction::Move { .. } => involved.extend(participants(
                     layout,
                     model,
@@ -248,6 +248,10 @@ impl MoveSlots {
         }
         is_free
     }
+}
+
+fn takes_slot(layout: &Layout<'_>, model: &PartitionModel) -> bool {
+    !is_empty(model) && model.bytes >= layout.rules.slot_bytes_min
 }
 
 fn changes_leader(step: &PlannedStep, leader: NodeId) -> bool {

@@ -100,6 +100,12 @@ pub(super) fn remove(
     check_range("the number of brokers", brokers.len(), TARGETS_MAX)?;
     let leaving: BTreeSet<_> = brokers.iter().copied().map(NodeId).collect();
     let mut after = input.model.clone();
+    // Below the mode `heal`, a decommission leaves the replicas of dead brokers in place.
+    for broker in &mut after.brokers {
+        if broker.role == PlacementRole::Dead && input.settings.mode < BalanceMode::Heal {
+            broker.role = PlacementRole::Away;
+        }
+    }
     for id in &leaving {
         let Some(broker) = after.brokers.iter_mut().find(|broker| broker.id == *id) else {
             let known = input.model.brokers.iter().map(|broker| broker.id);

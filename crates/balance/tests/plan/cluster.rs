@@ -18,6 +18,7 @@ pub(crate) fn rules(last_goal: BalanceGoal, moves_per_broker: Option<usize>) -> 
         disk_percent: 80,
         bytes_per_second: 50 * MB,
         moves_per_broker,
+        slot_bytes_min: 0,
         steps_max: usize::MAX,
         moves_between_directories: true,
         active_imbalances: None,

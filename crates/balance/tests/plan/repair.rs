@@ -129,6 +129,17 @@ fn plan_retargets_a_move_that_has_an_in_sync_target_or_a_dead_remaining_replica(
 }
 
 #[test]
+fn a_move_that_a_dead_replica_blocks_keeps_its_source_if_no_broker_has_room() {
+    let mut cluster = TestCluster::new("---")
+        .disks(&[100])
+        .with(90, &[&[1, 2]])
+        .moving(0, &[3, 2])
+        .down(2, Dead);
+    cluster.partition(0).replicas[0].is_in_sync = true;
+    assert_eq!(targets(&cluster.plan(Evacuation)), [[3, 1]]);
+}
+
+#[test]
 fn move_slots_count_neither_empty_partitions_nor_blocked_moves() {
     let limited = rules(Evacuation, Some(2));
     let mut cluster = TestCluster::new("---")
