@@ -10,6 +10,9 @@ use balance::settings::BalanceSettings;
 use balance::steps::{BalanceGoal, BalancePlan, PlanRules, PlannedStep, UnmetGoal};
 use types::{NodeId, TopicPartition};
 
+/// Moves that only even out the load stay this many percentage points below the disk limit.
+const LEVELLING_MARGIN: u8 = 10;
+
 /// A partition and its replicas, preferred leader first.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionPlacement {
@@ -112,6 +115,17 @@ impl LocalPlan {
         plan
     }
 
+    /// Balances a model that has only some topics. They cannot relieve a disk that other topics fill, so the plan
+    /// checks only that their replicas fit into the free space.
+    #[must_use]
+    pub fn for_topics(model: &ClusterModel, settings: &BalanceSettings) -> Self {
+        let settings = BalanceSettings {
+            disk_percent: 100,
+            ..*settings
+        };
+        Self::new(model, &settings, BalanceGoal::ReplicaCounts)
+    }
+
     /// Gives each selected partition `factor` replicas, none of them on a leaving broker.
     pub(super) fn resize(
         model: &ClusterModel,
@@ -135,7 +149,7 @@ impl LocalPlan {
         };
         let plan = Self::with_disk_fallback(
             model,
-            settings.rules(BalanceGoal::ReplicaCounts),
+            settings.rules(BalanceGoal::Evacuation),
             planner,
             shortfall,
         );
@@ -164,10 +178,16 @@ impl LocalPlan {
         rules.moves_between_directories = false;
         let limit = rules.disk_percent;
         let strict = Self::from(planner(&rules));
+        let is_levelling = rules.last_goal >= BalanceGoal::ReplicaCounts;
+        let ceiling = if is_levelling {
+            limit.saturating_sub(LEVELLING_MARGIN)
+        } else {
+            limit
+        };
         let is_full = |dir: &DirectoryModel| {
             dir.capacity_bytes > 0
                 && u128::from(dir.used_bytes) * 100
-                    >= u128::from(dir.capacity_bytes) * u128::from(limit)
+                    >= u128::from(dir.capacity_bytes) * u128::from(ceiling)
         };
         let mut open = model
             .brokers
@@ -183,7 +203,7 @@ impl LocalPlan {
         let relaxed = Self::from(planner(&rules));
         if shortfall(&relaxed) < missing || (!has_room && relaxed.changes != strict.changes) {
             return Self {
-                ignored_disk_percent: Some(limit),
+                ignored_disk_percent: Some(if has_room { limit } else { ceiling }),
                 ..relaxed
             };
         }
@@ -255,6 +275,29 @@ impl From<BalancePlan> for LocalPlan {
             unmet: plan.unmet,
             ..Self::default()
         }
+    }
+}
+
+/// Makes the planner move offline and under-replicated partitions off leaving brokers too. Their reassignments wait
+/// until the replicas are in sync.
+pub fn assume_recovery(model: &mut ClusterModel) {
+    let mut topics = std::mem::take(&mut model.topics);
+    for partition in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        if let Some(leaving) = partition
+            .replicas
+            .iter()
+            .find(|replica| is_leaving(model, replica.broker))
+        {
+            partition.leader.get_or_insert(leaving.broker);
+            for replica in &mut partition.replicas {
+                replica.is_in_sync = true;
+            }
+        }
+    }
+    model.topics = topics;
+    // Their roles still keep new replicas off brokers that are down.
+    for broker in &mut model.brokers {
+        broker.is_down = false;
     }
 }
 

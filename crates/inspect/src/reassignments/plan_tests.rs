@@ -9,7 +9,7 @@ use types::TopicPartition;
 
 use super::BrokerInventory;
 use super::placement::PlacementSnapshot;
-use super::plan::{LocalPlan, check_broker_count};
+use super::plan::{LocalPlan, assume_recovery, check_broker_count};
 use crate::testing;
 
 const GIB: i64 = 1 << 30;
@@ -106,7 +106,12 @@ fn a_local_plan_balances_and_resizes_when_all_disks_are_above_the_limit() {
     let fixture = Fixture::new([93; 3], &[&[1], &[1], &[1]], &[], &[]);
     let plan = fixture.plan(BalanceGoal::DiskUsage);
     assert_eq!(targets(&plan), [[2], [3]]);
-    assert_eq!(plan.ignored_disk_percent, Some(80));
+    assert_eq!(plan.ignored_disk_percent, Some(70));
+    let near_limit = Fixture::new([75; 3], &[&[1], &[1], &[1]], &[], &[]);
+    assert_eq!(
+        targets(&near_limit.plan(BalanceGoal::DiskUsage)),
+        [[2], [3]]
+    );
     assert_eq!(fixture.resize(3).expect("a plan").changes[0].to.len(), 3);
 }
 
@@ -164,4 +169,20 @@ fn a_local_plan_leaves_an_ongoing_reassignment_alone() {
     };
     fixture.now.moving.insert(name(0), moving);
     assert_eq!(fixture.plan(BalanceGoal::Evacuation).changes, []);
+}
+
+#[test]
+fn assume_recovery_evacuates_offline_and_under_replicated_partitions() {
+    let Fixture { now, inventory } = Fixture::new([10; 3], &[&[1], &[1, 3]], &[1, 3], &[1]);
+    let mut model = inventory.model(&now, |_| true);
+    assume_recovery(&mut model);
+    let plan = LocalPlan::new(&model, &inventory.settings, BalanceGoal::Evacuation);
+    assert_eq!(targets(&plan), [vec![2], vec![2, 3]]);
+}
+
+#[test]
+fn a_plan_for_topics_does_not_relieve_a_disk_that_other_topics_fill() {
+    let Fixture { now, inventory } = Fixture::new([85, 10, 10], &[&[1], &[2], &[3]], &[], &[]);
+    let plan = LocalPlan::for_topics(&inventory.model(&now, |_| true), &inventory.settings);
+    assert_eq!(plan.changes, []);
 }

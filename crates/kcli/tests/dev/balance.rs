@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Stdio;
 
 use serde_json::json;
 
@@ -67,6 +68,10 @@ pub(crate) fn only_manual_assignments_stay_pinned(binary: &Path) {
     assert_eq!(pinned(&cluster), "t/0\n");
     cluster.kcli("partition move t/2 1,2,3").ok();
     assert_eq!(pinned(&cluster), "t/0\nt/2\n");
+    cluster.kcli("partition move t/1 1,2").ok();
+    cluster.kcli("partition unpin t").ok();
+    cluster.kcli("partition rebalance t/1 --exclude 1 -y").ok();
+    assert_eq!(pinned(&cluster), "t/1\n");
 }
 
 pub(crate) fn decommissioning_outlives_the_command(binary: &Path) {
@@ -127,11 +132,22 @@ pub(crate) fn a_dead_broker_is_healed_and_decommissioned(binary: &Path) {
     cluster.kcli("balance heal -y").ok();
     wait_for_replicas(&cluster, "t", &[1, 2]);
 
-    fails(&cluster, "broker decommission 3 -y --timeout 3s", 3, "lost");
-    let role = || cluster.kcli("balance status -o json").json()["brokers"][2]["role"].take();
-    assert_eq!(role(), "leaving");
+    let watching = cluster
+        .command("broker decommission 3 -y --timeout 60s")
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("kcli runs");
+    until(&cluster, "balance status", |status| {
+        status["brokers"][2]["role"] == "leaving"
+    });
     cluster.kcli("broker resume 3").ok();
-    assert_ne!(role(), "leaving");
+    let output = watching.wait_with_output().expect("kcli ends");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{stderr}");
+    assert!(
+        stderr.contains("lost/0 cannot move") && stderr.contains("was cancelled"),
+        "{stderr}"
+    );
     cluster.kcli("topic delete lost -y").ok();
     let done = cluster
         .kcli("broker decommission 3 -y --timeout 60s -o json")

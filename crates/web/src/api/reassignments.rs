@@ -240,6 +240,13 @@ async fn start_reassignments(
             return Ok(Err(ApiError::conflict(outdated).hint(hint)));
         }
         let changes: Vec<_> = changes.iter().collect();
+        // A replica is replaced only if the user excluded its broker. The pin keeps the balancer from moving it back.
+        if changes
+            .iter()
+            .any(|change| !change.adding().is_empty() && !change.removing().is_empty())
+        {
+            return reassignments::start(&admin, &changes).await.map(Ok);
+        }
         reassignments::start_planned(&admin, &changes).await.map(Ok)
     };
     results(carry_out(&user, start).await??)

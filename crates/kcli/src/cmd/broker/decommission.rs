@@ -115,7 +115,8 @@ async fn reassign(
             let manner = MoveOptions {
                 throttle: command.throttle,
                 is_waiting: true,
-                is_manual: false,
+                replaces_moves: false,
+                pins: false,
             };
             let moved = moves::carry_out(context, admin, &changes, manner).await?;
             if moved.iter().any(|item| item.failure.is_some()) {
@@ -192,10 +193,13 @@ async fn plan(
         let inventory = rebalance::brokers(admin, &cluster, &[id]).await;
         // Other partitions count towards the load, unless the planner would also move them off an unlisted broker.
         let is_listed = |id: &i32| cluster.brokers.iter().any(|listed| listed.broker.id == *id);
-        let model = inventory.model(&now, |name| {
+        let mut model = inventory.model(&now, |name| {
             now.replicas(name)
                 .is_some_and(|ids| ids.contains(&id) || ids.iter().all(is_listed))
         });
+        if !has_balancer {
+            plan::assume_recovery(&mut model);
+        }
         plan::check_broker_count(&model).map_err(|too_few| rebalance::explain(&too_few))?;
         planned = LocalPlan::new(&model, &inventory.settings, BalanceGoal::Evacuation);
         rebalance::print_notes(context, &planned, &inventory);

@@ -85,7 +85,8 @@ pub(crate) async fn run(command: PartitionMoveArgs, context: &CommandContext) ->
         let manner = MoveOptions {
             throttle: command.throttle,
             is_waiting: !command.no_wait,
-            is_manual: true,
+            replaces_moves: true,
+            pins: true,
         };
         items.extend(moves::carry_out(context, &admin, &changes, manner).await?);
     }

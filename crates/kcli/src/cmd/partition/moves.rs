@@ -35,8 +35,10 @@ pub(crate) struct MoveOptions {
     pub(crate) throttle: Option<u64>,
     /// Whether to wait until all moves are done.
     pub(crate) is_waiting: bool,
-    /// Whether the operator chose the brokers. Such moves replace ongoing ones, and leave their partitions pinned.
-    pub(crate) is_manual: bool,
+    /// Whether to replace moves of the same partitions that are already under way.
+    pub(crate) replaces_moves: bool,
+    /// Whether the operator chose or excluded brokers, so that the balancer must not undo the moves.
+    pub(crate) pins: bool,
 }
 
 /// The fields of a planned move.
@@ -82,7 +84,7 @@ pub(crate) async fn carry_out(
 ) -> Result<Vec<ItemResult>> {
     let mut failed: BTreeMap<TopicPartition, CommandFailure> = BTreeMap::new();
     let now = PlacementSnapshot::snapshot(admin).await?;
-    if !manner.is_manual {
+    if !manner.replaces_moves {
         let outdated = changes.iter().filter_map(|change| {
             let failure = CommandFailure::failed(now.check(change).err()?)
                 .hint("run the command again to make a new plan");
@@ -187,7 +189,7 @@ async fn order(
     changes: &[&PlannedReassignment],
     options: MoveOptions,
 ) -> Result<Vec<(TopicPartition, CommandFailure)>> {
-    let results = if options.is_manual {
+    let results = if options.pins {
         reassignments::start(admin, changes).await?
     } else {
         reassignments::start_planned(admin, changes).await?

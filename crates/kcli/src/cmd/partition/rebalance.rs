@@ -65,9 +65,14 @@ pub(crate) async fn run(rebalance: PartitionRebalanceArgs, context: &CommandCont
     let selected = BTreeSet::from_iter(names::resolve(&admin, &rebalance.topics).await?.1);
     let now = PlacementSnapshot::snapshot(&admin).await?;
     inventory.read_leader_racks(&admin, &now).await?;
-    let model = inventory.model(&now, |name| selected.contains(name));
+    let mut model = inventory.model(&now, |name| selected.contains(name));
+    plan::assume_recovery(&mut model);
     plan::check_broker_count(&model).map_err(|too_few| explain(&too_few))?;
-    let plan = LocalPlan::new(&model, &inventory.settings, BalanceGoal::DiskUsage);
+    let plan = if rebalance.topics.is_empty() {
+        LocalPlan::new(&model, &inventory.settings, BalanceGoal::DiskUsage)
+    } else {
+        LocalPlan::for_topics(&model, &inventory.settings)
+    };
     print_notes(context, &plan, &inventory);
     let changes = &plan.changes;
     let is_only_plan = rebalance.plan || context.is_dry_run;
@@ -100,7 +105,8 @@ pub(crate) async fn run(rebalance: PartitionRebalanceArgs, context: &CommandCont
     let manner = MoveOptions {
         throttle: rebalance.throttle,
         is_waiting: !rebalance.no_wait,
-        is_manual: false,
+        replaces_moves: false,
+        pins: !rebalance.exclude.is_empty(),
     };
     let items = moves::carry_out(context, &admin, changes, manner).await?;
     if manner.is_waiting {

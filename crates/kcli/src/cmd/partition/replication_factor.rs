@@ -68,7 +68,8 @@ pub(crate) async fn run(set: SetReplicationFactorArgs, context: &CommandContext)
     let options = MoveOptions {
         throttle: set.throttle,
         is_waiting: !set.no_wait,
-        is_manual: false,
+        replaces_moves: false,
+        pins: false,
     };
     let items = moves::carry_out(context, &admin, changes, options).await?;
     items::finish(context, "PARTITION", &items)

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use balance::model::{ClusterModel, PlacementRole};
 use balance::settings::BalanceSettings;
-use balance::steps::BalanceGoal;
 use client::Admin;
 use types::TopicPartition;
 
@@ -91,6 +90,7 @@ fn restrict(model: &mut ClusterModel, targets: &[i32], is_rack_aware: bool) -> R
             !replica.is_adding
         });
     }
+    plan::assume_recovery(model);
     Ok(())
 }
 
@@ -102,7 +102,7 @@ fn propose(model: &ClusterModel, settings: &BalanceSettings) -> Result<ReplicaAs
             lack.partition, lack.replica_count, lack.broker_count
         ))
     })?;
-    let plan = LocalPlan::new(model, settings, BalanceGoal::DiskUsage);
+    let plan = LocalPlan::for_topics(model, settings);
     if let Some(obstacle) = plan.evacuation_obstacle() {
         return Err(CommandFailure::failed(format!(
             "Cannot move all replicas to --broker-list: {obstacle}"
