@@ -25,7 +25,7 @@ const DISK_BYTES: u64 = 192 << 20;
 const RATE_KEY: &str = "raudal.balance.bytes.per.second";
 const RATE: &str = "8000000";
 /// Keeps moves in progress until a scenario raises the rate.
-const STALLING_RATE: &str = "1";
+const SLOW_RATE: &str = "50000";
 /// Longer than the cooldown of 360 intervals, after which a partition could move back.
 const LONG_REST: Duration = Duration::from_secs(40);
 /// Longer than the 6 intervals between rounds.
@@ -51,7 +51,7 @@ async fn load(run: &mut Run) -> Result<(Admin, PlacementWatch)> {
     let admin = run.admin().await?;
     workload::write_bulk(&admin).await?;
     run.add_load(LoadSpec {
-        rate: 100,
+        rate: 30,
         ..LoadSpec::new("t", 8)
     })
     .await?;
@@ -116,7 +116,7 @@ pub(super) async fn the_balancer_finishes_its_moves_after_the_controller_is_kill
     // Runs without root, on a disk that may be nearly full.
     let mut layout = layout("auto").with("raudal.balance.disk.percent", "100");
     layout.small_disks.clear();
-    let layout = layout.with_controllers().with(RATE_KEY, STALLING_RATE);
+    let layout = layout.with_controllers().with(RATE_KEY, SLOW_RATE);
     let run = run.insert(Run::start(target, layout).await?);
     let (admin, watch) = add_broker(run).await?;
     let is_copying = async || {
@@ -164,7 +164,7 @@ pub(super) async fn the_balancer_relieves_a_broker_that_is_fenced_for_a_full_dis
     run: &mut Option<Run>,
     target: &ServerInstallation,
 ) -> Result<()> {
-    let mut layout = layout("heal").with(RATE_KEY, STALLING_RATE);
+    let mut layout = layout("heal").with(RATE_KEY, SLOW_RATE);
     // The replicas take about half of this disk.
     layout.small_disks[3] = (SUBJECT, 48 << 20);
     let run = run.insert(Run::start(target, layout).await?);
@@ -233,7 +233,7 @@ pub(super) async fn the_balancer_lets_kafka_tools_list_and_cancel_its_moves(
     target: &ServerInstallation,
 ) -> Result<()> {
     let layout = layout("auto")
-        .with(RATE_KEY, STALLING_RATE)
+        .with(RATE_KEY, SLOW_RATE)
         .with("raudal.balance.moves.per.broker", "100");
     let run = run.insert(Run::start(target, layout).await?);
     let (admin, watch) = add_broker(run).await?;

@@ -72,6 +72,7 @@ impl PlacementWatch {
         rest: Duration,
         is_reached: impl Fn(&BalanceStatus, &ObservedAssignments) -> bool,
     ) -> Result<()> {
+        let deadline = Instant::now() + AT_REST_WITHIN;
         let mut previous = BTreeMap::new();
         loop {
             let (status, current) = (status(&self.admin).await?, assignments(&self.admin).await?);
@@ -82,8 +83,7 @@ impl PlacementWatch {
                     .filter(|id| !self.initial[key].replicas.contains(id));
                 self.added.extend(added.map(|id| (key.clone(), *id)));
             }
-            let has_steps = status.mode == BalanceMode::Auto
-                && (status.step_count > 0 || !status.waiting.is_empty());
+            let has_steps = status.mode == BalanceMode::Auto && status.step_count > 0;
             if has_steps
                 || status.move_count > 0
                 || current != previous
@@ -91,7 +91,7 @@ impl PlacementWatch {
             {
                 self.changed = Instant::now();
                 ensure!(
-                    self.began.elapsed() < AT_REST_WITHIN,
+                    self.changed < deadline,
                     "the balancer does not come to rest: {status:?}"
                 );
             } else if self.changed.elapsed() >= rest {

@@ -15,9 +15,9 @@ const RECORD_BYTES: usize = 250_000;
 /// Each hot partition serves 1 MB/s.
 const READ_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The size of a partition's values, from 0.25 to 1.75 MB.
+/// The size of a partition's values, from 0.5 to 1.5 MB.
 pub(super) const fn bulk_bytes(index: i32) -> usize {
-    (index.unsigned_abs() as usize % 7 + 1) * RECORD_BYTES
+    (index.unsigned_abs() as usize % 5 + 2) * RECORD_BYTES
 }
 
 pub(super) async fn write_bulk(admin: &Admin) -> Result<()> {
