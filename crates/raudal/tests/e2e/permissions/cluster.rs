@@ -4,6 +4,9 @@ use protocol::Str;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion,
 };
@@ -80,7 +83,25 @@ async fn see(visitor: &mut Visitor) {
     visitor.ask(request, |it| one(it.error_code)).await;
 }
 
+async fn alter_log_dirs(visitor: &mut Visitor) {
+    let topic = |name| AlterReplicaLogDirTopic {
+        name: Str::from_static(name),
+        partitions: vec![0],
+    };
+    let dir = AlterReplicaLogDir {
+        path: Str::from_static("/unknown"),
+        topics: TOPICS.map(topic).to_vec(),
+    };
+    let request = AlterReplicaLogDirsRequest { dirs: vec![dir] };
+    visitor
+        .ask(request, |response| {
+            each!(response.results, topic_name, partitions)
+        })
+        .await;
+}
+
 async fn change(visitor: &mut Visitor) {
+    alter_log_dirs(visitor).await;
     let partition = ReassignablePartition {
         partition_index: 0,
         replicas: None,
