@@ -94,7 +94,10 @@ impl Broker {
         let config = Arc::clone(&options.config);
         let cluster_id = options.cluster_id.clone();
         let cordoned = config.properties.get(CORDONED_KEY).unwrap_or_default();
-        cordon::validate(cordoned, &config.log_dirs).map_err(BrokerError::CordonedLogDirs)?;
+        if let Err(error) = cordon::validate(cordoned, &config.log_dirs) {
+            // Released versions start with any value.
+            warn!(key = CORDONED_KEY, error, "ignoring invalid entries");
+        }
         let mut bound = listeners::bind_all(&config).await?;
         let remote = RemoteLogManager::open(&options)?;
         let mut broker = Self::new(BrokerState::new(options, remote));

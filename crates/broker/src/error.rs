@@ -35,9 +35,6 @@ pub enum BrokerError {
         "topic {0} has remote.storage.enable=true, but tiered storage is disabled on this broker; set raudal.remote.url"
     )]
     NoBucket(Arc<str>),
-    /// `cordoned.log.dirs` does not fit `log.dirs`.
-    #[error("{0}")]
-    CordonedLogDirs(String),
     /// No log directory is left.
     #[error("all log directories are offline")]
     NoLogDir,

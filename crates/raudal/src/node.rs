@@ -428,10 +428,9 @@ fn broker_failure(error: BrokerError) -> FatalError {
         BrokerError::Listen { ref source, .. } => {
             FatalError::Address(format!("listeners: {error}; {}", listen_remedy(source)))
         }
-        BrokerError::Certificate { .. }
-        | BrokerError::Bucket(_)
-        | BrokerError::NoBucket(_)
-        | BrokerError::CordonedLogDirs(_) => FatalError::Config(error.to_string()),
+        BrokerError::Certificate { .. } | BrokerError::Bucket(_) | BrokerError::NoBucket(_) => {
+            FatalError::Config(error.to_string())
+        }
         BrokerError::Register(_) => FatalError::Cluster(error.to_string()),
         BrokerError::NoLogDir => FatalError::Data(error.to_string()),
         BrokerError::Metadata(_) | BrokerError::Panicked(_) => FatalError::Other(error.to_string()),

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use config::security_keys::dynamic_listener_of;
 use config::server::{HostAndPort, ServerConfig};
-use metadata::MetadataImage;
+use metadata::{ConfigResourceType, MetadataImage};
 use net::server::{ConnectionContext, ListenerLimits, RequestService, ResponseFrame, ServiceReply};
 use protocol::frame::{self, HeaderError, RequestHeader};
 use protocol::messages::describe_cluster::{
@@ -41,6 +41,7 @@ use super::{
 };
 use crate::access;
 use crate::access::audit_log::AuditLog;
+use crate::directory_moves::cordon::{self, CORDONED_KEY};
 use crate::loggers::RuntimeLoggerManager;
 
 /// The requests that Kafka's `Admin` sends to controllers.
@@ -324,7 +325,7 @@ impl ControllerApis {
         let mut own_results =
             alter_configs::alter_loggers(&mut request, &self.loggers, self.config.node_id, client);
         request.resources.retain(|resource| {
-            let (code, message) = match config_refusal(resource) {
+            let (code, message) = match config_refusal(&view.image, resource) {
                 Some(reason) => (ErrorCode::InvalidConfig, Some(reason.into())),
                 None if only_deletes_controller_configs(view, resource) => (ErrorCode::None, None),
                 None => return true,
@@ -443,15 +444,25 @@ fn warn_of_login(connection: &ConnectionContext) {
 }
 
 /// Why a controller does not take this change.
-fn config_refusal(resource: &AlterConfigsResource) -> Option<String> {
+fn config_refusal(image: &MetadataImage, resource: &AlterConfigsResource) -> Option<String> {
     if !alter_configs::is_one_broker(resource.resource_type, &resource.resource_name) {
         return None;
     }
     // Deleting is allowed, because a bad value may be the reason why the broker cannot be reached.
     let mut configs = resource.configs.iter();
+    let cordoned = image.config(
+        ConfigResourceType::Broker,
+        &resource.resource_name,
+        CORDONED_KEY,
+    );
     let secured = configs.find(|config| {
+        let cordons_more = &*config.name == CORDONED_KEY
+            && !cordon::is_subset(
+                config.value.as_deref().unwrap_or_default(),
+                cordoned.unwrap_or_default(),
+            );
         config.config_operation != alter_configs::DELETE
-            && dynamic_listener_of(&config.name).is_some()
+            && (cordons_more || dynamic_listener_of(&config.name).is_some())
     })?;
     Some(format!(
         "Only the broker can validate {}; set it with --bootstrap-server",

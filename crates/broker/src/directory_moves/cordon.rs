@@ -24,11 +24,14 @@ fn is_match(entry: &str, log_dir: &Path) -> bool {
 /// The online directories that are cordoned. As in Kafka, the key has no effect until the cluster's version has it.
 pub(crate) fn cordoned_ids(state: &BrokerState, image: &MetadataImage) -> Vec<DirectoryId> {
     let value = state.with_broker_layers(image, |layers| layers.broker_value(CORDONED_KEY));
-    let Some(ConfigValue::List(entries)) =
+    let Some(ConfigValue::List(mut entries)) =
         value.filter(|_| RaudalVersion::of(image).has_balancer())
     else {
         return Vec::new();
     };
+    if entries.len() > 1 {
+        entries.retain(|entry| entry != ALL);
+    }
     let dirs = state.log_dirs.status().into_iter();
     dirs.filter(|dir| {
         dir.offline.is_none() && entries.iter().any(|entry| is_match(entry, &dir.path))
@@ -37,13 +40,21 @@ pub(crate) fn cordoned_ids(state: &BrokerState, image: &MetadataImage) -> Vec<Di
     .collect()
 }
 
-/// Checks that a value is `*`, or names only entries of `log.dirs`.
-pub(crate) fn validate(value: &str, log_dirs: &[PathBuf]) -> Result<(), String> {
-    let mut entries: Vec<_> = value
+fn entries_of(value: &str) -> impl Iterator<Item = &str> {
+    value
         .split(',')
         .map(str::trim)
         .filter(|entry| !entry.is_empty())
-        .collect();
+}
+
+/// Whether `value` only has entries of `current`, so that it is valid without a look at the broker's `log.dirs`.
+pub(crate) fn is_subset(value: &str, current: &str) -> bool {
+    entries_of(value).all(|entry| entries_of(current).any(|known| known == entry))
+}
+
+/// Checks that a value is `*`, or names only entries of `log.dirs`.
+pub(crate) fn validate(value: &str, log_dirs: &[PathBuf]) -> Result<(), String> {
+    let mut entries: Vec<_> = entries_of(value).collect();
     if entries.len() > 1 && entries.contains(&ALL) {
         return Err(format!(
             "When {CORDONED_KEY} is set to {ALL}, it must not contain other values"
@@ -62,6 +73,12 @@ pub(crate) fn validate(value: &str, log_dirs: &[PathBuf]) -> Result<(), String> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_subset_of_cordoned_log_dirs_adds_no_entry() {
+        assert!(is_subset("", "") && is_subset("/b", "/a, /b"));
+        assert!(!is_subset("/a,/b", "/a") && !is_subset("*", ""));
+    }
 
     #[test]
     fn cordoned_log_dirs_is_a_wildcard_or_a_subset_of_log_dirs() {

@@ -94,6 +94,7 @@ impl ReplicaMover {
             on_moved(state, queued, future);
             state.directory_moves.end(queued, phase);
         } else if has_caught_up || after == before {
+            state.directory_moves.on_stalled(queued);
             return Ok(POLL_INTERVAL);
         }
         Ok(pause)

@@ -13,6 +13,8 @@ use crate::partition::Partition;
 
 /// The limit for preferred directories, which may never be used.
 const PREFERENCES_MAX: usize = 100_000;
+/// After so many steps that could not end it, a move goes to the back of the queue.
+const STALLED_STEPS_MAX: u64 = 50;
 
 /// Who has asked for a move. Each has its own rate limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +42,8 @@ pub(crate) struct LocalReplicaMove {
     pub(super) copied_bytes: AtomicU64,
     /// The log's size when the copy began.
     pub(super) initial_bytes: AtomicU64,
-    sequence: u64,
+    stalled_steps: AtomicU64,
+    sequence: AtomicU64,
 }
 
 impl LocalReplicaMove {
@@ -86,13 +89,26 @@ impl DirectoryMoveQueue {
             phase: Mutex::new(MovePhase::Queued),
             copied_bytes: AtomicU64::new(0),
             initial_bytes: AtomicU64::new(0),
-            sequence: entries.added_count,
+            stalled_steps: AtomicU64::new(0),
+            sequence: AtomicU64::new(entries.added_count),
         });
         entries
             .moves
             .insert(partition.topic_partition().clone(), Arc::clone(&added));
         self.changed.notify_all();
         added
+    }
+
+    /// Counts a step in which the move had to wait, so that it does not block the moves behind it.
+    pub(super) fn on_stalled(&self, stalled: &LocalReplicaMove) {
+        let count = stalled.stalled_steps.fetch_add(1, Ordering::Relaxed) + 1;
+        if count.is_multiple_of(STALLED_STEPS_MAX) {
+            let mut entries = self.entries.lock();
+            entries.added_count += 1;
+            stalled
+                .sequence
+                .store(entries.added_count, Ordering::Relaxed);
+        }
     }
 
     /// Removes a move whose `phase` is locked.
@@ -119,7 +135,9 @@ impl DirectoryMoveQueue {
             .moves
             .values()
             .filter(|queued| queued.target == target && queued.requester == requester);
-        matching.min_by_key(|queued| queued.sequence).cloned()
+        matching
+            .min_by_key(|queued| queued.sequence.load(Ordering::Relaxed))
+            .cloned()
     }
 
     /// Sleeps for up to `pause`, and then until there is a move into `target`. Returns `false` once stopped.

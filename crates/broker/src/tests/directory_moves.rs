@@ -190,17 +190,20 @@ async fn the_balancers_move_ignores_the_operators_rate_and_does_not_pin() {
 }
 
 #[tokio::test]
-async fn a_move_ends_only_after_the_metadata_name_its_source() {
+async fn a_move_ends_only_after_the_metadata_name_its_source_and_lets_others_pass() {
     let (broker, mover) = started().await;
     let mut records = placed("u", B);
     let assignment = records.split_off(2);
     broker.apply(records).await;
     alter(&broker, "u", "/c").await;
-    mover.step(C);
-    assert_eq!(ongoing(&broker.state).len(), 1);
+    alter(&broker, "t", "/c").await;
+    for _ in 0..60 {
+        mover.step(C);
+    }
+    assert_eq!(ongoing(&broker.state), [((topic_id("u"), 0), C, 0)]);
     broker.apply(assignment).await;
     mover.step(C);
-    assert_eq!(described(&broker).await, ["/a/t", "/c/u"]);
+    assert_eq!(described(&broker).await, ["/c/t", "/c/u"]);
 }
 
 #[tokio::test]

@@ -14,9 +14,9 @@ use std::sync::atomic::Ordering;
 
 use types::{Offset, TopicPartition};
 
-use super::LogDirs;
 use super::dir::LogDirectory;
 use super::set_aside::{deleted_name, stray_name, unique_stray_name};
+use super::{LogDirs, OpenLog};
 use crate::Error;
 
 /// So many folders are renamed for one sync of their directory: about 20 ms, for which the next deletion waits.
@@ -168,9 +168,21 @@ impl LogDirs {
         Ok(path)
     }
 
+    /// Removes a log from the map, but not while it is being switched to another directory.
+    fn take_open(&self, tp: &TopicPartition) -> Option<OpenLog> {
+        loop {
+            let dir = Arc::clone(&self.logs.read().get(tp)?.dir);
+            let _reopening = dir.state().lock(&dir.reopening).ok();
+            let mut logs = self.logs.write();
+            if Arc::ptr_eq(&logs.get(tp)?.dir, &dir) {
+                return logs.remove(tp);
+            }
+        }
+    }
+
     /// Closes a log and takes it out of the map of logs. `None` if it has no folder.
     fn retire(&self, tp: &TopicPartition, reason: &str) -> Result<Option<Retired>, Error> {
-        let Some(open) = self.logs.write().remove(tp) else {
+        let Some(open) = self.take_open(tp) else {
             return Ok(None);
         };
         let dir = open.dir;

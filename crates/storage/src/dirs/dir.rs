@@ -144,7 +144,7 @@ pub(super) struct LogDirectory {
     pub(super) returned_strays: Mutex<HashSet<TopicPartition>>,
     boot: Boot,
     is_reported_offline: AtomicBool,
-    /// Held while a log is reopened, so that it is not deleted meanwhile, and while deleted logs are renamed.
+    /// Held while a log is reopened or moved, so that it is not deleted meanwhile, and while deleted logs are renamed.
     pub(super) reopening: Mutex<()>,
     pub(super) rounds: Mutex<HousekeepingSchedule>,
     pub(super) summarizing: Mutex<PendingSummaries>,

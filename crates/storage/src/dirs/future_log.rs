@@ -14,16 +14,19 @@
 //! finds. [`moved_logs`](super::moved_logs) has step 6, and the recovery of interrupted moves.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, mpsc};
+use std::thread;
+use std::time::Duration;
 
 use types::{DirectoryId, TopicPartition};
 
 use super::dir::{CheckpointKind, LogDirectory};
-use super::moved_logs::{MovedLog, RESUME_MARKER};
+use super::moved_logs::{FolderDisposal, MovedLog, RESUME_MARKER};
 use super::set_aside::{FUTURE_SUFFIX, MOVED_SUFFIX, move_name};
 use super::{LogDirs, OpenLog, SharedLog};
 use crate::disk::NAME_BYTES_MAX;
+use crate::free_space::check_for_move;
 use crate::log::{LogCopy, RelocationOffsets};
 use crate::{Error, Log};
 
@@ -31,6 +34,11 @@ use crate::{Error, Log};
 const CATCH_UP_BYTES_MAX: u64 = 256 << 20;
 /// The limit for what is copied while appends wait.
 const LOCKED_BYTES_MAX: u64 = 16 << 20;
+/// How long the source's locks are held for a target disk that does not respond. The source's watchdog takes longer.
+const TARGET_WAIT_MAX: Duration = Duration::from_secs(45);
+/// How often, and at which interval, the sync of a rename is retried while descriptors or memory are lacking.
+const SYNC_RETRIES_MAX: usize = 200;
+const SYNC_RETRY_PAUSE: Duration = Duration::from_millis(10);
 
 /// The copy that will replace a log. Pass it to [`LogDirs::abort_move`] after any error.
 #[derive(Debug)]
@@ -76,13 +84,45 @@ impl FutureLog {
     /// # Errors
     /// If the log is offline or deleted, a disk fails, or the rest of the log does not fit on the target.
     pub fn advance(&mut self, bytes_max: u64) -> Result<bool, Error> {
-        let reader = {
+        let (reader, size_bytes, disk) = {
             let mut log = self.source.state().lock(&self.log)?;
             log.prepare_move()?;
             log.pause_cleaning(&self.cleaning_pause);
-            log.reader()
+            (log.reader(), log.size_bytes(), Arc::clone(log.disk()))
         };
-        self.copy.advance(&reader, bytes_max)
+        let target = &self.target;
+        target.state().check()?;
+        // Housekeeping may be about to make room, for example by removing an earlier copy of this log.
+        let has_moved = target.moved.lock().contains_key(&self.topic_partition);
+        let may_free_space =
+            has_moved || !target.removals.lock().is_empty() || target.housekeeping.is_locked();
+        match check_for_move(
+            &*disk,
+            target.path(),
+            size_bytes.saturating_sub(self.size_bytes()),
+        ) {
+            Ok(()) => self.copy.advance(&reader, bytes_max),
+            Err(_) if may_free_space => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Copies on another thread, so that a target that hangs goes offline instead of blocking the source.
+    fn copy_with_timeout(
+        &mut self,
+        work: impl FnOnce(&mut LogCopy) -> Result<bool, Error> + Send + 'static,
+    ) -> Result<bool, Error> {
+        let (sender, receiver) = mpsc::channel();
+        let mut copy = self.copy.clone();
+        let thread = thread::Builder::new().name("mover-sync".to_owned());
+        let spawned = thread.spawn(move || drop(sender.send((work(&mut copy), copy))));
+        spawned.map_err(|error| Error::io(self.copy.path(), error))?;
+        let Ok((result, copy)) = receiver.recv_timeout(TARGET_WAIT_MAX) else {
+            let reason = "its disk has not responded during the move of a log";
+            return Err(self.target.state().go_offline(reason.to_owned()));
+        };
+        self.copy = copy;
+        result
     }
 }
 
@@ -163,14 +203,23 @@ impl LogDirs {
         let offsets = source.state().lock(&log)?.relocation_offsets();
         self.write_target_checkpoints(future, &offsets)?;
         let _housekeeping = source.state().lock(&source.housekeeping)?;
-        if !future.advance(CATCH_UP_BYTES_MAX)? {
-            return Ok(false);
-        }
-        future.copy.sync()?;
-        let _changing = self.changing.lock();
+        let reader = source.state().lock(&log)?.reader();
+        let has_caught_up = future.copy_with_timeout(move |copy| {
+            let has_caught_up = copy.advance(&reader, CATCH_UP_BYTES_MAX)?;
+            copy.sync().map(|()| has_caught_up)
+        })?;
+        // The log must not be deleted meanwhile.
+        let _reopening = source.state().lock(&source.reopening)?;
         let mut log = source.state().lock(&log)?;
         log.prepare_move()?;
-        if !log.can_relocate(&offsets) || !future.copy.complete(&mut log, LOCKED_BYTES_MAX)? {
+        if !has_caught_up || !log.can_relocate(&offsets) || !self.is_current(future) {
+            return Ok(false);
+        }
+        log.write_caches_for_move()?;
+        let (reader, dir, epochs) = (log.reader(), log.dir().to_owned(), log.epochs().to_vec());
+        if !future.copy_with_timeout(move |copy| {
+            copy.complete(&reader, &dir, &epochs, LOCKED_BYTES_MAX)
+        })? {
             return Ok(false);
         }
         log.release_folder();
@@ -187,8 +236,24 @@ impl LogDirs {
                 &future.topic_partition,
                 future.copy.path(),
                 future.size_bytes(),
+                FolderDisposal::Delete,
             );
         }
+    }
+
+    fn is_current(&self, future: &FutureLog) -> bool {
+        self.log(&future.topic_partition)
+            .is_some_and(|log| Arc::ptr_eq(&log, &future.log))
+    }
+
+    fn sync_rename(&self, dir: &LogDirectory) -> Result<(), Error> {
+        for _ in 0..SYNC_RETRIES_MAX {
+            match self.sync_names(dir) {
+                Err(error) if error.is_short_of_resources() => thread::sleep(SYNC_RETRY_PAUSE),
+                result => return result,
+            }
+        }
+        self.sync_names(dir)
     }
 
     fn write_target_checkpoints(
@@ -197,11 +262,7 @@ impl LogDirs {
         offsets: &RelocationOffsets,
     ) -> Result<(), Error> {
         let name = &future.topic_partition;
-        let is_current = || {
-            self.log(name)
-                .is_some_and(|log| Arc::ptr_eq(&log, &future.log))
-        };
-        if is_current() {
+        if self.is_current(future) {
             future.target.forget(name);
         }
         for (kind, offset) in [
@@ -215,7 +276,7 @@ impl LogDirs {
         ] {
             // A log that has replaced this one must not inherit the offsets.
             future.target.write(kind, || {
-                let offset = offset.filter(|_| is_current());
+                let offset = offset.filter(|_| self.is_current(future));
                 offset
                     .map(|offset| (name.clone(), offset))
                     .into_iter()
@@ -236,19 +297,19 @@ impl LogDirs {
         let source_failed = |error: Error| source.state().go_offline(error.to_string());
         self.rename_folder(source, &current, &moved)?;
         future.is_committed = true;
-        self.sync_names(source).map_err(source_failed)?;
+        self.sync_rename(source).map_err(source_failed)?;
         if let Err(error) = self.rename_folder(
             target,
             future.copy.path(),
             &target.path().join(name.to_string()),
         ) {
             self.rename_folder(source, &moved, &current)
-                .and_then(|()| self.sync_names(source))
+                .and_then(|()| self.sync_rename(source))
                 .map_err(source_failed)?;
             future.is_committed = false;
             return Err(error);
         }
-        if let Err(error) = self.sync_names(target) {
+        if let Err(error) = self.sync_rename(target) {
             target.state().go_offline(error.to_string());
         }
         Ok(())
@@ -256,18 +317,22 @@ impl LogDirs {
 
     fn switch_directory(&self, future: &FutureLog, log: &mut Log) {
         let (source, target, name) = (&future.source, &future.target, &future.topic_partition);
-        let open = OpenLog {
-            log: Arc::clone(&future.log),
-            dir: Arc::clone(target),
-        };
         {
             // `confirm_directory` must see both changes or neither.
             let mut moved = source.moved.lock();
+            let mut logs = self.logs.write();
+            let Some(open) = logs
+                .get_mut(name)
+                .filter(|open| Arc::ptr_eq(&open.log, &future.log))
+            else {
+                // The source has failed, so a deletion did not wait for its lock.
+                return;
+            };
             moved.insert(
                 name.clone(),
                 MovedLog::new(target.directory_id(), log.size_bytes()),
             );
-            self.logs.write().insert(name.clone(), open);
+            open.dir = Arc::clone(target);
         }
         source.log_count.fetch_sub(1, Ordering::Relaxed);
         target.log_count.fetch_add(1, Ordering::Relaxed);

@@ -78,7 +78,7 @@ pub struct LogDirs {
     deps: LogDeps,
     dirs: Vec<Arc<LogDirectory>>,
     logs: RwLock<HashMap<TopicPartition, OpenLog>>,
-    /// Held while a log is created, deleted or switched to another directory, so that this happens to one log at a time.
+    /// Held while a log is created or deleted, so that this happens to one log at a time.
     changing: Mutex<()>,
     recovery_threads_per_dir: usize,
     opening: Opening,

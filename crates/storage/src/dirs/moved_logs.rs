@@ -9,6 +9,8 @@
 //! | `-moved` alone | keeps it until [`LogDirs::confirm_directory`] |
 //! | `-future` alone | removes it |
 //! | `-future`, but not its source directory | leaves it unopened, because it may or may not be complete |
+//!
+//! If the replica was recreated while a disk was away, a complete copy may hold the only records. It becomes a stray.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,7 +20,9 @@ use types::{DirectoryId, TopicPartition};
 use super::LogDirs;
 use super::dir::LogDirectory;
 use super::load::{LoadDecider, LoadDecision};
-use super::set_aside::{FUTURE_SUFFIX, MOVED_SUFFIX, deleted_name, move_name, parse_move_name};
+use super::set_aside::{
+    FUTURE_SUFFIX, MOVED_SUFFIX, deleted_name, move_name, parse_move_name, unique_stray_name,
+};
 use crate::Error;
 use crate::disk::DirEntry;
 use crate::log::read_topic_id;
@@ -32,7 +36,15 @@ pub(super) const RESUME_MARKER: &str = "resume-move.tmp";
 pub(super) struct MovedLog {
     target: DirectoryId,
     pub(super) size_bytes: u64,
-    is_obsolete: bool,
+    /// `None` while the folder is needed.
+    disposal: Option<FolderDisposal>,
+}
+
+/// What becomes of a `-future` or `-moved` folder.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum FolderDisposal {
+    Delete,
+    SetAside,
 }
 
 impl MovedLog {
@@ -40,7 +52,7 @@ impl MovedLog {
         Self {
             target,
             size_bytes,
-            is_obsolete: false,
+            disposal: None,
         }
     }
 }
@@ -55,17 +67,23 @@ impl LogDirs {
         source: DirectoryId,
     ) -> Option<DirectoryId> {
         let moved = *self.online_dir(source)?.moved.lock().get(topic_partition)?;
-        (!moved.is_obsolete).then_some(moved.target)
+        moved.disposal.is_none().then_some(moved.target)
     }
 
     /// Call this when the metadata assign an open log to `directory`. If the log is there, housekeeping removes what
     /// its move has left behind. Does not access a disk.
     pub fn confirm_directory(&self, topic_partition: &TopicPartition, directory: DirectoryId) {
         for dir in &self.dirs {
-            if let Some(moved) = dir.moved.lock().get_mut(topic_partition) {
-                // On a failed target, the next start may still have to rename the future log.
-                moved.is_obsolete |= self.directory_of(topic_partition) == Some(directory)
-                    && self.online_dir(directory).is_some();
+            // On a failed target, the next start may still have to rename the future log.
+            if let Some(moved) = dir.moved.lock().get_mut(topic_partition)
+                && self.directory_of(topic_partition) == Some(directory)
+                && self.online_dir(directory).is_some()
+            {
+                moved.disposal.get_or_insert(if moved.target == directory {
+                    FolderDisposal::Delete
+                } else {
+                    FolderDisposal::SetAside
+                });
             }
         }
     }
@@ -74,26 +92,28 @@ impl LogDirs {
     pub(super) fn release_moved(&self, topic_partition: &TopicPartition) {
         for dir in &self.dirs {
             if let Some(moved) = dir.moved.lock().get_mut(topic_partition) {
-                moved.is_obsolete = true;
+                moved.disposal.get_or_insert(FolderDisposal::Delete);
             }
         }
     }
 
     pub(super) fn discard_obsolete_moved(&self, dir: &LogDirectory) {
-        let mut obsolete = dir.moved.lock().clone();
-        obsolete.retain(|_, moved| moved.is_obsolete);
-        for (name, moved) in obsolete {
+        let all = dir.moved.lock().clone();
+        for (name, moved) in all {
+            let Some(disposal) = moved.disposal else {
+                continue;
+            };
             dir.watch.note_progress();
             let path = dir
                 .path()
                 .join(move_name(&name, moved.target, MOVED_SUFFIX));
-            if self.discard_folder(dir, &name, &path, moved.size_bytes) {
+            if self.discard_folder(dir, &name, &path, moved.size_bytes, disposal) {
                 dir.moved.lock().remove(&name);
             }
         }
     }
 
-    /// Renames a `-future` or `-moved` folder for removal, and drops its checkpoint lines. Returns whether its name is
+    /// Renames a `-future` or `-moved` folder, and drops its checkpoint lines. Returns whether its name is
     /// durably gone.
     pub(super) fn discard_folder(
         &self,
@@ -101,6 +121,7 @@ impl LogDirs {
         name: &TopicPartition,
         path: &Path,
         size_bytes: u64,
+        disposal: FolderDisposal,
     ) -> bool {
         let discard = || {
             if !self.has_folder(dir, name)? {
@@ -111,11 +132,19 @@ impl LogDirs {
                 }
             }
             if self.exists(path)? {
-                let deleted = dir
-                    .path()
-                    .join(deleted_name(name, self.deps.clock.wall_ms()));
-                self.rename_folder(dir, path, &deleted)?;
-                dir.removals.lock().add_folder(0, deleted, size_bytes);
+                let now_ms = self.deps.clock.wall_ms();
+                match disposal {
+                    FolderDisposal::Delete => {
+                        let deleted = dir.path().join(deleted_name(name, now_ms));
+                        self.rename_folder(dir, path, &deleted)?;
+                        dir.removals.lock().add_folder(0, deleted, size_bytes);
+                    }
+                    FolderDisposal::SetAside => {
+                        let stray = dir.path().join(unique_stray_name(name, now_ms));
+                        self.rename_folder(dir, path, &stray)?;
+                        tracing::warn!(path = %stray.display(), "set aside the log of an interrupted move");
+                    }
+                }
             }
             self.sync_names(dir)
         };
@@ -140,7 +169,7 @@ impl LogDirs {
                         MovedLog {
                             target,
                             size_bytes: 0,
-                            is_obsolete,
+                            disposal: is_obsolete.then_some(FolderDisposal::SetAside),
                         },
                     );
                 }
@@ -182,13 +211,20 @@ impl LogDirs {
             tracing::warn!(path = %path.display(), "ignoring a future log whose source directory is not online");
             return Ok(());
         };
-        let mut is_committed =
-            self.moved_to(&name, source.directory_id()) == Some(dir.directory_id());
-        // The replica may have been recreated while one of the two disks was away.
-        for other in self.dirs.iter().filter(|other| !other.is_offline()) {
-            is_committed = is_committed && !self.has_folder(other, &name)?;
-        }
-        if is_committed {
+        let moved_to = source.moved.lock().get(&name).map(|moved| moved.target);
+        if moved_to == Some(dir.directory_id()) {
+            // The replica may have been recreated while one of the two disks was away.
+            for other in self.dirs.iter().filter(|other| !other.is_offline()) {
+                if self.has_folder(other, &name)? {
+                    if !self.discard_folder(dir, &name, &path, 0, FolderDisposal::SetAside) {
+                        return Err(Error::Invalid(format!(
+                            "cannot set {} aside",
+                            path.display()
+                        )));
+                    }
+                    return Ok(());
+                }
+            }
             entry.name = name.to_string();
             self.rename_folder(dir, &path, &dir.path().join(&entry.name))?;
             return self.sync_names(dir);
@@ -198,7 +234,7 @@ impl LogDirs {
             if self.exists(&path.join(RESUME_MARKER))? {
                 interrupted.push((name.clone(), dir.directory_id()));
             }
-            self.discard_folder(dir, &name, &path, 0);
+            self.discard_folder(dir, &name, &path, 0, FolderDisposal::Delete);
         }
         Ok(())
     }

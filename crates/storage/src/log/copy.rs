@@ -9,15 +9,14 @@ use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use types::Offset;
+use types::{LeaderEpoch, Offset};
 
-use super::{EPOCHS_FILE, Log, LogReader, aborts, known_segments};
+use super::{EPOCHS_FILE, LogReader, aborts, known_segments};
 use crate::Error;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskFile, write_all_at};
 use crate::files::names::{self, LogFileKind};
 use crate::files::{SMALL_FILE_BYTES_MAX, checkpoint, partition_metadata};
-use crate::free_space::check_for_move;
 use crate::segment::LogSegment;
 
 /// The size of one read and write.
@@ -28,7 +27,7 @@ const UNSYNCED_BYTES_MAX: u64 = 16 << 20;
 const NAMED_FILES: [&str; 3] = [partition_metadata::NAME, known_segments::NAME, aborts::NAME];
 
 /// The progress of one segment.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct SegmentCopy {
     segment: Arc<LogSegment>,
     copied_bytes: u64,
@@ -40,7 +39,7 @@ struct SegmentCopy {
 }
 
 /// The folder that is being filled. A failing disk takes only its own directory offline.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct CopyFolder {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -49,7 +48,7 @@ struct CopyFolder {
 }
 
 /// A copy of a log in progress. After an error it must be discarded.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct LogCopy {
     folder: CopyFolder,
     segments: BTreeMap<Offset, SegmentCopy>,
@@ -94,10 +93,7 @@ impl LogCopy {
         let segments = reader.segments();
         self.folder.target.check()?;
         self.remove_outdated(segments)?;
-        let total_bytes: u64 = segments.iter().map(|segment| segment.size_bytes()).sum();
         let folder = &self.folder;
-        let remaining_bytes = total_bytes.saturating_sub(self.size_bytes());
-        check_for_move(&*folder.disk, folder.target.path(), remaining_bytes)?;
         let limit = self.written_bytes.saturating_add(bytes_max);
         for (index, segment) in segments.iter().enumerate() {
             let copy = match self.segments.entry(segment.base_offset()) {
@@ -141,18 +137,23 @@ impl LogCopy {
             .try_for_each(|copy| self.folder.sync(copy))
     }
 
-    /// Makes the folder a complete and durable copy of the locked log. Returns `false` if more than `bytes_max` of its
-    /// segments were left to copy.
-    pub(crate) fn complete(&mut self, log: &mut Log, bytes_max: u64) -> Result<bool, Error> {
-        if !self.advance(&log.reader(), bytes_max)? {
+    /// Makes the folder a complete and durable copy of the log in `dir`, which must be locked.
+    /// Returns `false` if more than `bytes_max` of its segments were left to copy.
+    pub(crate) fn complete(
+        &mut self,
+        reader: &LogReader,
+        dir: &Path,
+        epochs: &[(LeaderEpoch, Offset)],
+        bytes_max: u64,
+    ) -> Result<bool, Error> {
+        if !self.advance(reader, bytes_max)? {
             return Ok(false);
         }
         self.sync()?;
-        log.write_caches_for_move()?;
         let folder = &self.folder;
-        let listed = folder.disk.list(&log.dir);
+        let listed = folder.disk.list(dir);
         let mut wanted = HashSet::new();
-        for entry in listed.map_err(|error| folder.read_error(&log.dir, error))? {
+        for entry in listed.map_err(|error| folder.read_error(dir, error))? {
             let is_copied = match names::parse(&entry.name) {
                 Some((_, LogFileKind::Log)) => continue,
                 Some((base, kind)) => self.auxiliary_size(base, kind) == Some(entry.size_bytes),
@@ -160,7 +161,7 @@ impl LogCopy {
                 None => continue,
             };
             if !is_copied {
-                folder.copy_file(&log.dir, &entry.name)?;
+                folder.copy_file(dir, &entry.name)?;
             }
             wanted.insert(entry.name);
         }
@@ -178,7 +179,7 @@ impl LogCopy {
                 folder.remove(&entry.name)?;
             }
         }
-        folder.write_file(EPOCHS_FILE, &checkpoint::format_epochs(log.epochs()))?;
+        folder.write_file(EPOCHS_FILE, &checkpoint::format_epochs(epochs))?;
         folder
             .disk
             .sync_dir(&folder.path)

@@ -206,7 +206,10 @@ impl Log {
             self.syncing.unsynced = Unsynced::default();
         }
         if run.is_err() {
-            self.unsynced.add(job.unsynced);
+            // A move to another directory has synced everything.
+            if job.dir == self.dir {
+                self.unsynced.add(job.unsynced);
+            }
             self.note_chores();
         } else if job.truncation_count == self.truncation_count {
             if job.up_to >= self.recovery_point {

@@ -10,6 +10,7 @@ use crate::{AbortedTransaction, AppendOrigin, ProducerDescription, ReadError, Tx
 
 const SOURCE: DirectoryId = DirectoryId(Uuid::from_bytes([1; 16]));
 const TARGET: DirectoryId = DirectoryId(Uuid::from_bytes([2; 16]));
+const FIRST_SEGMENT: &str = "00000000000000000000.log";
 
 /// What clients and other replicas can see of a log.
 #[derive(Debug, PartialEq)]
@@ -430,5 +431,88 @@ fn a_start_reports_the_interrupted_moves_that_are_to_be_resumed() {
             report.interrupted_moves,
             is_resumed.then(|| (tp(0), TARGET)).as_slice()
         );
+    }
+}
+
+/// The disks after a crash between the two renames, and the first segment.
+fn committed() -> (Bench, Vec<u8>) {
+    let (bench, dirs, _log) = filled();
+    move_to(&dirs, TARGET).unwrap();
+    let folder = Path::new("/d/b/t-0");
+    let segment = bench.disk.contents(&folder.join(FIRST_SEGMENT)).unwrap();
+    let future = format!("/d/b/t-0.{}-future", "01".repeat(16));
+    bench.disk.rename(folder, Path::new(&future)).unwrap();
+    (bench, segment)
+}
+
+fn has_stray_with(bench: &Bench, segment: &[u8]) -> bool {
+    ["/d/a", "/d/b"].into_iter().any(|dir| {
+        let mut strays = bench
+            .names(dir)
+            .into_iter()
+            .filter(|name| name.ends_with("-stray"));
+        strays.any(|name| {
+            bench
+                .disk
+                .contents(&Path::new(dir).join(name).join(FIRST_SEGMENT))
+                .as_deref()
+                == Some(segment)
+        })
+    })
+}
+
+#[test]
+fn a_committed_move_leaves_a_stray_if_its_replica_was_recreated_without_one_disk() {
+    for present in ["/d/a", "/d/b"] {
+        let (bench, segment) = committed();
+        let dirs = restart(&bench, &[present]);
+        append(&create(&dirs, 0), 1);
+        confirm(&dirs);
+        let expected = contents(&dirs);
+        drop(dirs);
+        let dirs = bench.open_and_load();
+        confirm(&dirs);
+        assert_eq!(contents(&dirs), expected);
+        assert!(has_stray_with(&bench, &segment), "{present}");
+    }
+}
+
+#[test]
+fn a_committed_move_leaves_a_stray_if_the_metadata_do_not_know_its_partition() {
+    let (bench, segment) = committed();
+    let dirs = bench.open();
+    dirs.load(&|_, _| LoadDecision::Stray);
+    housekeep(&dirs);
+    assert!(has_stray_with(&bench, &segment));
+}
+
+#[test]
+fn a_move_waits_for_the_space_of_its_discarded_copy() {
+    let (bench, dirs, _log) = filled();
+    dirs.abort_move(&dirs.begin_move(&tp(0), TARGET, true).unwrap());
+    bench.disk.set_capacity(Some(1_000_000));
+    bench.disk.leave_free(20_500);
+    let mut future = dirs.begin_move(&tp(0), TARGET, true).unwrap();
+    assert!(!future.advance(u64::MAX).unwrap());
+    housekeep(&dirs);
+    bench.disk.leave_free(100_000);
+    finish(&dirs, future).unwrap();
+}
+
+#[test]
+fn a_lack_of_descriptors_during_a_move_takes_no_directory_offline() {
+    for at in 0.. {
+        let (bench, dirs, _log) = filled();
+        bench
+            .disk
+            .plan(Some(DiskOperation::Open), at, 1, DiskFault::Errno(24));
+        let result = move_to(&dirs, TARGET);
+        assert!(
+            dirs.status().iter().all(|dir| dir.offline.is_none()),
+            "{at}"
+        );
+        if bench.disk.planned_count() > 0 {
+            return result.unwrap();
+        }
     }
 }
