@@ -241,12 +241,12 @@ pub(super) async fn the_balancer_lets_kafka_tools_list_and_cancel_its_moves(
         Ok(status(&admin).await?.move_count > 0)
     })
     .await?;
+    tools::check_no_throttle(run).await?;
     let moves = admin.list_reassignments(None).await?.into_iter();
     let largest = moves
-        .filter(|ongoing| &*ongoing.partition.topic == BULK)
+        .filter(|ongoing| &*ongoing.partition.topic == BULK && ongoing.adding == [SUBJECT])
         .max_by_key(|ongoing| workload::bulk_bytes(ongoing.partition.partition));
     let largest = largest.context("no large partition is moving")?;
-    tools::check_no_throttle(run).await?;
     tools::list_and_cancel(run, &largest).await?;
     raise_rate(&admin).await?;
     until_shared(run, watch, LONG_REST).await?;
