@@ -215,6 +215,10 @@ impl SimWorld {
     }
 
     fn begin_outage(&mut self, node: NodeId, kind: OutageKind) {
+        let is_known = is_controller(node) || self.truth.newest.broker(node).is_some();
+        if self.plan.drill.is_some() && !is_known {
+            return say!(self, node, "stays up: a drill needs it to be registered");
+        }
         self.absent.insert(node);
         let down = Duration::ZERO;
         let is_registered = self

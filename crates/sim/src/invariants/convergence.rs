@@ -125,6 +125,12 @@ impl SimWorld {
             .iter()
             .filter(has_room)
             .count();
+        // A replica that is being removed can stay instead, which needs no room.
+        let removing = partition.removing_replicas.iter();
+        let candidates = candidates
+            + removing
+                .filter(|id| open.contains(id) && partition.isr.contains(id))
+                .count();
         // A reassignment cannot complete while one of its targets is down.
         require(
             !partition.replicas.iter().any(must_go)

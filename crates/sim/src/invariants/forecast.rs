@@ -30,8 +30,8 @@ pub const PROBE_CLIENT: u32 = 499;
 /// The progress of a drill.
 #[derive(Debug, Default)]
 pub struct SimDrill {
-    /// When the last node of the drill was still running.
-    failed_at: Duration,
+    /// When a node was last about to go down or to return.
+    unsettled_at: Duration,
     expected: Option<UnavailablePartitions>,
     probes: Option<BTreeMap<SimPartitionKey, PartitionProbe>>,
 }
@@ -67,12 +67,17 @@ impl SimWorld {
             self.compare_forecast(probes);
             return true;
         }
-        if self.absent.iter().any(|node| self.is_up(*node)) {
-            self.drill.failed_at = self.now;
+        // A simulated broker tries the controllers at random, so it may take seconds to find the active one.
+        let is_returning = self
+            .plan
+            .brokers()
+            .any(|id| self.is_up(id) && !self.truth.newest.is_live(id));
+        if is_returning || self.absent.iter().any(|node| self.is_up(*node)) {
+            self.drill.unsettled_at = self.now;
         }
         let quiet_since = HISTORY_END
             .max(self.truth.changed_at)
-            .max(self.drill.failed_at);
+            .max(self.drill.unsettled_at);
         if self.now > HEALED_BY {
             self.violated(NAME, "the cluster does not settle".to_owned());
         } else if self.now >= quiet_since + self.plan.session_timeout + ms(500) {
@@ -171,7 +176,7 @@ impl SimWorld {
                 },
             );
         }
-        self.drill.failed_at = self.now + plan.spread;
+        self.drill.unsettled_at = self.now + plan.spread;
     }
 
     fn send_probes(&mut self) {
