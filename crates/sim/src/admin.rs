@@ -18,9 +18,9 @@ use protocol::{Request, Str, frame};
 use rpc::ForwardRequest;
 use types::{NodeId, PartitionIndex};
 
-use crate::group::{OFFSETS, READ, READ_PARTITIONS};
-use crate::plan::{FIRST_WIDE_TOPIC, topic_name};
-use crate::transaction::{OUTPUT, TRANSACTIONS};
+use crate::plan::{
+    FIRST_WIDE_TOPIC, OFFSETS, OUTPUT, READ, READ_PARTITIONS, TRANSACTIONS, topic_name,
+};
 
 /// An action of an administrator.
 #[derive(Clone, Debug)]

@@ -31,6 +31,16 @@ use traps::TRAPS;
 pub const FAULTS_END: Duration = ms(12_000);
 /// When everything must be well again.
 pub const HEALED_BY: Duration = ms(40_000);
+/// The number of the topic that transactional chains write to. It is never deleted.
+pub const OUTPUT: u8 = 6;
+/// The number of the topic that group members read.
+pub const READ: u8 = 7;
+/// The partition count of [`READ`].
+pub const READ_PARTITIONS: i32 = 4;
+/// The number of `__transaction_state`.
+pub const TRANSACTIONS: u8 = 8;
+/// The number of `__consumer_offsets`.
+pub const OFFSETS: u8 = 9;
 /// Topics from this number on have four partitions.
 pub const FIRST_WIDE_TOPIC: u8 = 10;
 

@@ -30,14 +30,9 @@ use crate::coordinators::ShardSlots;
 use crate::log::SimBatch;
 use crate::message::SimPartitionKey;
 use crate::plan::topic_name;
+pub use crate::plan::{OFFSETS, READ, READ_PARTITIONS};
 use crate::random::ms;
 
-/// The topic of that number is the groups' log.
-pub const OFFSETS: u8 = 9;
-/// The topic of that number is what members read.
-pub const READ: u8 = 7;
-/// How many partitions it has.
-pub const READ_PARTITIONS: PartitionIndex = 4;
 /// Members are clients of these numbers.
 pub const FIRST_MEMBER: u32 = 700;
 

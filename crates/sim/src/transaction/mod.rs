@@ -31,11 +31,8 @@ pub use self::state::{BrokerTransactions, SimTransactions};
 use crate::group::OFFSETS;
 use crate::message::SimPartitionKey;
 use crate::plan::topic_name;
+pub use crate::plan::{OUTPUT, TRANSACTIONS};
 
-/// The topic of that number is the coordinators' log.
-pub const TRANSACTIONS: u8 = 8;
-/// Chains write to the topic of that number, which is never deleted.
-pub const OUTPUT: u8 = 6;
 /// Consumers are clients of these numbers.
 pub const FIRST_READER: u32 = 800;
 /// Producers are clients of these numbers, a new one for each process.
