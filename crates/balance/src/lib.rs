@@ -1,7 +1,7 @@
 //! Plans replica placement and forecasts failures. The controller, `kcli` and the simulator share this code.
 //!
 //! ```text
-//! broker: LoadTracker ─▶ LoadReport ─▶ LoadTable ─┐
+//! broker: LoadTracker ──▶ reports ───▶ LoadTable ─┐
 //!                                  MetadataImage ─┴▶ Balancer ─▶ ClusterModel ─▶ plan ─▶ steps and unmet goals
 //! kcli: Metadata and DescribeLogDirs ───────────────────────────▶     │
 //!                                                                     └───────▶ whatif ─▶ forecast

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use balance::balancer::{BalanceRound, Balancer, BalancerInput, HealRequestError};
 use balance::load::{
-    LoadReport, LoadReportHeader, LoadTable, LoadTracker, REPORTED_REPLICAS_MAX, ReplicaSample,
+    BrokerLoadReport, LoadReportHeader, LoadTable, LoadTracker, REPORTED_REPLICAS_MAX,
+    ReplicaSample,
 };
 use balance::model::DirectoryModel;
 use balance::settings::{BalanceMode, BalanceSettings};
@@ -115,7 +116,7 @@ impl Cluster {
         }
     }
 
-    fn report(&mut self, id: u8, samples: &[ReplicaSample]) -> Vec<LoadReport> {
+    fn report(&mut self, id: u8, samples: &[ReplicaSample]) -> Vec<BrokerLoadReport> {
         let broker = NodeId(id.into());
         let directory = DirectoryModel {
             id: DISK,

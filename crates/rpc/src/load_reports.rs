@@ -1,7 +1,7 @@
 //! Converts the balancer's load reports to and from their protobuf messages.
 
 use balance::load::{
-    DirectoryMoveOrder, LoadKey, LoadReport, LoadReportHeader, LoadReportResponse,
+    BrokerLoadReport, DirectoryMoveOrder, LoadKey, LoadReportHeader, LoadReportResponse,
     REPORTED_REPLICAS_MAX, ReplicaLoad,
 };
 use balance::model::DirectoryModel;
@@ -19,7 +19,7 @@ const DIRECTORIES_MAX: usize = 1024;
 /// The maximum length of a log directory's path.
 const PATH_BYTES_MAX: usize = 4096;
 
-pub(crate) fn request_to_wire(report: &LoadReport) -> ReportLoadRequest {
+pub(crate) fn request_to_wire(report: &BrokerLoadReport) -> ReportLoadRequest {
     let directories = report
         .header
         .directories
@@ -66,7 +66,7 @@ pub(crate) fn request_to_wire(report: &LoadReport) -> ReportLoadRequest {
 ///
 /// # Errors
 /// An id is malformed, or a list or a path is too long.
-pub fn request_from_wire(request: &ReportLoadRequest) -> Result<LoadReport, InvalidRequest> {
+pub fn request_from_wire(request: &ReportLoadRequest) -> Result<BrokerLoadReport, InvalidRequest> {
     if request.replicas.len() > REPORTED_REPLICAS_MAX {
         return Err(invalid("number of replicas"));
     }
@@ -75,7 +75,7 @@ pub fn request_from_wire(request: &ReportLoadRequest) -> Result<LoadReport, Inva
     }
     let directories = request.directories.iter().map(directory_from_wire);
     let replicas = request.replicas.iter().map(replica_from_wire);
-    Ok(LoadReport {
+    Ok(BrokerLoadReport {
         header: LoadReportHeader {
             broker: NodeId(request.broker_id),
             broker_epoch: BrokerEpoch(request.broker_epoch),
@@ -172,7 +172,7 @@ mod tests {
     const TOPIC: TopicId = TopicId(Uuid::ONE);
     const DISK: DirectoryId = DirectoryId(Uuid::from_bytes([9; 16]));
 
-    fn report() -> LoadReport {
+    fn report() -> BrokerLoadReport {
         let directory = DirectoryModel {
             id: DISK,
             path: "/data".to_owned(),
@@ -190,7 +190,7 @@ mod tests {
             bytes_in: 6,
             bytes_out: 7,
         };
-        LoadReport {
+        BrokerLoadReport {
             header: LoadReportHeader {
                 broker: NodeId(8),
                 broker_epoch: BrokerEpoch(9),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use balance::load::LoadReport;
+use balance::load::BrokerLoadReport;
 use coordinator::GroupRequest;
 use metadata::MetadataRecord;
 use rpc::{
@@ -40,7 +40,7 @@ pub enum SimMessage {
     /// The image at that offset, as records.
     Snapshot(Offset, Arc<[MetadataRecord]>),
     /// A broker's load report.
-    Load(Box<LoadReport>),
+    Load(Box<BrokerLoadReport>),
     /// The controller has ignored a load report, and needs a full one.
     WantsFullLoad,
     /// A Raft message between controllers.

@@ -20,7 +20,7 @@ pub type LoadKey = (TopicId, PartitionIndex);
 
 /// One request. A report with many replicas is sent as several.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LoadReport {
+pub struct BrokerLoadReport {
     /// The broker and its disks.
     pub header: LoadReportHeader,
     /// Increases by one with each request of a broker process.
@@ -35,7 +35,7 @@ pub struct LoadReport {
     pub replicas: Vec<(LoadKey, Option<ReplicaLoad>)>,
 }
 
-/// The part of a [`LoadReport`] that describes the whole broker.
+/// The part of a [`BrokerLoadReport`] that describes the whole broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoadReportHeader {
     /// The sender.
@@ -65,7 +65,7 @@ pub struct ReplicaLoad {
     pub bytes_out: u64,
 }
 
-/// The controller's response to a [`LoadReport`]. Only the last request of a report gets `inflow` and `directory_moves`.
+/// The controller's response to a [`BrokerLoadReport`]. Only the last request of a report gets `inflow` and `directory_moves`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoadReportResponse {
     /// The request was ignored, and the controller needs a full report.

@@ -8,7 +8,8 @@ use metadata::MetadataImage;
 use types::NodeId;
 
 use super::{
-    DirectoryMoveOrder, LoadKey, LoadReport, LoadReportHeader, LoadReportResponse, ReplicaLoad,
+    BrokerLoadReport, DirectoryMoveOrder, LoadKey, LoadReportHeader, LoadReportResponse,
+    ReplicaLoad,
 };
 
 /// The newest load of each broker. A clone is cheap, so a round plans on one while further reports arrive.
@@ -40,7 +41,7 @@ impl LoadTable {
     pub fn on_report(
         &mut self,
         image: &MetadataImage,
-        report: LoadReport,
+        report: BrokerLoadReport,
         now: Duration,
     ) -> LoadReportResponse {
         let ignored = LoadReportResponse {

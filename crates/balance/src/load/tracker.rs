@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use types::DirectoryId;
 
-use super::{LoadKey, LoadReport, LoadReportHeader, REPORTED_REPLICAS_MAX, ReplicaLoad};
+use super::{BrokerLoadReport, LoadKey, LoadReportHeader, REPORTED_REPLICAS_MAX, ReplicaLoad};
 use crate::settings::BalanceSettings;
 
 /// Lower rates are reported as 0, so that the reports of a partition end soon after its traffic.
@@ -156,7 +156,7 @@ impl LoadTracker {
 
     /// The requests of the next report, at least one, to be sent in order. If one fails, the rest may be dropped: the
     /// controller notices the gap.
-    pub fn report(&mut self, header: &LoadReportHeader) -> Vec<LoadReport> {
+    pub fn report(&mut self, header: &LoadReportHeader) -> Vec<BrokerLoadReport> {
         let is_full = !std::mem::replace(&mut self.has_sent_full, true);
         let mut keys = std::mem::take(&mut self.changed);
         if is_full {
@@ -168,7 +168,7 @@ impl LoadTracker {
             .map(|key| (key, self.replicas.get(&key).map(|replica| replica.load)));
         let request = |number| {
             self.sequence += 1;
-            LoadReport {
+            BrokerLoadReport {
                 header: header.clone(),
                 sequence: self.sequence,
                 begins_full: is_full && number == 1,

@@ -62,6 +62,21 @@ pub(super) fn level(layout: &mut Layout<'_>) {
     }
 }
 
+/// Gives the target of a move leaderships in step with its replicas, and so from every topic. After the move, the
+/// cooldown would postpone a reordering.
+fn share_leadership(layout: &mut Layout<'_>, partition: usize, to: usize) {
+    let sites = &layout.partitions[partition].sites;
+    let (leader, target) = (sites[0].broker, &layout.brokers[to].totals);
+    let share = target.replicas / i32::try_from(sites.len()).unwrap_or(i32::MAX);
+    if target.leaders < share
+        && target.leaders + 1 < layout.brokers[leader].totals.leaders
+        && !layout.topic_of(partition).model.is_internal
+        && layout.keeps_leader_goals(partition, leader, to)
+    {
+        layout.put_first(partition, to);
+    }
+}
+
 impl CountLevelling {
     fn count(&self, layout: &Layout<'_>, broker: usize) -> i32 {
         self.topic
@@ -105,6 +120,7 @@ impl CountLevelling {
                     }
                     if let Some((partition, site)) = self.choose(layout, from, to, blocked) {
                         layout.relocate(partition, from, site);
+                        share_leadership(layout, partition, to);
                         layout.record(partition, GOAL, self.reason(layout, from, to));
                         counts[from] -= 1;
                         counts[to] += 1;

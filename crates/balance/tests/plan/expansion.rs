@@ -3,8 +3,7 @@
 //! The bound needs partitions that are small compared with a broker's share, equal disks, and a new broker in a rack
 //! that is not smaller than the others. Otherwise its fair share is larger, or goal 7 has to follow with swaps.
 
-use balance::model::PlacementRole;
-use balance::plan::plan;
+use balance::model::{PartitionMobility, PlacementRole};
 use balance::steps::BalanceGoal::DiskUsage;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -72,16 +71,20 @@ proptest! {
 }
 
 #[test]
-#[ignore = "too slow without optimization"]
-fn plan_gives_a_new_broker_its_share_of_a_million_partitions() {
-    let mut cluster = TestCluster::new(&"abc".repeat(34)[..100]).disks(&[5_000_000; 100]);
-    for (number, first) in (0..1_000_000_usize).zip(0..) {
-        let replicas = [0, 1, 2].map(|next| (first + next) % 99 + 1);
-        cluster.add(number / 100, (1 + number as u64 % 97) * MB, &replicas);
+fn a_new_broker_gets_its_leaders_with_the_moves_despite_the_cooldown() {
+    let mut cluster = TestCluster::new("----");
+    for first in 0..48 {
+        cluster.add(0, MB, &[0, 1, 2].map(|next| (first + next) % 3 + 1));
     }
-    let steps = plan(&cluster.model(), &rules(DiskUsage, None)).steps;
-    assert_eq!(
-        steps.iter().filter(|step| step.bytes > 0).count(),
-        1_000_000 / 34
+    for _ in 0..20 {
+        for step in cluster.start(&rules(DiskUsage, Some(5))).steps {
+            cluster.partition_of(&step).mobility = PartitionMobility::CoolingDown;
+        }
+        cluster.finish(1);
+    }
+    let leaders = cluster.sums(|_, is_leader| is_leader.into());
+    assert!(
+        leaders.iter().all(|count| (11..=13).contains(count)),
+        "{leaders:?}"
     );
 }

@@ -5,7 +5,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use balance::load::{LoadReport, LoadReportHeader, LoadReportResponse, LoadTracker, ReplicaSample};
+use balance::load::{
+    BrokerLoadReport, LoadReportHeader, LoadReportResponse, LoadTracker, ReplicaSample,
+};
 use balance::settings::BalanceSettings;
 use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataOffset};
@@ -114,7 +116,7 @@ async fn report(
 /// Returns the response to the last request, or to the first that was ignored.
 async fn send(
     state: &BrokerState,
-    requests: &[LoadReport],
+    requests: &[BrokerLoadReport],
 ) -> Result<LoadReportResponse, rpc::Error> {
     let mut response = LoadReportResponse::default();
     for request in requests {
@@ -149,7 +151,7 @@ struct BrokerActivity {
 
 impl LoadSampler {
     /// The requests of the next report. May wait for the disk.
-    pub(crate) fn next_report(&mut self, state: &BrokerState) -> Vec<LoadReport> {
+    pub(crate) fn next_report(&mut self, state: &BrokerState) -> Vec<BrokerLoadReport> {
         let image = Arc::clone(&state.image());
         let (settings, now) = (balance_settings(state, &image), state.clock.monotonic());
         let moves = directory_moves::ongoing(state).into_iter();

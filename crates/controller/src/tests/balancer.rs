@@ -1,6 +1,6 @@
 //! Load reports, rounds and queries of a running controller.
 
-use balance::load::{LoadReport, LoadReportHeader};
+use balance::load::{BrokerLoadReport, LoadReportHeader};
 use balance::model::DirectoryModel;
 use balance::queries::{BalanceStatusQuery, HealRequest, UnpinRequest};
 use balance::whatif::WhatIfQuery;
@@ -33,12 +33,12 @@ async fn report(single: &Single, id: i32, sequence: u64) -> bool {
         is_disk_full: false,
         directories: vec![directory],
     };
-    let report = LoadReport {
+    let report = BrokerLoadReport {
         header,
         sequence,
         begins_full: sequence == 1,
         is_last: true,
-        ..LoadReport::default()
+        ..BrokerLoadReport::default()
     };
     single
         .client
@@ -142,7 +142,7 @@ async fn only_forecasts_work_below_level_11() {
     }
     let reported = single
         .client
-        .report_load(&LoadReport::default(), TIMEOUT)
+        .report_load(&BrokerLoadReport::default(), TIMEOUT)
         .await;
     assert_eq!(reported.unwrap_err().code(), unsupported);
     query(

@@ -150,7 +150,7 @@ fn partition(kafkas: &PartitionRecord) -> v1::Partition {
         removing_replicas: kafkas.removing_replicas.clone(),
         elr: replicas.filter(|node| eligible.contains(node)).collect(),
         last_known_elr: Vec::new(),
-        restored_ends: Vec::new(),
+        ..Default::default()
     }
 }
 

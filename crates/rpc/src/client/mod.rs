@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use balance::load::{LoadReport, LoadReportResponse};
+use balance::load::{BrokerLoadReport, LoadReportResponse};
 use bytes::Bytes;
 use metadata::feature::BALANCER_NEEDS;
 use metadata::v1::Cause;
@@ -269,7 +269,7 @@ impl ControllerClient {
     /// If a request is lost or repeated, the controller requests a full report.
     pub async fn report_load(
         &self,
-        report: &LoadReport,
+        report: &BrokerLoadReport,
         timeout: Duration,
     ) -> Result<LoadReportResponse, Error> {
         let response = self.call(timeout, |mut stub, bound| {

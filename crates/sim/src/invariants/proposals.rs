@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use balance::balancer::BalanceProposal;
-use balance::load::LoadReport;
+use balance::load::BrokerLoadReport;
 use balance::settings::{BalanceMode, BalanceSettings};
 use balance::steps::BalanceGoal;
 use metadata::{MetadataImage, PartitionRegistration};
@@ -35,7 +35,7 @@ pub struct TermObservations {
 
 impl TermObservations {
     /// Notes a report that the controller has accepted.
-    pub fn on_report(&mut self, report: &LoadReport) {
+    pub fn on_report(&mut self, report: &BrokerLoadReport) {
         let broker = report.header.broker;
         self.is_full.insert(broker, report.header.is_disk_full);
         if report.begins_full {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use balance::balancer::{BalanceProposal, Balancer, BalancerInput};
-use balance::load::{LoadReport, LoadTable};
+use balance::load::{BrokerLoadReport, LoadTable};
 use balance::settings::BalanceMode;
 use controller::active::{ControllerEvent, ControllerReplyFuture, reply};
 use controller::decide::alter_partition_reassignments;
@@ -51,7 +51,12 @@ impl SimWorld {
     }
 
     /// Applies a load report, unless this controller is not active.
-    pub(super) fn on_load_report(&mut self, id: NodeId, from: (NodeId, u32), report: &LoadReport) {
+    pub(super) fn on_load_report(
+        &mut self,
+        id: NodeId,
+        from: (NodeId, u32),
+        report: &BrokerLoadReport,
+    ) {
         let (now, image) = (self.now, self.controller(id).image.clone());
         let Some(state) = self.balancer(id) else {
             return;

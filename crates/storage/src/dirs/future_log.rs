@@ -246,6 +246,10 @@ impl LogDirs {
             .is_some_and(|log| Arc::ptr_eq(&log, &future.log))
     }
 
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the mover has its own thread, and the rename cannot be left undecided"
+    )]
     fn sync_rename(&self, dir: &LogDirectory) -> Result<(), Error> {
         for _ in 0..SYNC_RETRIES_MAX {
             match self.sync_names(dir) {

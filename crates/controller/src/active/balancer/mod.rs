@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use balance::balancer::{Balancer, BalancerInput};
-use balance::load::{LoadReport, LoadReportResponse, LoadTable};
+use balance::load::{BrokerLoadReport, LoadReportResponse, LoadTable};
 use balance::settings::BalanceSettings;
 use metadata::MetadataImage;
 use metadata::feature::{BALANCER_NEEDS, RaudalVersion};
@@ -86,7 +86,7 @@ impl BalancerRuntime {
     /// Applies one request of a broker's load report.
     pub(crate) fn on_report(
         &self,
-        report: LoadReport,
+        report: BrokerLoadReport,
     ) -> Result<LoadReportResponse, ControllerRequestError> {
         let (term, image) = (self.current_term()?, self.quorum.published().image());
         require_balancer(&image)?;
