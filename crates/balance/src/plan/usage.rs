@@ -264,10 +264,15 @@ impl LoadTransfer<'_> {
             return false;
         }
         let edits = layout.edits;
+        let suffix = if moved.len() > 1 {
+            "; two replicas are swapped"
+        } else {
+            ""
+        };
         for (partition, _) in moved {
             // Both halves count as one edit, so they start together. Goal 6 would undo a single half.
             layout.edits = edits;
-            layout.record(partition, GOAL, self.reason.to_owned());
+            layout.record(partition, GOAL, format!("{}{suffix}", self.reason));
         }
         true
     }

@@ -22,7 +22,7 @@ const BROKERS: i32 = 100;
 const TOPICS: i32 = 10_000;
 const PARTITIONS_PER_TOPIC: i32 = 100;
 /// As many as the controller puts into one event.
-const PROPOSALS_PER_EVENT: usize = 64;
+const PROPOSALS_PER_EVENT: usize = 32;
 /// Late enough for the balancer to trust the brokers.
 const NOW: Duration = Duration::from_mins(2);
 

@@ -288,11 +288,11 @@ fn a_move_follows_truncation_and_retention_at_any_point_of_its_copy() {
         |_, log| log.lock().truncate_to(11).unwrap(),
         |_, log| log.lock().truncate_fully_and_start_at(40).unwrap(),
         |dirs, _| {
-            assert!(;
+            assert!(
                 dirs.housekeep(NOW_MS + 300_000, &|_| Some(12))
                     .deleted_segments
                     > 0
-            )
+            );
         },
     ];
     for change in changes {
