@@ -90,6 +90,7 @@ const KILLERS: &[(&str, u64)] = &[
     ("glue::CompactionAboveStable", 2),
     ("glue::SnapshotForgetsTransactions", 1),
     ("glue::LateEndOfFirstProtocol", 16),
+    ("glue::LateOffsetsOfFirstProtocol", 173),
     ("glue::LateRecordOfFirstProtocol", 2016),
     ("glue::TopicNameTakenOver", 3290),
     ("quorum::VoteNotSynced", 2),
@@ -150,7 +151,6 @@ const RARE: &[&str] = &[
     "replication::PositionCountsUnsynced",
     "controller::NoBrokerEpochCheck",
     "glue::AnswerBeforeCommit",
-    "glue::LateOffsetsOfFirstProtocol",
     // A coordinator that is cut off and still answers shows old offsets only if no member commits there any more: the
     // first commit that it cannot replicate holds back all later answers to the group.
     "glue::NoLease",
