@@ -70,7 +70,7 @@ impl ReplicationQuotaManager {
         }
     }
 
-    /// How long the partition's records for `follower` have to wait; `None` if they may go on.
+    /// How long the partition's records for `follower` have to wait; `None` if they can be sent now.
     pub(crate) fn pause(
         &self,
         state: &BrokerState,
