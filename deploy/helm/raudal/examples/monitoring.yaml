@@ -1,0 +1,10 @@
+# Metrics, alerts and dashboards for kube-prometheus-stack, installed as the release "prometheus".
+monitoring:
+  podMonitor:
+    enabled: true
+    labels: {release: prometheus}
+  rules:
+    enabled: true
+    labels: {release: prometheus}
+  dashboards:
+    enabled: true

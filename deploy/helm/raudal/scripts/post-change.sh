@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# Runs after Helm has applied the manifests: records the cluster, waits for the rollout, and applies the values that
+# are stored in the cluster's metadata.
+# shellcheck source-path=SCRIPTDIR
+source "${0%/*}/release.sh"
+action=${1:?usage: post-change.sh upgrade|rollback}
+
+cluster_id() { kcli cluster id --timeout 5s 2>/dev/null; }
+
+# From now on, pods with empty volumes wait for this cluster instead of creating another one.
+record_cluster() {
+  local id recorded
+  recorded=$(read_state clusterId)
+  id=$(wait_for "a broker${recorded:+ of cluster $recorded, which ConfigMap $state_name names}" cluster_id)
+  [ "${recorded:-$id}" = "$id" ] || fail "the brokers belong to cluster $id, but ConfigMap $state_name names $recorded"
+  # The storage values are fixed only for as long as the StatefulSet exists.
+  write_state --arg id "$id" --slurpfile fixed "$mounts/chart/fixed.json" '
+    ($fixed[0] | with_entries(select(.key | contains("storage.") | not)))
+    + {clusterId: $id, autoCreateCluster: "false", replicas: env.REPLICAS}'
+}
+
+is_rolled_out() { # STATEFUL_SET
+  stateful_set "$1" | jq -e '. != null and .status.observedGeneration == .metadata.generation
+    and ([.spec.replicas, .status["replicas", "updatedReplicas", "readyReplicas"]] | unique | length == 1)' >/dev/null
+}
+
+wait_for_rollout() { # STATEFUL_SET
+  wait_for "the pods of StatefulSet $1. If a pod with the previous values stays unready, delete it" is_rolled_out "$1"
+}
+
+# Completes the removals that pre-change.sh has begun, and cancels those that the current values no longer ask for.
+finish_decommissioning() {
+  local id leaving
+  leaving=$(read_state leaving)
+  for id in $leaving; do
+    if ((id < REPLICAS)); then
+      kcli broker resume "$id"
+    else
+      kcli broker decommission "$id" --if-exists --yes --timeout "${TIMEOUT_SECONDS}s"
+      say "broker $id is unregistered and has no replicas. Its claim is kept;" \
+        "to delete it: kubectl delete pvc --namespace $NAMESPACE data-$RELEASE-$id"
+    fi
+  done
+  write_state '{leaving: null}'
+}
+
+# The URL becomes fixed only when it works, so that a mistake in it can be corrected.
+record_bucket() {
+  local recorded
+  recorded=$(read_state tieredStorage.url)
+  [ "$BUCKET" != "$recorded" ] || return 0
+  kcli remote check || fail "tieredStorage: the brokers cannot use $BUCKET"
+  write_state '{"tieredStorage.url": env.BUCKET}'
+}
+
+# A password that still works is left alone, because replacing it would end the user's console sessions.
+create_users() {
+  local name mechanism password
+  scram_users | while read -r name mechanism; do
+    password=$(user_password "$name")
+    KCLI_COMMAND_CONFIG=$mounts/chart/client.properties KCLI_SASL_PASSWORD=$password kcli cluster id \
+      -b "${BROKERS//:9094/:9092}" -X "sasl.mechanism=$mechanism" -X "sasl.username=$name" &>/dev/null ||
+      kcli user create "$name" --mechanism "$mechanism" --replace --password-stdin --yes <<<"$password"
+  done
+}
+
+# A rollback restores the configs of an existing topic, but cannot take its partitions or replicas away.
+resources_to_apply() {
+  if [ "$action" = upgrade ]; then
+    cat "$mounts/chart/resources.json"
+  else
+    kcli topic list -o json | jq --slurpfile resources "$mounts/chart/resources.json" 'map(.name) as $existing
+      | $resources[0] | del(.topics[] | select(.name | IN($existing[])) | .partitions, .replicationFactor)'
+  fi
+}
+
+write_client_properties "$BROKERS"
+record_cluster
+if ((COMBINED_NODES == 0)); then wait_for_rollout "$RELEASE-controller"; fi
+wait_for_rollout "$RELEASE"
+finish_decommissioning
+record_bucket
+create_users
+resources_to_apply >/tmp/resources.json
+apply_resources /tmp/resources.json --yes

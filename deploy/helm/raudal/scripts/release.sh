@@ -1,0 +1,36 @@
+# shellcheck shell=bash source-path=SCRIPTDIR
+# What the hooks know about the release. The ConfigMap RELEASE-cluster-id describes the cluster on the volumes. Helm
+# does not own it, so it survives rollbacks and `helm uninstall`, as the claims do.
+source "${BASH_SOURCE[0]%/*}/properties.sh"
+
+state_name=$RELEASE-cluster-id
+state_path=api/v1/namespaces/$NAMESPACE/configmaps/$state_name
+
+read_state() { # KEY
+  api GET "$state_path" | jq -r --arg key "$1" '.data[$key] // empty'
+}
+
+# Merges an object into the ConfigMap's data. Server-side apply creates it, because RBAC cannot limit a POST to one name.
+write_state() { # JQ_ARGUMENT...
+  jq -n --arg name "$state_name" '{apiVersion: "v1", kind: "ConfigMap", metadata: {name: $name}}' >/tmp/empty.json
+  jq -n "$@" | jq '{data: .}' >/tmp/patch.json
+  api PATCH "$state_path?fieldManager=raudal" -H 'Content-Type: application/apply-patch+yaml' -d @/tmp/empty.json
+  api PATCH "$state_path" -H 'Content-Type: application/merge-patch+json' -d @/tmp/patch.json
+} >/dev/null
+
+stateful_set() { # NAME
+  api GET "apis/apps/v1/namespaces/$NAMESPACE/statefulsets/$1"
+}
+
+# Prints a line with the name and the SCRAM mechanism of each user.
+scram_users() {
+  jq -r '.[] | "\(.name) \(.mechanism // "SCRAM-SHA-512")"' "$mounts/chart/users.json"
+}
+
+user_password() { # NAME
+  read_password "$mounts/users/$1" "auth.users: $1"
+}
+
+apply_resources() { # FILE KCLI_OPTION...
+  kcli apply --file "$@" ${PRUNE:+--prune "$PRUNE"}
+}

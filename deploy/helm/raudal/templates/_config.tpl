@@ -1,0 +1,111 @@
+{{/* The files that all pods share. They must not depend on `replicas`, or scaling would restart every pod. */}}
+{{- define "raudal.nodeFiles" -}}
+{{- range $component, $_ := include "raudal.components" . | fromYaml }}
+{{ $component }}.properties: |
+  {{- include "raudal.serverProperties" (list $ $component) | trim | nindent 2 }}
+{{- end }}
+client.properties: |
+  security.protocol={{ include "raudal.securityProtocol" . }}
+  {{- if .Values.tls.enabled }}
+  ssl.truststore.type=PEM
+  ssl.truststore.location=/run/raudal/tls/ca.crt
+  {{- end }}
+{{ (.Files.Glob "scripts/{common,properties,configure}.sh").AsConfig }}
+{{- end }}
+
+{{/* The chart's keys, overridden by `config`. validate.yaml lists the keys that cannot be overridden. */}}
+{{- define "raudal.serverProperties" -}}
+{{- $ := first . }}
+{{- $keys := include "raudal.chartKeys" . | fromYaml }}
+{{- range $key, $value := $.Values.config }}
+  {{- if eq $key "http.allowed.hosts" }}
+    {{- $value = list (get $keys $key) $value | compact | join "," }}
+  {{- end }}
+  {{- if not (kindIs "invalid" $value) }}
+    {{- $_ := set $keys $key $value }}
+  {{- end }}
+{{- end }}
+{{- range $key, $value := $keys }}
+{{ $key }}={{ include "raudal.propertyValue" $value }}
+{{- end }}
+{{- end }}
+
+{{/* JSON's escapes are valid in a properties file, and JSON writes large numbers without an exponent. */}}
+{{- define "raudal.propertyValue" -}}
+{{ if hasPrefix " " (toString .) }}\{{ end }}{{ toRawJson . | trimPrefix `"` | trimSuffix `"` }}
+{{- end }}
+
+{{- define "raudal.chartKeys" -}}
+{{- $ := first . }}
+{{- $protocol := include "raudal.securityProtocol" $ }}
+{{- $scheme := include "raudal.httpScheme" $ }}
+log.dirs: /var/lib/raudal/data
+controller.quorum.voters: {{ include "raudal.voters" $ }}
+controller.listener.names: CONTROLLER
+listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }},EXTERNAL:{{ $protocol }}
+http.listeners: {{ $scheme }}://:9644
+default.replication.factor: {{ min 3 $.Values.controllers.replicas }}
+raudal.balance.mode: auto
+raudal.quorum.auto.replace.enable: true
+raudal.safe.shutdown.timeout.ms: {{ mul $.Values.safeShutdownSeconds 1000 }}
+
+{{- if eq (last .) "broker" }}
+inter.broker.listener.name: INTERNAL
+# A broker waits for the quorum instead of exiting, because Kubernetes delays each further restart.
+initial.broker.registration.timeout.ms: 86400000
+http.allowed.hosts: {{ include "raudal.serviceHosts" $ }}
+{{ if $.Values.schemaRegistry.enabled }}schema.registry.listeners: {{ $scheme }}://:8081{{ end }}
+{{ if $.Values.restProxy.enabled }}rest.proxy.listeners: {{ $scheme }}://:8082{{ end }}
+{{- end }}
+
+{{- with $.Values.tieredStorage.url }}
+raudal.remote.url: {{ quote . }}
+{{- end }}
+
+{{- if $.Values.tls.enabled }}
+ssl.keystore.location: /run/raudal/tls/tls.crt
+ssl.key.location: /run/raudal/tls/tls.key
+ssl.truststore.location: /run/raudal/tls/ca.crt
+{{- end }}
+
+{{- if $.Values.auth.enabled }}
+authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users: User:raudal-node{{ range $.Values.auth.superUsers }};User:{{ . }}{{ end }}
+sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
+sasl.mechanism.controller.protocol: PLAIN
+sasl.mechanism.inter.broker.protocol: PLAIN
+listener.name.controller.sasl.enabled.mechanisms: PLAIN
+listener.name.internal.sasl.enabled.mechanisms: PLAIN
+http.metrics.public: {{ $.Values.monitoring.podMonitor.enabled }}
+{{- end }}
+{{- end }}
+
+{{- define "raudal.voters" -}}
+{{- $dedicated := .Values.controllers.dedicated }}
+{{- $set := print .Release.Name (ternary "-controller" "" $dedicated) }}
+{{- range $index := until (int .Values.controllers.replicas) }}
+  {{- if $index }},{{ end }}
+  {{- add $index (ternary 1000 0 $dedicated) }}@{{ $set }}-{{ $index }}.{{ include "raudal.nodesDomain" $ }}:9093
+{{- end }}
+{{- end }}
+
+{{/* The values that scripts/pre-change.sh compares with those of the existing cluster. */}}
+{{- define "raudal.fixedValues" -}}
+{{- with .Values }}
+clusterDomain: {{ quote .clusterDomain }}
+controllers.replicas: {{ quote .controllers.replicas }}
+controllers.dedicated: {{ quote .controllers.dedicated }}
+tls.enabled: {{ quote .tls.enabled }}
+auth.enabled: {{ quote .auth.enabled }}
+auth.nodeSecret: {{ quote .auth.nodeSecret }}
+storage.size: {{ quote .storage.size }}
+storage.className: {{ quote .storage.className }}
+{{- if .controllers.dedicated }}
+controllers.storage.size: {{ quote .controllers.storage.size }}
+controllers.storage.className: {{ quote .controllers.storage.className }}
+{{- end }}
+{{- end }}
+{{- range list "offsets.topic" "transaction.state.log" "share.coordinator.state.topic" }}
+config.{{ . }}.num.partitions: {{ get $.Values.config (print . ".num.partitions") | default 50 | quote }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,52 @@
+{{- /* The chart's directory "monitoring" is a link to deploy/monitoring. `helm package` includes its files. */}}
+{{- $monitoring := .Values.monitoring }}
+
+{{- if $monitoring.podMonitor.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- include "raudal.metadata" (list $ "") | nindent 2 }}
+    {{- with $monitoring.podMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels: {{- include "raudal.selector" $ | nindent 6 }}
+  podMetricsEndpoints:
+    - port: http
+      interval: {{ $monitoring.podMonitor.interval }}
+      relabelings:
+        # The rules and dashboards expect one job for each cluster, with a name that begins with "raudal".
+        - {action: replace, targetLabel: job, replacement: raudal/{{ .Release.Namespace }}/{{ .Release.Name }}}
+        # Unlike its address, a pod's name survives a restart.
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+      {{- if .Values.tls.enabled }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ .Release.Name }}-0.{{ include "raudal.nodesDomain" . }}
+        ca: {secret: {name: {{ include "raudal.tlsSecret" . }}, key: ca.crt}}
+      {{- end }}
+{{- end }}
+
+{{- if $monitoring.rules.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "raudal.metadata" (list $ "") | nindent 2 }}
+    {{- with $monitoring.rules.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- .Files.Get "monitoring/rules.yml" | nindent 2 }}
+{{- end }}
+
+{{- if $monitoring.dashboards.enabled }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "raudal.metadata" (list $ "-dashboards") | nindent 2 }}
+    {{- with $monitoring.dashboards.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+data:
+  {{- range $path, $_ := .Files.Glob "monitoring/dashboards/*.json" }}
+  raudal-{{ base $path }}: {{ $.Files.Get $path | fromJson | toRawJson | quote }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,28 @@
+{{- $policy := .Values.networkPolicy }}
+{{- if $policy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "raudal.metadata" (list $ "") | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "raudal.selector" $ | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- include "raudal.selector" $ | nindent 14 }}
+        - podSelector:
+            matchLabels: {{- include "raudal.hookSelector" $ | nindent 14 }}
+    - ports: [{port: 9092}, {port: 8081}, {port: 8082}]
+      {{- with $policy.clients }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    - ports: [{port: 9644}]
+      {{- with $policy.http | default $policy.clients }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- if .Values.external.enabled }}
+    - ports: [{port: 9095}]
+    {{- end }}
+{{- end }}

@@ -1,0 +1,56 @@
+{{- $external := .Values.external }}
+{{- $hasNodePorts := and $external.enabled (eq $external.type "NodePort") }}
+{{- $readsServices := or $hasNodePorts (and $external.enabled (not $external.host)) }}
+{{- $readsNodes := or (and .Values.rack.nodeLabel (not .Values.rack.names)) (and $hasNodePorts (not $external.host)) }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "raudal.metadata" (list $ "") | nindent 2 }}
+  annotations: {{ toJson .Values.serviceAccount.annotations }}
+
+{{- if $readsServices }}
+---
+# The init container reads the address of its external Service.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- include "raudal.metadata" (list $ "") | nindent 2 }}
+rules:
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [get]
+    resourceNames:
+      {{- range until (int .Values.replicas) }}
+      - {{ $.Release.Name }}-{{ . }}-external
+      {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  {{- include "raudal.metadata" (list $ "") | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote .Release.Name }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ quote .Release.Name }}, namespace: {{ quote .Release.Namespace }}}
+{{- end }}
+
+{{- if $readsNodes }}
+{{- $name := printf "raudal:%s:%s" .Release.Namespace .Release.Name | quote }}
+---
+# The init container reads the zone and the address of its Kubernetes node.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name }}
+  labels: {{- include "raudal.selector" $ | nindent 4 }}
+rules:
+  - {apiGroups: [""], resources: [nodes], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $name }}
+  labels: {{- include "raudal.selector" $ | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ quote .Release.Name }}, namespace: {{ quote .Release.Namespace }}}
+{{- end }}

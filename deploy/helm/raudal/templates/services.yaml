@@ -1,0 +1,43 @@
+# Gives each pod its DNS name. Nodes must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "raudal.metadata" (list $ "-nodes") | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "raudal.selector" $ | nindent 4 }}
+  # The prefix tcp- keeps a service mesh from treating replication as HTTP/2.
+  ports:
+    - {name: tcp-client, port: 9092}
+    - {name: tcp-controller, port: 9093}
+    - {name: tcp-internal, port: 9094}
+---
+# Clients bootstrap here, and then connect to the pods' own names.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "raudal.metadata" (list $ "") | nindent 2 }}
+spec:
+  selector:
+    {{- include "raudal.selector" $ | nindent 4 }}
+    app.kubernetes.io/component: broker
+  ports:
+    - {name: tcp-client, port: 9092}
+
+{{- range $name, $port := include "raudal.httpServices" . | fromYaml }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "raudal.metadata" (list $ (print "-" $name)) | nindent 2 }}
+spec:
+  # A console session or a REST consumer exists on only one broker.
+  sessionAffinity: ClientIP
+  selector:
+    {{- include "raudal.selector" $ | nindent 4 }}
+    app.kubernetes.io/component: broker
+  ports:
+    - {name: {{ include "raudal.httpScheme" $ | lower }}, port: {{ $port }}}
+{{- end }}

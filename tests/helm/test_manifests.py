@@ -1,0 +1,94 @@
+"""What Helm renders, and which values it refuses."""
+
+import json
+import pathlib
+import re
+import tempfile
+import unittest
+
+import yaml
+from chart import CHART, EXAMPLES, ROOT, HelmError, helm, render, template
+
+EVERYTHING = {}
+for example in "tls-scram", "cert-manager", "dedicated-controllers", "external-load-balancer", "bucket", "monitoring":
+    EVERYTHING |= EXAMPLES[example]
+
+# Values, and what the error must mention.
+REFUSED = {
+    "replicaCount: 3": "replicaCount",
+    "tls: {enable: true}": "enable",
+    "controllers: {replicas: 2}": "controllers/replicas",
+    "replicas: 2": "at least controllers.replicas",
+    "{replicas: 2, controllers: {dedicated: true}}": "default.replication.factor",
+    "prune: [topics]": "prune",
+    "topics: [{name: a, partitons: 3}]": "partitons",
+    "topics: [{name: a, replicationFactor: 4}]": "replicationFactor of topic a",
+    "config: {log.dirs: /tmp}": "log.dirs cannot be set",
+    "config: {'log.dirs ': /tmp}": "log.dirs ",
+    "config: {node.id: 7}": "node.id cannot be set",
+    "config: {min.insync.replicas: 2}": "set it in brokerConfigs",
+    "config: {log.retention.ms: 9223372036854775807}": "log.retention.ms",
+    "{config: {log.retention.hours: 1}, brokerConfigs: {log.retention.ms: 1d}}": "overridden by brokerConfigs",
+    "extraEnv: [{name: KAFKA_LOG_DIRS, value: /tmp}]": "KAFKA_LOG_DIRS",
+    "extraVolumeMounts: [{name: a, mountPath: /var/lib/raudal/data}]": "would hide the data",
+    "tls: {secretName: a}": "need tls.enabled",
+    "auth: {users: [{name: a, secretName: a}]}": "need auth.enabled",
+    "auth: {enabled: true}": "needs auth.nodeSecret",
+    "external: {enabled: true, host: example.com}": "must contain {id}",
+}
+
+
+class ManifestTests(unittest.TestCase):
+    def test_helm_lint_passes(self):
+        helm("lint", "--strict", CHART)
+        helm("lint", "--strict", CHART, "--values", "-", stdin=json.dumps(EVERYTHING))
+
+    def test_the_chart_has_the_version_of_the_workspace(self):
+        chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+        version = re.search(r'^version = "(.*)"', (ROOT / "Cargo.toml").read_text(), re.MULTILINE)[1]
+        self.assertEqual([chart["version"], chart["appVersion"]], [version, version])
+
+    def test_wrong_values_are_refused_by_name(self):
+        for values, message in REFUSED.items():
+            with self.subTest(values), self.assertRaisesRegex(HelmError, re.escape(message)):
+                template("---\n" + values)
+
+    def test_a_second_rendering_from_the_package_is_identical(self):
+        with tempfile.TemporaryDirectory() as directory:
+            helm("package", CHART, "--destination", directory)
+            (package,) = pathlib.Path(directory).iterdir()
+            self.assertEqual(template(json.dumps(EVERYTHING), chart=package), template(json.dumps(EVERYTHING)))
+
+    def test_config_restarts_pods_but_replicas_and_topics_do_not(self):
+        def pods(changes):
+            manifests = render(EVERYTHING | changes)
+            return [manifests[f"StatefulSet/{name}"]["spec"]["template"] for name in ("kafka", "kafka-controller")]
+
+        self.assertEqual(pods({}), pods({"replicas": 3, "topics": [], "brokerConfigs": {"min.insync.replicas": 2}}))
+        self.assertNotEqual(pods({}), pods({"config": {"num.partitions": 2}}))
+
+    def test_a_release_name_that_yaml_would_read_as_a_boolean_stays_text(self):
+        self.assertNotRegex(template(json.dumps(EVERYTHING), "off"), r"(: |- |\[)off(\n|, |}|\])")
+
+    def test_roles_name_their_objects_and_the_cluster_role_is_optional(self):
+        manifests = render({"rack": {"nodeLabel": ""}, "external": {"enabled": True}})
+        self.assertEqual({name for name in manifests if "Role/" in name}, {"Role/kafka", "Role/kafka-hooks"})
+        for rule in manifests["Role/kafka"]["rules"] + manifests["Role/kafka-hooks"]["rules"]:
+            self.assertTrue(rule["resourceNames"])
+
+    def test_spreading_over_hosts_keeps_the_anti_affinity_of_the_values(self):
+        key = "requiredDuringSchedulingIgnoredDuringExecution"
+        values = {"spread": {"hosts": "required"}, "affinity": {"podAntiAffinity": {key: [{"topologyKey": "row"}]}}}
+        terms = render(values)["StatefulSet/kafka"]["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"][key]
+        self.assertEqual([term["topologyKey"] for term in terms], ["row", "kubernetes.io/hostname"])
+
+    def test_openshift_can_choose_the_user(self):
+        self.assertNotRegex(template("podSecurityContext: {runAsUser: null, fsGroup: null}"), "runAsUser:|fsGroup:")
+
+    def test_rules_and_dashboards_are_those_of_deploy_monitoring(self):
+        manifests, source = render(EVERYTHING), ROOT / "deploy/monitoring"
+        self.assertEqual(manifests["PrometheusRule/kafka"]["spec"], yaml.safe_load((source / "rules.yml").read_text()))
+        self.assertEqual(
+            {name: json.loads(text) for name, text in manifests["ConfigMap/kafka-dashboards"]["data"].items()},
+            {f"raudal-{path.name}": json.loads(path.read_text()) for path in source.glob("dashboards/*")},
+        )

@@ -1,0 +1,120 @@
+"""The init container, and the hook before a change while no broker is reachable."""
+
+import pathlib
+import tempfile
+import unittest
+
+from chart import EXAMPLES, render
+from pod import LocalPod, ScriptError
+
+PRE_UPGRADE, PRE_ROLLBACK = "Job/kafka-pre-upgrade", "Job/kafka-pre-rollback"
+
+
+class PodTestCase(unittest.TestCase):
+    def setUp(self):
+        self.pod = LocalPod(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))
+
+
+class InitContainerTests(PodTestCase):
+    def setUp(self):
+        super().setUp()
+        self.schedule("zone-a")
+        status = {"loadBalancer": {"ingress": [{"ip": "2001:db8::1"}]}}
+        self.pod.add_object("services/kafka-0-external", {"spec": {"ports": [{"nodePort": 30091}]}, "status": status})
+
+    def schedule(self, zone):
+        addresses = [{"type": "InternalIP", "address": "10.0.0.1"}, {"type": "ExternalIP", "address": "192.0.2.1"}]
+        labels = {"topology.kubernetes.io/zone": zone}
+        self.pod.add_object("nodes/worker", {"metadata": {"labels": labels}, "status": {"addresses": addresses}})
+
+    def test_the_configuration_of_every_example_passes_check_config(self):
+        self.pod.add_secrets()
+        secured = EXAMPLES["tls-scram"] | EXAMPLES["dedicated-controllers"] | EXAMPLES["external-node-port"]
+        secured |= {"schemaRegistry": {"enabled": True}, "restProxy": {"enabled": True}}
+        for example, values in (EXAMPLES | {"secured": secured}).items():
+            manifests = render(values)
+            for name in manifests:
+                if name.startswith("StatefulSet/"):
+                    with self.subTest(example, workload=name):
+                        self.pod.configure(manifests, name)
+
+    def test_only_the_first_brokers_are_controllers(self):
+        roles = [self.pod.configure(render({"replicas": 4}), index=index)["process.roles"] for index in (2, 3)]
+        self.assertEqual(roles, ["broker,controller", "broker"])
+
+    def test_a_volume_keeps_its_rack(self):
+        for zone in "zone-a", "zone-b":
+            self.schedule(zone)
+            self.assertEqual(self.pod.configure(render({}))["broker.rack"], "zone-a")
+
+    def test_named_racks_are_assigned_in_turn(self):
+        self.assertEqual(self.pod.configure(render({"rack": {"names": ["a", "b"]}}), index=3)["broker.rack"], "b")
+
+    def test_a_broker_advertises_its_external_address(self):
+        for example, address in {
+            "gke": "[2001:db8::1]:9095",
+            "external-load-balancer": "kafka-0.example.com:9095",
+            "external-node-port": "192.0.2.1:30091",
+        }.items():
+            properties = self.pod.configure(render(EXAMPLES[example]))
+            self.assertIn(f"EXTERNAL://{address}", properties["advertised.listeners"])
+
+    def test_config_values_stay_text(self):
+        cases = {
+            "log.retention.bytes": (1_000_000_000_000, "1000000000000"),
+            "raudal.quorum.auto.replace.enable": (False, "false"),
+            "delegation.token.secret.key": (' $(a) {{b}} \\ ñ\nc="d"', r"\ $(a) {{b}} \\ ñ\nc=\"d\""),
+        }
+        properties = self.pod.configure(render({"config": {key: value for key, (value, _) in cases.items()}}))
+        for key, (_, text) in cases.items():
+            self.assertEqual(properties[key], text)
+
+
+class PreChangeHookTests(PodTestCase):
+    def install(self, values):
+        self.pod.add_object("statefulsets/kafka", render(values)["StatefulSet/kafka"])
+
+    def assert_refused(self, values, message, job=PRE_UPGRADE):
+        with self.assertRaisesRegex(ScriptError, message):
+            self.pod.run(render(values), job)
+
+    def test_an_unreachable_cluster_can_be_upgraded_and_rolled_back(self):
+        self.install({})
+        for job in PRE_UPGRADE, PRE_ROLLBACK:
+            self.pod.run(render(EXAMPLES["bucket"]), job)
+
+    def test_an_unreachable_cluster_cannot_shrink(self):
+        self.install({"replicas": 4})
+        for job in PRE_UPGRADE, PRE_ROLLBACK:
+            self.assert_refused({}, "decommission broker 3", job)
+
+    def test_fixed_values_cannot_change(self):
+        self.install({})
+        self.assert_refused(EXAMPLES["dedicated-controllers"], "controllers.dedicated from")
+        self.assert_refused(EXAMPLES["single-node"], "controllers.replicas from.*storage.size from")
+        self.assert_refused(EXAMPLES["tls-scram"], "auth.enabled from.*tls.enabled from", PRE_ROLLBACK)
+
+    def test_a_reinstall_must_match_the_recorded_cluster(self):
+        for key, value in {"replicas": "4", "controllers.replicas": "1", "tieredStorage.url": "s3://old"}.items():
+            self.pod.add_object("configmaps/kafka-cluster-id", {"data": {key: value}})
+            self.assert_refused({}, f"error: .*{key}")
+
+    def test_a_config_key_that_would_not_act_is_refused_by_name(self):
+        for key, value in {"num.partitons": 3, "num.partitions": "many", "num.io.threads": 8}.items():
+            self.assert_refused({"config": {key: value}}, key)
+
+    def test_an_invalid_quota_is_refused(self):
+        self.assert_refused({"quotas": [{"user": "a", "limits": {"producer_byte_rate": "fast"}}]}, "fast")
+
+    def test_a_missing_or_malformed_secret_is_named(self):
+        self.assert_refused(EXAMPLES["tls-scram"], "tls.secretName")
+        self.pod.add_secrets()
+        self.pod.run(render(EXAMPLES["tls-scram"]), PRE_UPGRADE)
+        (self.pod.root / "run/raudal/auth/password").unlink()
+        self.assert_refused(EXAMPLES["tls-scram"], "auth.nodeSecret")
+        self.pod.write("run/raudal/users/billing", "two\nlines")
+        self.assert_refused(EXAMPLES["tls-scram"], "auth.users: billing")
+
+    def test_config_is_validated_before_cert_manager_has_issued_a_certificate(self):
+        self.pod.run(render(EXAMPLES["cert-manager"]), PRE_UPGRADE)
+        self.assert_refused(EXAMPLES["cert-manager"] | {"config": {"num.partitons": 3}}, "num.partitons")
