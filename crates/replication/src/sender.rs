@@ -100,6 +100,8 @@ pub struct ReplicationSender<P, R> {
     /// Record bytes sent since the connection was opened.
     sent_bytes: u64,
     consumed_bytes: u64,
+    /// The value of `sent_bytes` after the last throttled append.
+    throttled_end: u64,
     /// The partition whose records are being read from disk.
     reading: Option<u32>,
     /// Until this time, a quota delays reads for the partitions in `data`.
@@ -126,6 +128,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             failures: BTreeMap::new(),
             sent_bytes: 0,
             consumed_bytes: 0,
+            throttled_end: 0,
             reading: None,
             held_back_until: None,
             restarts: FollowerRestarts::new(),
@@ -503,6 +506,13 @@ impl<P: Clone, R> ReplicationSender<P, R> {
                 continue;
             };
             let rate = led.throttled_rate(&carried.partition);
+            // The follower's quota delays everything behind a throttled append, even the last records of a replica
+            // that has just joined the ISR. The window of throttled records is therefore one second's worth.
+            let bytes_in_flight = self.throttled_end.saturating_sub(self.consumed_bytes);
+            if rate.is_some_and(|rate| bytes_in_flight >= rate.max(1)) {
+                self.data.push_back(handle);
+                continue;
+            }
             if let Some(pause) = rate.and_then(|_| led.held_back(&carried.partition)) {
                 self.held_back_until = Some(now + pause);
                 self.data.push_back(handle);
@@ -544,6 +554,11 @@ impl<P: Clone, R> ReplicationSender<P, R> {
                 let (end, has_more) = (records.end_offset, records.has_more);
                 let item = self.append(handle, records);
                 self.control.push_back(item);
+                if let Some(carried) = self.carried.get(&handle)
+                    && led.throttled_rate(&carried.partition).is_some()
+                {
+                    self.throttled_end = self.sent_bytes;
+                }
                 if has_more {
                     self.queue(handle);
                 } else if let Some(carried) = self.carried.get_mut(&handle) {
@@ -585,16 +600,4 @@ fn next_look(
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_becomes_due_while_nobody_looks_is_not_forgotten() {
-        let before = Duration::from_secs(1);
-        let now = before + Duration::from_micros(1);
-        assert_eq!(next_look([before].into_iter(), None, now), Some(before));
-        assert_eq!(next_look([].into_iter(), Some(before), now), None);
-        let due = now + IDLE_DELAY;
-        assert_eq!(next_look([].into_iter(), Some(due), now), Some(due));
-    }
-}
+mod tests;
