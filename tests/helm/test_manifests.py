@@ -27,8 +27,11 @@ REFUSED = {
     "config: {'log.dirs ': /tmp}": "log.dirs ",
     "config: {node.id: 7}": "node.id cannot be set",
     "config: {min.insync.replicas: 2}": "set it in brokerConfigs",
-    "config: {log.retention.ms: 9223372036854775807}": "log.retention.ms",
-    "{config: {log.retention.hours: 1}, brokerConfigs: {log.retention.ms: 1d}}": "overridden by brokerConfigs",
+    "config: {log.roll.ms: 9223372036854775807}": "log.roll.ms",
+    "config: {log.retention.hours: 1000}": "log.retention.hours cannot be set",
+    "tieredStorage: {url: 'file:///tmp/bucket'}": "persistent volume",
+    "controllers: {storage: {size: 100Gi}}": "need controllers.dedicated",
+    "{config: {log.roll.hours: 1}, brokerConfigs: {log.roll.ms: 1d}}": "overridden by brokerConfigs",
     "extraEnv: [{name: KAFKA_LOG_DIRS, value: /tmp}]": "KAFKA_LOG_DIRS",
     "extraVolumeMounts: [{name: a, mountPath: /var/lib/raudal/data}]": "would hide the data",
     "tls: {secretName: a}": "need tls.enabled",
@@ -72,9 +75,10 @@ class ManifestTests(unittest.TestCase):
 
     def test_roles_name_their_objects_and_the_cluster_role_is_optional(self):
         manifests = render({"rack": {"nodeLabel": ""}, "external": {"enabled": True}})
-        self.assertEqual({name for name in manifests if "Role/" in name}, {"Role/kafka", "Role/kafka-hooks"})
-        for rule in manifests["Role/kafka"]["rules"] + manifests["Role/kafka-hooks"]["rules"]:
-            self.assertTrue(rule["resourceNames"])
+        rules = [rule for name, role in manifests.items() if "Role/" in name for rule in role["rules"]]
+        resources = {resource for rule in rules for resource in rule["resources"]}
+        self.assertEqual(resources, {"configmaps", "jobs", "pods", "services", "statefulsets"})
+        self.assertTrue(all(rule["resourceNames"] for rule in rules))
 
     def test_spreading_over_hosts_keeps_the_anti_affinity_of_the_values(self):
         key = "requiredDuringSchedulingIgnoredDuringExecution"

@@ -61,7 +61,7 @@ class InitContainerTests(PodTestCase):
 
     def test_config_values_stay_text(self):
         cases = {
-            "log.retention.bytes": (1_000_000_000_000, "1000000000000"),
+            "raudal.events.retention.bytes": (1_000_000_000_000, "1000000000000"),
             "raudal.quorum.auto.replace.enable": (False, "false"),
             "delegation.token.secret.key": (' $(a) {{b}} \\ ñ\nc="d"', r"\ $(a) {{b}} \\ ñ\nc=\"d\""),
         }
@@ -87,6 +87,30 @@ class PreChangeHookTests(PodTestCase):
         self.install({"replicas": 4})
         for job in PRE_UPGRADE, PRE_ROLLBACK:
             self.assert_refused({}, "decommission broker 3", job)
+
+    def test_brokers_that_kubectl_scale_has_stopped_still_need_decommissioning(self):
+        self.install({})
+        self.pod.add_object("configmaps/kafka-cluster-id", {"data": {"replicas": "4"}})
+        self.assert_refused({}, "decommission broker 3")
+
+    def test_a_rollout_may_begin_with_an_unready_pod_but_not_overtake_one(self):
+        def set_readiness(*pods):
+            for index, is_ready in enumerate(pods):
+                condition = {"type": "Ready", "status": str(is_ready)}
+                self.pod.add_object(f"pods/kafka-{index}", {"status": {"conditions": [condition]}})
+
+        self.install({})
+        restart = {"image": {"tag": "next"}, "hooks": {"timeoutSeconds": 1}}
+        set_readiness(True, True, False)
+        self.pod.run(render(restart), PRE_ROLLBACK)
+        set_readiness(True, False, True)
+        self.assert_refused(restart, "pod kafka-1 is not ready")
+        for values in {"replicas": 4}, restart | {"updateStrategy": "OnDelete"}:
+            self.pod.run(render(values), PRE_UPGRADE)
+
+    def test_a_rollout_is_refused_if_new_pods_could_not_reach_the_ready_brokers(self):
+        self.pod.add_object("statefulsets/kafka", render({})["StatefulSet/kafka"] | {"status": {"readyReplicas": 3}})
+        self.assert_refused(EXAMPLES["bucket"], "cannot connect to them")
 
     def test_fixed_values_cannot_change(self):
         self.install({})

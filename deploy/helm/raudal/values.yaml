@@ -42,7 +42,7 @@ controllers:
   replicas: 3
   # Whether the controllers have their own pods. Otherwise the first brokers are also controllers. Fixed.
   dedicated: false
-  # The remaining values apply to dedicated controllers.
+  # The remaining values apply only to dedicated controllers.
   resources:
     requests:
       cpu: 250m
@@ -179,7 +179,10 @@ monitoring:
 # quorum below its majority.
 safeShutdownSeconds: 300
 
-# The pause between two pods of a rolling update, in which DNS caches learn the new address of the first.
+# With OnDelete, a pod gets new values only when you delete it. Use it to repair one unready pod before the others stop.
+updateStrategy: RollingUpdate
+
+# The minimum time from a pod's start until it is ready, so that DNS caches learn its address before the next pod stops.
 minReadySeconds: 30
 
 # Allows the eviction of one broker and one dedicated controller at a time.

@@ -5,18 +5,15 @@
 source "${0%/*}/release.sh"
 action=${1:?usage: post-change.sh upgrade|rollback}
 
-cluster_id() { kcli cluster id --timeout 5s 2>/dev/null; }
-
-# From now on, pods with empty volumes wait for this cluster instead of creating another one.
 record_cluster() {
   local id recorded
   recorded=$(read_state clusterId)
   id=$(wait_for "a broker${recorded:+ of cluster $recorded, which ConfigMap $state_name names}" cluster_id)
   [ "${recorded:-$id}" = "$id" ] || fail "the brokers belong to cluster $id, but ConfigMap $state_name names $recorded"
+  record_cluster_id "$id"
   # The storage values are fixed only for as long as the StatefulSet exists.
-  write_state --arg id "$id" --slurpfile fixed "$mounts/chart/fixed.json" '
-    ($fixed[0] | with_entries(select(.key | contains("storage.") | not)))
-    + {clusterId: $id, autoCreateCluster: "false", replicas: env.REPLICAS}'
+  write_state --slurpfile fixed "$mounts/chart/fixed.json" '
+    ($fixed[0] | with_entries(select(.key | contains("storage.") | not))) + {replicas: env.REPLICAS}'
 }
 
 is_rolled_out() { # STATEFUL_SET
@@ -53,25 +50,35 @@ record_bucket() {
   write_state '{"tieredStorage.url": env.BUCKET}'
 }
 
+can_authenticate() { # NAME MECHANISM PASSWORD
+  local module=org.apache.kafka.common.security.scram.ScramLoginModule
+  KCLI_COMMAND_CONFIG=$mounts/chart/client.properties KCLI_SASL_MECHANISM=$2 \
+    KCLI_SASL_JAAS_CONFIG="$module required username=\"$1\" password=$(jq -R . <<<"$3");" \
+    kcli cluster id --bootstrap-server "${BROKERS//:9094/:9092}" &>/dev/null
+}
+
 # A password that still works is left alone, because replacing it would end the user's console sessions.
 create_users() {
   local name mechanism password
   scram_users | while read -r name mechanism; do
     password=$(user_password "$name")
-    KCLI_COMMAND_CONFIG=$mounts/chart/client.properties KCLI_SASL_PASSWORD=$password kcli cluster id \
-      -b "${BROKERS//:9094/:9092}" -X "sasl.mechanism=$mechanism" -X "sasl.username=$name" &>/dev/null ||
+    can_authenticate "$name" "$mechanism" "$password" ||
       kcli user create "$name" --mechanism "$mechanism" --replace --password-stdin --yes <<<"$password"
   done
 }
 
-# A rollback restores the configs of an existing topic, but cannot take its partitions or replicas away.
+# A rollback cannot take partitions away, and must not delete records by restoring a shorter retention.
 resources_to_apply() {
   if [ "$action" = upgrade ]; then
     cat "$mounts/chart/resources.json"
-  else
-    kcli topic list -o json | jq --slurpfile resources "$mounts/chart/resources.json" 'map(.name) as $existing
-      | $resources[0] | del(.topics[] | select(.name | IN($existing[])) | .partitions, .replicationFactor)'
+    return
   fi
+  say "a rollback keeps the current partition counts, retention, cleanup policy, compaction and tiering"
+  kcli topic list -o json | jq --slurpfile resources "$mounts/chart/resources.json" '
+    def harmless: . // {} | with_entries(select(.key | test("retention|cleanup|compaction|^remote") | not));
+    map(.name) as $existing | $resources[0]
+    | .brokerConfigs |= harmless
+    | .topics |= map(if .name | IN($existing[]) then {name, configs: (.configs | harmless)} else . end)'
 }
 
 write_client_properties "$BROKERS"

@@ -39,7 +39,8 @@ check_config() { # COMPONENT
   if [[ $CERT_MANAGER == true && ! -s $mounts/tls/tls.crt ]]; then
     sed -i '/^listener.security.protocol.map=/s/SSL/PLAINTEXT/g; s|=HTTPS://|=HTTP://|; /^[^=]*ssl\./d' "$file"
   fi
-  raudal check-config --strict "$file" | tee /tmp/report
+  # Errors go to standard error. The warnings in the report would bury them in Helm's output.
+  raudal check-config --strict "$file" >/tmp/report
   [ "$1" = broker ] || return 0
   ignored=$(sed -n 's/^note: \([^:]*\): No effect.*/\1/p' /tmp/report | tr -s ', ' '\n' | configured_keys)
   [ -z "$ignored" ] || fail "config: remove $ignored, which would have no effect"
@@ -67,6 +68,40 @@ check_resources() {
   fi
 }
 
+# Prints the first unready pod, if a ready one has a higher index.
+overtaken_pod() { # STATEFUL_SET REPLICAS
+  local index
+  for ((index = 0; index < $2; index++)); do api GET "api/v1/namespaces/$NAMESPACE/pods/$1-$index"; done |
+    jq -rs --arg set "$1" '
+      map(.metadata.deletionTimestamp == null and any(.status.conditions[]?; .type == "Ready" and .status == "True"))
+      | select(. != (sort | reverse)) | "\($set)-\(index(false))"'
+}
+
+# A rolling update begins with the highest index, and does not wait for unready pods with a lower one.
+check_rollout() { # STATEFUL_SET REPLICAS POD_CHECKSUM
+  local current pod deadline=$((SECONDS + (TIMEOUT_SECONDS < 240 ? TIMEOUT_SECONDS / 2 : 120)))
+  current=$(stateful_set "$1" | jq -r '.metadata.annotations["raudal/pod-checksum"] // empty')
+  [ "${current:-$3}" != "$3" ] || return 0
+  while true; do
+    pod=$(overtaken_pod "$1" "$2")
+    [ -n "$pod" ] || break
+    ((SECONDS < deadline)) || fail "pod $pod is not ready, and this $action would stop a second pod." \
+      "If the new values repair it, upgrade with updateStrategy=OnDelete, and delete $pod first"
+    sleep 5
+  done
+  if jq -e '.status.readyReplicas > 0 and .status.readyReplicas == .spec.replicas' <<<"$brokers" >/dev/null; then
+    kcli cluster id >/dev/null || fail "the brokers are ready, but a pod with the new values cannot connect to them." \
+      "Check the Secrets of tls and auth, or upgrade with updateStrategy=OnDelete and delete the pods yourself"
+  fi
+}
+
+# With --wait, Helm skips post-change.sh if the first start takes too long.
+record_missed_cluster_id() {
+  local id
+  id=$(read_state clusterId)
+  if [[ -z $id && $brokers != null ]] && id=$(cluster_id); then record_cluster_id "$id"; fi
+}
+
 # A Job continues after Helm has timed out, and would then act on outdated values.
 stop_earlier_hooks() {
   local hook
@@ -77,10 +112,11 @@ stop_earlier_hooks() {
 }
 
 empty_removed_brokers() {
-  local current earlier removed
-  current=$(jq -r '.spec.replicas // empty' <<<"$brokers")
-  [ -n "$current" ] || current=$(read_state replicas)
-  ((${current:-0} > REPLICAS)) || return 0
+  local recorded current earlier removed
+  # After `helm uninstall` or `kubectl scale`, the cluster has more brokers than pods.
+  recorded=$(read_state replicas)
+  current=$(jq --argjson recorded "${recorded:-0}" '[.spec.replicas, $recorded] | max' <<<"$brokers")
+  ((current > REPLICAS)) || return 0
 
   mapfile -t removed < <(seq "$REPLICAS" $((current - 1)))
   kcli cluster id >/dev/null ||
@@ -97,9 +133,12 @@ brokers=$(stateful_set "$RELEASE")
 check_fixed_values
 check_secrets
 write_client_properties "$BROKERS"
+record_missed_cluster_id
 check_config broker
 if ((COMBINED_NODES == 0)); then check_config controller; fi
 # Without its certificate, kcli would report a usage error.
 if [[ $action == upgrade && ($TLS == false || -s $mounts/tls/ca.crt) ]]; then check_resources; fi
+jq -r '.[] | "\(.name) \(.replicas) \(.checksum)"' "$mounts/chart/rollouts.json" |
+  while read -r name replicas checksum; do check_rollout "$name" "$replicas" "$checksum"; done
 stop_earlier_hooks
 empty_removed_brokers

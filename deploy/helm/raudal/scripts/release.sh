@@ -18,6 +18,13 @@ write_state() { # JQ_ARGUMENT...
   api PATCH "$state_path" -H 'Content-Type: application/merge-patch+json' -d @/tmp/patch.json
 } >/dev/null
 
+cluster_id() { kcli cluster id --timeout 5s 2>/dev/null; }
+
+# From now on, pods with empty volumes wait for this cluster instead of creating another one.
+record_cluster_id() { # ID
+  write_state --arg id "$1" '{clusterId: $id, autoCreateCluster: "false"}'
+}
+
 stateful_set() { # NAME
   api GET "apis/apps/v1/namespaces/$NAMESPACE/statefulsets/$1"
 }

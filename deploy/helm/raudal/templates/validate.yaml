@@ -14,6 +14,8 @@
 'raudal\.remote\.url|remote\.log\.storage\.system\.enable|rsm\.config\..*': use tieredStorage
 'raudal\.safe\.shutdown\.timeout\.ms|controlled\.shutdown\.enable': use safeShutdownSeconds
 'raudal\.auto\.create\.cluster\.enable': the chart turns it off after the first start
+'log\.retention\.(ms|minutes|hours|bytes)|log\.cleanup\.policy': >-
+  set log.retention.ms, log.retention.bytes or log.cleanup.policy in brokerConfigs, where a rollback does not revert them
 'min\.insync\.replicas': set it in brokerConfigs, because only a new cluster reads it from server.properties
 {{- end }}
 
@@ -39,12 +41,23 @@
     {{- fail (printf "extraEnv: %s would override server.properties; use config" .name) }}
   {{- end }}
 {{- end }}
+{{- $bucket := .tieredStorage.url }}
+{{- $isBucketDurable := not (hasPrefix "file:" $bucket) }}
 {{- range .extraVolumeMounts }}
+  {{- $isBucketDurable = or $isBucketDurable (hasPrefix (print "file://" (clean .mountPath) "/") (print $bucket "/")) }}
   {{- if hasPrefix "/var/lib/raudal/" (print (clean .mountPath) "/") }}
     {{- fail (printf "extraVolumeMounts: %s would hide the data on the pod's volume" .mountPath) }}
   {{- end }}
 {{- end }}
+{{- if not $isBucketDurable }}
+  {{- fail "tieredStorage.url: a directory must be on a shared, persistent volume in extraVolumeMounts" }}
+{{- end }}
 
+{{- with .controllers }}
+  {{- if and (not .dedicated) (or .nodeSelector .tolerations .affinity .storage.className (ne .storage.size "5Gi")) }}
+    {{- fail "the storage and scheduling values under controllers need controllers.dedicated; use the top-level ones" }}
+  {{- end }}
+{{- end }}
 {{- if and (not .controllers.dedicated) (lt (int .replicas) (int .controllers.replicas)) }}
   {{- fail "replicas must be at least controllers.replicas. For a new single node, set both to 1" }}
 {{- end }}
@@ -60,6 +73,9 @@
 
 {{- if and (not .tls.enabled) (or .tls.secretName .tls.certManager.issuerRef) }}
   {{- fail "tls.secretName and tls.certManager need tls.enabled" }}
+{{- end }}
+{{- if and .tls.certManager.extraDnsNames (not .tls.certManager.issuerRef) }}
+  {{- fail "tls.certManager.extraDnsNames needs tls.certManager.issuerRef" }}
 {{- end }}
 {{- if and (not .auth.enabled) (or .auth.nodeSecret .auth.users .auth.superUsers .acls (has "acls" .prune)) }}
   {{- fail "auth.nodeSecret, auth.users, auth.superUsers and acls need auth.enabled" }}

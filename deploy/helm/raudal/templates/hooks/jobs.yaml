@@ -25,7 +25,7 @@ spec:
     spec:
       {{- include "raudal.podDefaults" $ | nindent 6 }}
       {{- include "raudal.scheduling" $.Values | nindent 6 }}
-      serviceAccountName: {{ $.Release.Name }}-hooks
+      serviceAccountName: {{ $.Release.Name }}-{{ $phase }}-change
       restartPolicy: Never
       containers:
         - name: hook
@@ -56,7 +56,7 @@ spec:
             {{- with $.Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       # Optional Secrets let pre-change.sh name a missing one. Otherwise its pod would stay pending.
       volumes:
-        {{- include "raudal.volumes" (list $ "-hooks" (eq $phase "pre")) | nindent 8 }}
+        {{- include "raudal.volumes" (list $ (printf "-%s-change" $phase) (eq $phase "pre")) | nindent 8 }}
         {{- include "raudal.apiVolume" $ | nindent 8 }}
         {{- with $.Values.auth.users }}
         - name: users
