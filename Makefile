@@ -18,6 +18,7 @@ MIRROR ?= kills migrate adopt
 PACKAGES ?=
 SEED ?= 1
 FROM ?=
+FILTER ?=
 # For tests: two for each processor, see .config/nextest.toml.
 PLACES ?= $(shell expr 2 '*' $$(getconf _NPROCESSORS_ONLN))
 
@@ -138,6 +139,14 @@ installed: quick ## packages, the service, containers, the course on two VMs, an
 	tests/slides/run target/quick
 	tests/gcp/run
 	tests/hosts/run
+
+.PHONY: helm
+helm: quick ## the Helm chart without a cluster: helm lint, the schema and the rendered manifests
+	tests/helm/run target/quick
+
+.PHONY: kubernetes
+kubernetes: quick ## the Helm chart with real pods under load; FILTER=journey (root, Debian, micromamba; tests/kubernetes/README.md)
+	tests/kubernetes/run target/quick $(FILTER)
 
 .PHONY: watched
 watched: quick ## the console in Chromium, dashboards and alerts in Prometheus (Node 20, Debian or Ubuntu)
