@@ -61,9 +61,6 @@ const COMPRESSOR_THREADS_MAX: usize = 8;
 /// How many jobs may wait for them: one for each of 50,000 consumers that find the page cache empty after a reboot.
 const WORKER_JOBS_MAX: usize = 65_536;
 
-/// The memory for records in responses that clients have not read yet.
-const UNSENT_BYTES_MAX: usize = 64 * 1024 * 1024;
-
 /// How long a fetch session is safe from being pushed out. Kafka's, not configurable there either.
 const SESSION_EVICT_AFTER: Duration = Duration::from_mins(2);
 
@@ -222,6 +219,8 @@ impl BrokerState {
             topic_listings: TopicListingCache::default(),
             client_workers: WorkerPool::new("reader", threads_max, WORKER_JOBS_MAX),
             quotas: ClientQuotaManager::new(&options.config.quotas),
+            response_budget: ResponseBudget::new(options.config.memory.response_bytes),
+            replication: ReplicationState::new(options.config.memory.replication_bytes),
             config: options.config,
             sync_queues: SyncQueues::new(&options.log_dirs, &options.clock),
             log_dirs: options.log_dirs,
@@ -237,8 +236,6 @@ impl BrokerState {
                 evict_after: SESSION_EVICT_AFTER,
             }),
             timers: PerThread::new(|| Arc::new(Purgatory::new())),
-            response_budget: ResponseBudget::new(UNSENT_BYTES_MAX),
-            replication: ReplicationState::new(),
             directory_moves: DirectoryMoveQueue::default(),
             disk_space: Arc::new(disk_space),
             events,

@@ -36,9 +36,14 @@ pub(crate) const KEYS: &[&str] = &[
     "log.cleaner.threads",
 ];
 
-/// The effective settings.
+/// The effective settings. `default_dedupe_bytes` applies if no layer sets `log.cleaner.dedupe.buffer.size`.
 #[must_use]
-pub fn effective(layers: &ConfigLayers<'_>) -> CleanerConfig {
+pub fn effective(layers: &ConfigLayers<'_>, default_dedupe_bytes: usize) -> CleanerConfig {
+    const DEDUPE_BYTES: &str = "log.cleaner.dedupe.buffer.size";
+    let is_dedupe_set = [layers.broker, layers.cluster, layers.file]
+        .into_iter()
+        .flatten()
+        .any(|layer| layer(DEDUPE_BYTES).is_some());
     let read = Reader { layers };
     let unsigned = |name| u64::try_from(read.whole(name)).unwrap_or(0);
     let size = |name| usize::try_from(read.whole(name)).unwrap_or(0);
@@ -49,7 +54,11 @@ pub fn effective(layers: &ConfigLayers<'_>) -> CleanerConfig {
         ),
         threads: size("log.cleaner.threads"),
         backoff: Duration::from_millis(unsigned("log.cleaner.backoff.ms")),
-        dedupe_buffer_bytes: unsigned("log.cleaner.dedupe.buffer.size"),
+        dedupe_buffer_bytes: if is_dedupe_set {
+            unsigned(DEDUPE_BYTES)
+        } else {
+            default_dedupe_bytes as u64
+        },
         dedupe_buffer_load_factor: read.fraction("log.cleaner.io.buffer.load.factor"),
         io_buffer_bytes: size("log.cleaner.io.buffer.size"),
         io_bytes_per_second_max: read.fraction("log.cleaner.io.max.bytes.per.second"),
@@ -81,13 +90,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn defaults_are_kafkas() {
-        let config = effective(&ConfigLayers::default());
+    fn defaults_are_kafkas_except_for_the_dedupe_buffer() {
+        let config = effective(&ConfigLayers::default(), 32 << 20);
         let expected = CleanerConfig {
             enable: true,
             threads: 1,
             backoff: Duration::from_secs(15),
-            dedupe_buffer_bytes: 128 << 20,
+            dedupe_buffer_bytes: 32 << 20,
             dedupe_buffer_load_factor: 0.9,
             io_buffer_bytes: 512 << 10,
             io_bytes_per_second_max: f64::MAX,
@@ -100,6 +109,7 @@ mod tests {
         let broker = |name: &str| (name == "log.cleaner.threads").then_some("many");
         let cluster = |name: &str| match name {
             "log.cleaner.threads" => Some("3"),
+            "log.cleaner.dedupe.buffer.size" => Some("134217728"),
             "log.cleaner.io.max.bytes.per.second" => Some("1e6"),
             _ => None,
         };
@@ -108,12 +118,16 @@ mod tests {
             "log.cleaner.enable" => Some("false"),
             _ => None,
         };
-        let config = effective(&ConfigLayers {
-            resource: None,
-            broker: Some(&broker),
-            cluster: Some(&cluster),
-            file: Some(&file),
-        });
+        let config = effective(
+            &ConfigLayers {
+                resource: None,
+                broker: Some(&broker),
+                cluster: Some(&cluster),
+                file: Some(&file),
+            },
+            32 << 20,
+        );
+        assert_eq!(config.dedupe_buffer_bytes, 128 << 20);
         assert!(!config.enable && config.threads == 3);
         assert!((config.io_bytes_per_second_max - 1e6).abs() < 1.0);
     }

@@ -332,6 +332,7 @@ mod tests {
             ["raudal.", "http.", "schema.registry.", "rest.proxy."]
                 .iter()
                 .any(|it| name.starts_with(it))
+                || name == "ssl.key.location"
         };
         let kafkas = entries.iter().filter(|entry| !is_ours(&entry.name));
         assert_eq!(kafkas.count(), 350);

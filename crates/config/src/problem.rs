@@ -72,6 +72,8 @@ pub struct StartupWarning {
     pub key: String,
     /// The message, with a remedy if there is one.
     pub message: String,
+    /// Whether the setting is ignored because its key is unknown or its value is invalid.
+    pub(crate) is_invalid_setting: bool,
 }
 
 impl StartupWarning {
@@ -79,6 +81,14 @@ impl StartupWarning {
         Self {
             key: key.to_owned(),
             message: message.into(),
+            is_invalid_setting: false,
+        }
+    }
+
+    pub(crate) fn invalid(key: &str, message: impl Into<String>) -> Self {
+        Self {
+            is_invalid_setting: true,
+            ..Self::new(key, message)
         }
     }
 }

@@ -54,7 +54,7 @@ pub(crate) const PLAIN_USERS: &str = "plain.sasl.jaas.config";
 
 /// Why any other security key is rejected at run time.
 pub(crate) const ONLY_THESE: &str = "Only a listener's ssl.keystore.*, ssl.truststore.*, \
-     ssl.key.password and plain.sasl.jaas.config can be updated at run time, with the listener \
+     ssl.key.* and plain.sasl.jaas.config can be updated at run time, with the listener \
      name in lower case. Set this key in server.properties, and restart the node.";
 
 /// Whether the key is one of the [`tls::KEYS`] that describe a keystore or a truststore.
@@ -189,6 +189,6 @@ mod tests {
                 applied_count += usize::from(is_stored(false));
             }
         }
-        assert_eq!(applied_count, 11);
+        assert_eq!(applied_count, 12);
     }
 }

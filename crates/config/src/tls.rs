@@ -9,6 +9,7 @@ pub const KEYS: &[&str] = &[
     "ssl.client.auth",
     "ssl.enabled.protocols",
     "ssl.endpoint.identification.algorithm",
+    "ssl.key.location",
     "ssl.key.password",
     "ssl.keystore.certificate.chain",
     "ssl.keystore.key",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use config::server::quorum_lines;
+use config::server::{ServerConfig, quorum_lines};
 
 use crate::args::CheckConfigArgs;
 use crate::failure::FatalError;
@@ -12,6 +12,9 @@ use crate::settings;
 /// Reads the configuration and prints the warnings that a start would log.
 pub(crate) fn run(args: &CheckConfigArgs) -> Result<(), FatalError> {
     let config = settings::load(Some(&args.file), &args.overrides.overrides)?;
+    if args.strict {
+        reject_invalid_settings(&config)?;
+    }
     settings::check_certificates(&config)?;
     crate::otel::receiver(&config)?;
     let mirror = crate::embedded_mirror::settings(&config)?;
@@ -46,4 +49,19 @@ pub(crate) fn run(args: &CheckConfigArgs) -> Result<(), FatalError> {
     }
     say(&verdict);
     Ok(())
+}
+
+fn reject_invalid_settings(config: &ServerConfig) -> Result<(), FatalError> {
+    let invalid: Vec<String> = config
+        .invalid_settings()
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    if invalid.is_empty() {
+        return Ok(());
+    }
+    Err(FatalError::Config(format!(
+        "{}\n--strict rejects these settings: correct or remove them",
+        invalid.join("\n")
+    )))
 }

@@ -1,12 +1,14 @@
-//! Settings that depend on the machine: open files and threads.
+//! Settings that depend on the machine: open files, memory and threads.
 
 use std::io;
 use std::num::NonZero;
 
-use config::server::ServerConfig;
+use config::server::{BrokerMemoryBudgets, ServerConfig};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime::Runtime;
-use tracing::warn;
+use tracing::{info, warn};
+
+use crate::cgroup;
 
 /// A broker with many partitions and clients has this many files and sockets open.
 const FEW_FILES: u64 = 65_536;
@@ -34,6 +36,26 @@ pub(crate) fn raise_open_files() {
             "the open file limit is low; raise LimitNOFILE or ulimit -Hn for production"
         );
     }
+}
+
+/// Applies the cgroup's memory limit to a broker's budgets, and logs them.
+pub(crate) fn size_memory_budgets(config: &mut ServerConfig) {
+    if !config.roles.broker {
+        return;
+    }
+    let cgroup_limit_bytes = cgroup::memory_limit_bytes();
+    let budgets = BrokerMemoryBudgets::new(&config.properties, cgroup_limit_bytes);
+    config.memory = budgets;
+    info!(
+        memory_mib = budgets.memory_bytes.map(|bytes| bytes >> 20),
+        cgroup_limit_mib = cgroup_limit_bytes.map(|bytes| bytes >> 20),
+        requests_mib = budgets.request_bytes >> 20,
+        responses_mib = budgets.response_bytes >> 20,
+        replication_mib = budgets.replication_bytes >> 20,
+        cleaner_mib = budgets.dedupe_buffer_bytes >> 20,
+        remote_cache_mib = budgets.remote_cache_bytes >> 20,
+        "memory budgets"
+    );
 }
 
 /// With up to this many processors, one thread serves requests faster than one thread per processor.

@@ -7,6 +7,7 @@ mod add_scram;
 mod adopt;
 mod args;
 mod backup;
+mod cgroup;
 mod check_config;
 mod cluster_id;
 mod controller_runtime;
@@ -29,6 +30,7 @@ mod settings;
 mod signals;
 mod socket;
 mod supervisor;
+mod termination_log;
 mod voter_check;
 mod voter_join;
 
@@ -60,6 +62,7 @@ fn main() -> ExitCode {
     let code = match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
+            termination_log::write(&failure.to_string());
             logging::report(&failure.for_operator());
             ExitCode::from(&failure)
         }
@@ -70,12 +73,13 @@ fn main() -> ExitCode {
 
 /// Runs the node until it is asked to stop.
 fn run(cli: &RaudalArgs, clock: types::SystemClock) -> Result<(), FatalError> {
-    let config = settings::load(cli.run.file.as_deref(), &cli.run.overrides.overrides)?;
+    let mut config = settings::load(cli.run.file.as_deref(), &cli.run.overrides.overrides)?;
     settings::check_certificates(&config)?;
     let no_threads = |error| FatalError::Other(format!("cannot start threads: {error}"));
     let loggers =
         logging::start(cli.run.log_format, Arc::new(clock.clone())).map_err(no_threads)?;
     machine::raise_open_files();
+    machine::size_memory_budgets(&mut config);
     let runtime = machine::start_request_threads(&config).map_err(no_threads)?;
     runtime.block_on(node::run(config, clock, loggers))
 }

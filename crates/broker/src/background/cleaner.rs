@@ -105,7 +105,9 @@ impl Shared {
 
     fn config(&self) -> CleanerConfig {
         let image = self.state.image();
-        self.state.with_broker_layers(&image, cleaner::effective)
+        let dedupe_bytes = self.state.config.memory.dedupe_buffer_bytes;
+        self.state
+            .with_broker_layers(&image, |layers| cleaner::effective(layers, dedupe_bytes))
     }
 }
 

@@ -144,7 +144,7 @@ pub(crate) fn serve_all(
 fn limits(config: &ServerConfig) -> ListenerLimits {
     let sockets = &config.sockets;
     let ours = ListenerLimits::default();
-    // Negative numbers say "no limit", which here means our own; of queued bytes 0 does as well.
+    // Negative numbers say "no limit", which here means our own.
     let or_ours = |configured: i64, ours: usize| usize::try_from(configured).unwrap_or(ours);
     ListenerLimits {
         max_frame_bytes: or_ours(
@@ -153,10 +153,7 @@ fn limits(config: &ServerConfig) -> ListenerLimits {
         ),
         // -1 is the system's choice here, as in Kafka.
         send_buffer_bytes: usize::try_from(sockets.socket_send_buffer_bytes).ok(),
-        max_listener_bytes: match sockets.queued_max_request_bytes {
-            0 => ours.max_listener_bytes,
-            bytes => or_ours(bytes, ours.max_listener_bytes),
-        },
+        max_listener_bytes: config.memory.request_bytes,
         idle: sockets.connections_max_idle,
         drain: DRAIN,
         ..ours

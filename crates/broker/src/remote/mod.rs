@@ -60,7 +60,10 @@ impl RemoteLogManager {
             scheduler: ArchiveScheduler::new(Arc::clone(&options.clock)),
             backup: parking_lot::Mutex::default(),
             proposals: proposals::TieredProposalQueue::new(),
-            reader: read::RemoteLogReader::new(&options.config, config.cache_bytes),
+            reader: read::RemoteLogReader::new(
+                &options.config,
+                options.config.memory.remote_cache_bytes,
+            ),
             config: config.clone(),
             bucket,
         }))

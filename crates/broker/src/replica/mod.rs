@@ -46,9 +46,6 @@ pub(crate) use peers::ChangedPartitions;
 pub(crate) use receiver::receive;
 pub(crate) use sender::send_to_followers;
 
-/// Bytes of recent appends that all partitions keep for their followers.
-const TAIL_BYTES_MAX: usize = 64 << 20;
-
 /// The state that the replication tasks of a broker share.
 #[derive(Debug)]
 pub(crate) struct ReplicationState {
@@ -64,12 +61,13 @@ pub(crate) struct ReplicationState {
 }
 
 impl ReplicationState {
-    pub(crate) fn new() -> Self {
+    /// `tail_bytes` limits the recent appends that all partitions keep for their followers.
+    pub(crate) fn new(tail_bytes: usize) -> Self {
         Self {
             peers: FollowerPeers::default(),
             isr: IsrQueue::default(),
             directories: DirectoryQueue::default(),
-            tail_budget: TailBudget::new(TAIL_BYTES_MAX),
+            tail_budget: TailBudget::new(tail_bytes),
             leader_throttle: ReplicationQuotaManager::of_leader(),
             follower_throttle: ReplicationQuotaManager::of_follower(),
             move_inflow: AtomicU64::new(0),

@@ -47,8 +47,6 @@ pub struct RemoteStorageConfig {
     pub purge_delay: Duration,
     /// `raudal.remote.backup.interval.ms`.
     pub backup_interval: Duration,
-    /// `raudal.remote.cache.bytes`.
-    pub cache_bytes: usize,
     /// The keys from which `bucket` was read.
     bucket_keys: BTreeSet<String>,
 }
@@ -114,7 +112,6 @@ impl RemoteStorageConfig {
         let reader = BrokerConfigReader::new(properties);
         let retry_backoff: Duration = reader.read("remote.log.manager.task.retry.backoff.ms");
         let retry_backoff_max = reader.read("remote.log.manager.task.retry.backoff.max.ms");
-        let cache_bytes: i64 = reader.read("raudal.remote.cache.bytes");
         Self {
             bucket,
             task_interval: reader.read("remote.log.manager.task.interval.ms"),
@@ -124,7 +121,6 @@ impl RemoteStorageConfig {
             delete_delay: reader.read("raudal.remote.delete.delay.ms"),
             purge_delay: reader.read("raudal.remote.purge.delay.ms"),
             backup_interval: reader.read("raudal.remote.backup.interval.ms"),
-            cache_bytes: usize::try_from(cache_bytes).unwrap_or(usize::MAX),
             bucket_keys,
         }
     }

@@ -9,6 +9,7 @@ use types::NodeId;
 use super::http::HttpConfig;
 use super::listen::{self, CONTROLLER_NAMES};
 use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
+use super::memory::BrokerMemoryBudgets;
 use super::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};
 use super::quorum::{BOOTSTRAP, QuorumVoters, VOTERS};
 use super::roles::{ProcessRoles, ROLES};
@@ -111,6 +112,7 @@ pub(super) fn build(
         metadata_log_dir,
         topics: Topics::read(&properties),
         sockets: Sockets::read(&properties),
+        memory: BrokerMemoryBudgets::new(&properties, None),
         sessions: Sessions::read(&properties),
         elections: Elections::read(&properties),
         quotas: Quotas::read(&properties),

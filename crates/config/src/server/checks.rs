@@ -158,7 +158,8 @@ impl KeyCheckResults {
             Err(ConfigError::UnknownKey { .. }) if is_fragment(name, text) => {
                 let message = "a line is neither a comment nor KEY=VALUE, and is ignored; check \
                      whether the previous line should end with a backslash";
-                self.warnings.push(StartupWarning::new("[hidden]", message));
+                self.warnings
+                    .push(StartupWarning::invalid("[hidden]", message));
             }
             Err(ConfigError::UnknownKey { .. }) if remote::is_plugin_key(properties, name) => {}
             Err(ConfigError::UnknownKey { .. }) => self.unknown(name, variable),
@@ -166,7 +167,7 @@ impl KeyCheckResults {
                 if of_listener.is_some() || was_ignored(name) =>
             {
                 let message = format!("{value}: {reason}; the invalid value is ignored");
-                self.warnings.push(StartupWarning::new(name, message));
+                self.warnings.push(StartupWarning::invalid(name, message));
             }
             Err(ConfigError::Value { value, reason, .. }) => {
                 let remedy = remedy_for(name);
@@ -175,7 +176,7 @@ impl KeyCheckResults {
             }
             Err(other) => self
                 .warnings
-                .push(StartupWarning::new(name, other.to_string())),
+                .push(StartupWarning::invalid(name, other.to_string())),
         }
     }
 
@@ -190,18 +191,19 @@ impl KeyCheckResults {
                  is ignored; retype the key",
                 u32::from(hidden)
             );
-            self.warnings.push(StartupWarning::new(meant, message));
+            self.warnings.push(StartupWarning::invalid(meant, message));
             return;
         }
         if let Some((_, newer)) = REPLACED.iter().find(|(older, _)| *older == name) {
             let message = format!("is ignored: it was replaced by {newer}");
             self.warnings
-                .push(StartupWarning::new(variable.unwrap_or(name), message));
+                .push(StartupWarning::invalid(variable.unwrap_or(name), message));
             return;
         }
         if let Some(variable) = variable {
             let message = format!("maps to {name}, which is not a known key, and is ignored");
-            self.warnings.push(StartupWarning::new(variable, message));
+            self.warnings
+                .push(StartupWarning::invalid(variable, message));
             return;
         }
         let message = if GONE.contains(&name) {
@@ -211,7 +213,7 @@ impl KeyCheckResults {
         } else {
             "is not a known key and is ignored".to_owned()
         };
-        self.warnings.push(StartupWarning::new(name, message));
+        self.warnings.push(StartupWarning::invalid(name, message));
     }
 }
 

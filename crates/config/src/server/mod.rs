@@ -14,6 +14,7 @@ mod implausible;
 mod likely_mistake;
 mod listen;
 mod listeners;
+mod memory;
 pub(crate) mod missing_quorum;
 mod node_logins;
 mod quorum;
@@ -31,11 +32,12 @@ use security::acl::AuthorizerConfig;
 use types::NodeId;
 
 use crate::docs::why_ignored_in_file;
+use crate::key::ConfigKeyScope;
 use crate::otel::OtlpExportConfig;
 use crate::properties::Properties;
 use crate::remote::{self, RemoteStorageConfig};
 use crate::sasl::{self, SaslServerConfig};
-use crate::{listener_prefix, tls};
+use crate::{listener_prefix, security_keys, table, tls};
 use node_logins::{TO_BROKERS, TO_CONTROLLERS};
 use secrets::ResolvedSecrets;
 
@@ -48,6 +50,7 @@ pub use http::HttpConfig;
 pub(crate) use implausible::why_implausible;
 pub use likely_mistake::likely_mistake;
 pub use listeners::{AdvertisedListener, ListenerConfig, ListenerProtocol, NodeListeners};
+pub use memory::BrokerMemoryBudgets;
 pub use missing_quorum::quorum_lines;
 pub use node_logins::NodeLogin;
 pub use quorum::{ConfiguredVoter, QuorumVoters};
@@ -96,6 +99,8 @@ pub struct ServerConfig {
     pub topics: Topics,
     /// Sockets and connections.
     pub sockets: Sockets,
+    /// The sizes of buffers and caches. [`ServerConfig::new`] assumes that the cgroup has no limit.
+    pub memory: BrokerMemoryBudgets,
     /// Heartbeats and sessions of brokers.
     pub sessions: Sessions,
     /// Leader elections while no broker starts or stops.
@@ -196,6 +201,23 @@ impl ServerConfig {
                     matches!(&servers[..], [only] if self.listeners.are_controllers_at(only))
                 }
             }
+    }
+
+    /// The settings that the node ignores because their key is unknown or their value is invalid.
+    #[must_use]
+    pub fn invalid_settings(&self) -> Vec<StartupWarning> {
+        let unknown_listener_keys = self.properties.iter().filter_map(|(name, _)| {
+            let (_, key) = listener_prefix::split(name)?;
+            let known = table::key(ConfigKeyScope::Broker, security_keys::unprefixed(key));
+            known
+                .is_none()
+                .then(|| StartupWarning::invalid(name, "is not a known key and is ignored"))
+        });
+        let warnings = self
+            .warnings
+            .iter()
+            .filter(|warning| warning.is_invalid_setting);
+        warnings.cloned().chain(unknown_listener_keys).collect()
     }
 
     /// Why a key in this node's file has no effect, if it is known and has none.

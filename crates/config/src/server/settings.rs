@@ -66,8 +66,6 @@ settings! {
         socket_send_buffer_bytes: i32 = "socket.send.buffer.bytes",
         /// Connections that are idle for longer are closed.
         connections_max_idle: Duration = "connections.max.idle.ms",
-        /// Bytes of requests that were read but not answered; -1 means no limit.
-        queued_max_request_bytes: i64 = "queued.max.request.bytes",
         /// How long a request to another node may take.
         request_timeout: Duration = "request.timeout.ms",
         /// Threads that serve connections and requests; 0 means that the number of processors decides.
@@ -372,5 +370,11 @@ settings! {
         controller_quorum_election_timeout: Duration = "controller.quorum.election.timeout.ms",
         /// Whether controllers with empty metadata directories may create a new cluster.
         auto_create_cluster_enable: bool = "raudal.auto.create.cluster.enable",
+        /// Whether a voter that has lost its metadata directory rejoins the quorum automatically.
+        quorum_auto_replace_enable: bool = "raudal.quorum.auto.replace.enable",
+        /// How long the former directory must have been out of contact before it is replaced.
+        quorum_auto_replace_delay: Duration = "raudal.quorum.auto.replace.delay.ms",
+        /// How long a node waits after SIGTERM for the controller's permission to stop; zero disables the wait.
+        safe_shutdown_timeout: Duration = "raudal.safe.shutdown.timeout.ms",
     }
 }

@@ -115,6 +115,7 @@ fn configure(
         let reason = "is not set, and a listener with TLS needs a certificate";
         return Err(TlsConfigError::new("ssl.keystore.location", reason));
     };
+    keystore.check_key_file(bytes)?;
     let key = keystore.certified_key(bytes, &settings.provider)?;
     let builder = ServerConfig::builder_with_provider(Arc::clone(&settings.provider))
         .with_protocol_versions(&settings.versions)
@@ -184,6 +185,52 @@ mod tests {
         assert!(!Arc::ptr_eq(&first, &config()));
         std::fs::remove_file(&file).expect("removed");
         assert!(acceptor.refresh().is_err());
+    }
+
+    #[test]
+    fn ssl_key_location_is_rejected_by_name_if_it_contradicts_the_keystore() {
+        let authority = Authority::new("ca");
+        let (certificate, key) = authority.issue("localhost");
+        let dir = tempfile::tempdir().expect("a folder");
+        let write = |name: &str, contents: &[u8]| {
+            let path = dir.path().join(name);
+            std::fs::write(&path, contents).expect("written");
+            path.display().to_string()
+        };
+        let chain = write("tls.crt", certificate.as_bytes());
+        let own_key = write("tls.key", key.as_bytes());
+        let other_key = write("other.key", authority.issue("localhost").1.as_bytes());
+        let both = write("both.pem", format!("{key}{certificate}").as_bytes());
+        let jks = write("old.jks", b"\xfe\xed\xfe\xed\0\0\0\x02");
+        let open = |keystore: &str, key_file: &str| {
+            ReloadingTlsAcceptor::new(settings(&[
+                ("ssl.keystore.location", keystore),
+                ("ssl.key.location", key_file),
+            ]))
+        };
+        open(&chain, &own_key).expect("separate files");
+        open(&both, &both).expect("the same file");
+        open(&both, "").expect("an empty value");
+        let inline = settings(&[
+            ("ssl.keystore.certificate.chain", &certificate),
+            ("ssl.keystore.key", &key),
+            ("ssl.key.location", &own_key),
+        ]);
+        for (opened, reason) in [
+            (open(&chain, ""), "has no private key: add it"),
+            (open(&chain, &chain), "has no private key in PEM"),
+            (open(&chain, "/no/such"), "cannot be read"),
+            (open(&chain, &other_key), "does not match"),
+            (open(&both, &other_key), "contains another private key"),
+            (open(&jks, &own_key), "is not a PEM file"),
+            (ReloadingTlsAcceptor::new(inline), "ssl.keystore.key is set"),
+        ] {
+            let error = opened.expect_err(reason).to_string();
+            assert!(
+                error.contains(reason) && error.contains("ssl.key.location"),
+                "{error}"
+            );
+        }
     }
 
     #[test]

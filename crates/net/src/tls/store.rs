@@ -32,7 +32,7 @@ pub(super) struct CertificateStore {
     format: Option<Format>,
     password: Option<String>,
     key_password: Option<String>,
-    /// A PEM file with the key, where librdkafka's `ssl.key.location` keeps it apart from the certificates.
+    /// A PEM file with the key, if `ssl.key.location` keeps it apart from the certificates.
     key_file: Option<PathBuf>,
 }
 
@@ -91,8 +91,9 @@ impl CertificateStore {
                 ..store
             })),
             (None, Some(_)) => Err(TlsConfigError::new(
-                "ssl.certificate.location",
-                "is required when ssl.key.location is set",
+                "ssl.key.location",
+                "requires the certificate file: set ssl.keystore.location (in a client, \
+                 ssl.certificate.location is an alias)",
             )),
             (None, None) => Ok(None),
         }
@@ -157,6 +158,31 @@ impl CertificateStore {
         Ok(contents)
     }
 
+    /// Checks that `ssl.key.location`, if it is set, is the source of the only private key in these contents.
+    pub(super) fn check_key_file(&self, contents: &[u8]) -> Result<(), TlsConfigError> {
+        let Some(path) = &self.key_file else {
+            return Ok(());
+        };
+        let invalid = |reason: String| Err(TlsConfigError::new("ssl.key.location", reason));
+        let text = String::from_utf8_lossy(contents);
+        // Every second piece lies between a BEGIN and an END marker. Both settings may name the same file.
+        let keys: Vec<&str> = text.split("PRIVATE KEY-----").skip(1).step_by(2).collect();
+        let conflict = if matches!(self.location, StoreLocation::Value { .. }) {
+            "ssl.keystore.key is set as well"
+        } else if self.format(contents)? != Format::Pem {
+            "ssl.keystore.location is not a PEM file"
+        } else if keys.iter().any(|key| Some(key) != keys.first()) {
+            "ssl.keystore.location contains another private key"
+        } else if keys.is_empty() {
+            return invalid(format!("{} has no private key in PEM", path.display()));
+        } else {
+            return Ok(());
+        };
+        invalid(format!(
+            "{conflict}: remove ssl.key.location, or set it to an empty value for this listener"
+        ))
+    }
+
     /// What this end presents in a handshake.
     pub(super) fn certified_key(
         &self,
@@ -170,7 +196,11 @@ impl CertificateStore {
         // rustls would compare them itself, but it cannot parse X.509 version 1.
         let certified = chain.first().and_then(public_key);
         if certified.is_none() || certified != key.public_key() {
-            return Err(self.invalid("has a private key that does not match its first certificate"));
+            return Err(self.invalid(if self.key_file.is_some() {
+                "has a first certificate that does not match the key in ssl.key.location"
+            } else {
+                "has a private key that does not match its first certificate"
+            }));
         }
         Ok(CertifiedKey::new(chain, key).into())
     }
@@ -181,7 +211,9 @@ impl CertificateStore {
             Format::Pem => {
                 let password = self.key_password.as_deref();
                 let pem = PemSections::read(contents, password).map_err(|why| self.invalid(why))?;
-                let key = pem.key.ok_or_else(|| self.invalid("has no private key"))?;
+                let key = pem.key.ok_or_else(|| {
+                    self.invalid("has no private key: add it, or set ssl.key.location")
+                })?;
                 if pem.certificates.is_empty() {
                     return Err(self.invalid("has no certificate"));
                 }

@@ -225,3 +225,28 @@ fn large_batches_arrive_intact_and_stalled_readers_use_no_response_memory() {
     // Without regions, the records are copied and must count.
     assert_eq!(sample.ends_with(" 0"), has_regions(dir.path()), "{sample}");
 }
+
+#[test]
+fn a_batch_larger_than_every_memory_budget_is_produced_and_fetched() {
+    let (_dir, server, http) = lone("raudal.memory.bytes=268435456\nmessage.max.bytes=30000000");
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let page = runtime.block_on(http.get("/metrics")).text();
+    let limits: Vec<usize> = page
+        .lines()
+        .filter(|line| line.starts_with("raudal_memory_budget_limit_bytes{"))
+        .filter_map(|line| line.rsplit(' ').next()?.parse().ok())
+        .collect();
+    assert!(
+        limits.len() >= 3 && limits.iter().all(|bytes| *bytes <= 16 << 20),
+        "{limits:?}"
+    );
+
+    let client = Client::connect(server.port());
+    assert_eq!(client.create_topic(TOPIC, 1), 0);
+    let value = "x".repeat(20 << 20);
+    for offset in 0..2 {
+        client.produce(TOPIC, &[value.as_str()]).expect("appended");
+        let records = fetch(&client, offset, READ_UNCOMMITTED).records;
+        assert!(records.expect("records").to_bytes().len() > value.len());
+    }
+}

@@ -118,3 +118,31 @@ fn a_value_that_another_one_outvotes_is_named() {
     assert!(server.log.iter().any(is_named), "{:?}", server.log);
     assert_eq!(server.stop(), 0);
 }
+
+#[test]
+fn check_config_fails_for_ignored_settings_only_with_strict() {
+    let dir = TempDir::new().expect("a folder");
+    // A key without effect and a warning about a valid setting pass.
+    let file = write(
+        dir.path(),
+        "num.io.threads=8\nqueued.max.request.bytes=1000\nlistener.name.other.scram-sha-512.sasl.jaas.config=x\n",
+    );
+    let output = run(dir.path(), &["check-config", "--strict", file]);
+    assert!(output.status.success(), "{output:?}");
+    for key in [
+        "log.retension.ms",
+        "listener.name.plaintext.max.conections",
+        "raudal.balance.mode",
+        "reserved.broker.max.id",
+    ] {
+        let file = write(dir.path(), &format!("{key}=1\n"));
+        assert!(
+            run(dir.path(), &["check-config", file]).status.success(),
+            "{key}"
+        );
+        let output = run(dir.path(), &["check-config", "--strict", file]);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(3), "{key}");
+        assert!(error.contains(key), "{error}");
+    }
+}

@@ -2,6 +2,7 @@
 
 mod load;
 mod node;
+mod tls_secret;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
