@@ -87,6 +87,7 @@ check_rollout() { # STATEFUL_SET REPLICAS POD_CHECKSUM
     [ -n "$pod" ] || break
     ((SECONDS < deadline)) || fail "pod $pod is not ready, and this $action would stop a second pod." \
       "If the new values repair it, upgrade with updateStrategy=OnDelete, and delete $pod first"
+    say "waiting for pod $pod to become ready"
     sleep 5
   done
   if jq -e '.status.readyReplicas > 0 and .status.readyReplicas == .spec.replicas' <<<"$brokers" >/dev/null; then
