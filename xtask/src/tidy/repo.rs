@@ -46,8 +46,9 @@ impl Repo {
             "git",
             &["ls-files", "--cached", "--others", "--exclude-standard"],
         )?;
-        let exists = |file: &&str| root.join(file).try_exists().unwrap_or(false);
-        let files = listed.lines().filter(exists).map(str::to_owned).collect();
+        // Git also lists deleted files, and symbolic links to directories.
+        let is_file = |file: &&str| root.join(file).is_file();
+        let files = listed.lines().filter(is_file).map(str::to_owned).collect();
         Ok(Self {
             root,
             packages,
