@@ -1,9 +1,11 @@
 //! The HTTP listeners. They are bound first, so that they can report the node's state during a long
 //! startup.
 
+mod settlement;
+
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use broker::{Broker, BrokerLiveness, BrokerStage};
 use bytes::Bytes;
@@ -26,8 +28,10 @@ use web::{AppState, BrokerListener, HttpSite, NodeReadiness};
 
 use crate::failure::{FatalError, listen_remedy};
 use crate::inter_node::tls;
+use crate::quorum::VoterWait;
 use crate::socket::bind;
 use crate::supervisor::SystemdSupervisor;
+use settlement::SettlementLatch;
 
 /// The listeners of a running node. Dropping this closes them.
 pub(crate) struct HttpListeners {
@@ -49,6 +53,8 @@ struct Shown {
     runtime: Handle,
     /// Held for a clone.
     phase: Mutex<Phase>,
+    /// Set before the phase becomes `Started`.
+    settlement: OnceLock<SettlementLatch>,
 }
 
 #[derive(Clone, Debug)]
@@ -73,6 +79,7 @@ impl HttpListeners {
             supervisor: supervisor.clone(),
             runtime: Handle::current(),
             phase: Mutex::new(Phase::Starting),
+            settlement: OnceLock::new(),
         });
         let app = AppState::new(Arc::clone(config), clock, shown.clone());
         let mut http = Self {
@@ -138,7 +145,9 @@ impl HttpListeners {
     }
 
     /// The node serves.
-    pub(crate) fn started(&self, broker: Option<&Broker>) {
+    pub(crate) fn started(&self, broker: Option<&Broker>, voter_wait: VoterWait) {
+        let latch = || SettlementLatch::new(self.shown.config.node_id, voter_wait);
+        self.shown.settlement.get_or_init(latch);
         let broker = broker.map(|it| (it.liveness(), it.addresses().to_vec()));
         *self.shown.phase.lock() = Phase::Started(broker);
     }
@@ -230,6 +239,21 @@ impl web::NodeProcess for Shown {
             }
         };
         NodeReadiness::Not { stage, reason }
+    }
+
+    fn settlement(&self) -> NodeReadiness {
+        let readiness = self.readiness();
+        let latch = self
+            .settlement
+            .get()
+            .filter(|_| readiness == NodeReadiness::Ready);
+        match latch.and_then(|latch| latch.waits_for(self.signs().as_ref())) {
+            Some(reason) => NodeReadiness::Not {
+                stage: "catchingUp",
+                reason,
+            },
+            None => readiness,
+        }
     }
 
     fn broker_listeners(&self) -> Vec<BrokerListener> {

@@ -2,10 +2,11 @@
 //!
 //! ```text
 //! start   HTTP answered ─► directories locked ─► controller ─► broker registers ─► clients served
-//! stop    mirror ─► broker hands over, closes its logs ─► controller ─► directories unlocked
+//! stop    mirror ─► shutdown permit ─► broker hands over, closes its logs ─► controller ─► directories unlocked
 //! ```
 
 mod boot_wait;
+mod safe_shutdown;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,8 +17,10 @@ use broker::{
 };
 use config::server::ServerConfig;
 use metrics::{MetricsRegistry, MetricsSource};
+use rpc::{ShutdownRequest, ShutdownVerdict};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout_at};
 use tracing::{info, warn};
 use types::{Clock, ErrorCode, SystemClock};
 
@@ -89,7 +92,7 @@ async fn run_for(
             return Ok(());
         }
     };
-    http.started(node.broker.as_ref());
+    http.started(node.broker.as_ref(), node.quorum.voter_wait());
     node.log_started(&config, &http, clock.monotonic());
     node.log_news(&config).await;
     let (mut mirror, quorum) = (None, node.quorum.client());
@@ -104,7 +107,7 @@ async fn run_for(
     let watching = node
         .watchdog()
         .start(supervisor.clone(), node.status(supervisor));
-    let outcome = tokio::select! {
+    let mut outcome = tokio::select! {
         name = signals.next() => {
             info!(signal = name, "stopping");
             Ok(())
@@ -117,8 +120,18 @@ async fn run_for(
     };
     // It would say that the node serves.
     drop(watching);
-    http.stopping();
     supervisor.stopping();
+    if outcome.is_ok() && !config.metadata_log.safe_shutdown_timeout.is_zero() {
+        let waiting = node.serve_until_safe(&config, mirror.take(), supervisor);
+        tokio::select! {
+            served = supervisor.wait_for_permit(Box::pin(waiting)) => outcome = served,
+            name = signals.next_deliberate() => {
+                warn!(reason = format!("a second signal, {name}"), "stopping without a shutdown permit");
+            }
+        }
+        supervisor.status("stopping");
+    }
+    http.stopping();
     let asked = clock.monotonic();
     let stopping = async {
         // After a failure the node must not linger, and another one's mirror finds out what was copied.
@@ -176,6 +189,8 @@ struct Node {
     broker: Option<Broker>,
     quorum: NodeQuorum,
     has_quorum_failed: bool,
+    /// Whether other nodes are stopping at the same time, and still need this node's controller.
+    quorum_lingers: bool,
     diallers: NodeDialers,
     directories: DataDirectories,
     /// Exports metrics as long as it is here.
@@ -231,6 +246,7 @@ impl Node {
             broker: None,
             quorum,
             has_quorum_failed: false,
+            quorum_lingers: false,
             diallers,
             directories,
             _process: process,
@@ -328,10 +344,43 @@ impl Node {
             self.broker.as_ref().map(Broker::liveness),
         );
         let serving = format!("serving, in cluster {}", self.directories.cluster_id());
+        let voter_wait = self.quorum.voter_wait();
         move || match broker_liveness.as_ref().map(BrokerLiveness::stage) {
-            None | Some(BrokerStage::Serving) => supervisor.status(&serving),
+            None | Some(BrokerStage::Serving) => match voter_wait() {
+                Some(reason) => supervisor.status(format!("{serving}; {reason}")),
+                None => supervisor.status(&serving),
+            },
             Some(other) => supervisor.status(other),
         }
+    }
+
+    /// Keeps serving until the controller permits the stop, the wait times out or the node fails.
+    async fn serve_until_safe(
+        &mut self,
+        config: &ServerConfig,
+        mirror: Option<EmbeddedMirror>,
+        supervisor: &SystemdSupervisor,
+    ) -> Result<(), FatalError> {
+        let deadline = Instant::now() + config.metadata_log.safe_shutdown_timeout;
+        // The mirror goes first, because nothing slow may come between the permit and the controlled shutdown.
+        if let Some(mirror) = mirror {
+            let _has_stopped = timeout_at(deadline, mirror.stop()).await.is_ok();
+        }
+        let request = ShutdownRequest {
+            node_id: config.node_id,
+            broker_epoch: self
+                .broker
+                .as_ref()
+                .map(|broker| broker.liveness().broker_epoch()),
+        };
+        let controllers = self.quorum.client();
+        let permit = tokio::select! {
+            permit = safe_shutdown::wait_for_permit(&controllers, request, deadline, supervisor) => permit,
+            failure = self.failed() => return Err(failure),
+        };
+        self.quorum_lingers =
+            config.roles.controller && permit == Some(ShutdownVerdict::ClusterStopping);
+        Ok(())
     }
 
     async fn stop(self) {
@@ -341,6 +390,9 @@ impl Node {
             }
             Some(broker) => broker.shutdown().await,
             None => {}
+        }
+        if self.quorum_lingers {
+            sleep(safe_shutdown::QUORUM_LINGER).await;
         }
         self.quorum.stop().await;
         drop(self.directories);

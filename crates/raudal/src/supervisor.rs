@@ -3,7 +3,7 @@
 //! ```text
 //!  start   STATUS=…  EXTEND_TIMEOUT_USEC=… while it makes progress ─► READY=1
 //!  run     WATCHDOG=1 while the watched components respond, STATUS=…
-//!  stop    STOPPING=1, STATUS=…
+//!  stop    STOPPING=1, STATUS=…  EXTEND_TIMEOUT_USEC=…
 //! ```
 //!
 //! The protocol is a line of text in a datagram. The crate `sd-notify` would send it as well, but not to the abstract
@@ -104,6 +104,14 @@ impl SystemdSupervisor {
     /// That of `starting`.
     pub(crate) async fn wait_for_start<T>(&self, starting: impl Future<Output = T>) -> T {
         self.extend_during(starting, Duration::MAX).await
+    }
+
+    /// Waits for a shutdown permit, which has a timeout of its own.
+    ///
+    /// # Cancel safety
+    /// That of `waiting`.
+    pub(crate) async fn wait_for_permit<T>(&self, waiting: impl Future<Output = T>) -> T {
+        self.extend_during(waiting, Duration::MAX).await
     }
 
     /// Stops the node, for which slow disks get more time.

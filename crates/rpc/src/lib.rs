@@ -33,6 +33,7 @@ pub mod remote_storage;
 pub mod replication;
 pub mod requests;
 pub mod server;
+mod shutdown_permits;
 pub mod status;
 mod token;
 pub mod transport;
@@ -54,4 +55,5 @@ pub use remote_storage::{
     RemoteStorageChange, RemoteStorageRequest, RemoteStorageResponse, TieredStateError,
     TieredStateProposal, TopicRestoration,
 };
+pub use shutdown_permits::{SHUTDOWN_TRY_TIMEOUT, ShutdownRequest, ShutdownVerdict};
 pub use status::LeaderHint;

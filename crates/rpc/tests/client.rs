@@ -14,7 +14,7 @@ use rpc::proto::control::v1::{self as wire, Entries, Position, SnapshotChunk, Ta
 use rpc::transport::{PeerConnector, TransportConfig, in_process, serve};
 use rpc::{
     ClientConfig, ControllerClient, ControllerEndpoint, Error, ForwardRequest, HeartbeatState,
-    LeaderHint, MetadataTail, TailEvent, batch, status,
+    LeaderHint, MetadataTail, ShutdownRequest, ShutdownVerdict, TailEvent, batch, status,
 };
 use tokio::time::Instant;
 use tokio_stream::{Stream, StreamExt as _};
@@ -40,6 +40,8 @@ struct Script {
     forward_count: Arc<Mutex<usize>>,
     /// Refuses heartbeats with this hint, if there is one.
     moved_to: Arc<Mutex<Option<LeaderHint>>>,
+    /// The response to requests for a shutdown permit; `None` for a version without them.
+    verdict: Option<ShutdownVerdict>,
 }
 
 #[tonic::async_trait]
@@ -71,6 +73,17 @@ impl Control for Script {
         }
         tokio::time::sleep(ClientConfig::default().try_timeout * 2).await;
         Ok(Response::new(wire::QueryBalancerResponse { json }))
+    }
+
+    async fn permit_shutdown(
+        &self,
+        _request: Request<wire::PermitShutdownRequest>,
+    ) -> Result<Response<wire::PermitShutdownResponse>, Status> {
+        let verdict = self
+            .verdict
+            .clone()
+            .ok_or_else(|| Status::unimplemented("not in the script"))?;
+        Ok(Response::new(verdict.into()))
     }
 
     async fn session(
@@ -473,6 +486,33 @@ async fn query_balancer_outlasts_the_timeout_of_one_attempt_and_recognizes_an_ol
     assert_eq!(query("slow").await.unwrap(), "{}");
     let error = query("unimplemented").await.unwrap_err();
     assert_eq!(error.code(), Some(ErrorCode::UnsupportedVersion));
+}
+
+#[tokio::test(start_paused = true)]
+async fn permit_shutdown_skips_a_hanging_controller_and_an_older_follower() {
+    let denied = ShutdownVerdict::Denied("a reason".to_owned());
+    for verdict in [
+        ShutdownVerdict::Granted,
+        ShutdownVerdict::ClusterStopping,
+        denied,
+    ] {
+        let (hanging, _nobody_serves) = in_process();
+        let active = Script {
+            verdict: Some(verdict.clone()),
+            ..Script::default()
+        };
+        let client = client(&[
+            (1, hanging),
+            (2, play(&Script::default())),
+            (3, play(&active)),
+        ]);
+        let request = ShutdownRequest {
+            node_id: NodeId(4),
+            broker_epoch: None,
+        };
+        let response = client.permit_shutdown(request, Duration::from_secs(3));
+        assert_eq!(response.await.unwrap(), verdict);
+    }
 }
 
 const fn alive() -> HeartbeatState {

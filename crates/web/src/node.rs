@@ -20,6 +20,9 @@ pub trait NodeProcess: Debug + Send + Sync + 'static {
     /// Whether the node is ready to serve requests.
     fn readiness(&self) -> NodeReadiness;
 
+    /// Whether the node is ready, and its replicas and its controller have caught up once since it started.
+    fn settlement(&self) -> NodeReadiness;
+
     /// Where this node accepts clients. Empty if it is no broker.
     fn broker_listeners(&self) -> Vec<BrokerListener>;
 

@@ -33,14 +33,22 @@ pub(crate) async fn live(State(app): State<AppState>) -> Response {
 
 /// Whether the node serves, and if not, why.
 pub(crate) async fn ready(State(app): State<AppState>) -> Response {
-    let readiness = app.node().readiness();
-    let body = match &readiness {
-        NodeReadiness::Ready => json!({ "isReady": true }),
+    readiness_response("isReady", &app.node().readiness())
+}
+
+/// Whether a rolling restart may continue with the next node, and if not, why.
+pub(crate) async fn settled(State(app): State<AppState>) -> Response {
+    readiness_response("isSettled", &app.node().settlement())
+}
+
+fn readiness_response(field: &str, readiness: &NodeReadiness) -> Response {
+    let body = match readiness {
+        NodeReadiness::Ready => json!({ field: true }),
         NodeReadiness::Not { stage, reason } => {
-            json!({ "isReady": false, "stage": stage, "reason": reason })
+            json!({ field: false, "stage": stage, "reason": reason })
         }
     };
-    (status(readiness == NodeReadiness::Ready), Json(body)).into_response()
+    (status(*readiness == NodeReadiness::Ready), Json(body)).into_response()
 }
 
 /// What `kcli cluster health -o json` prints for this user.

@@ -28,6 +28,7 @@ pub(crate) fn router(app: AppState) -> Router {
         .route_layer(from_fn_with_state(app.clone(), browser_security::data))
         .route("/healthz/live", get(probes::live))
         .route("/healthz/ready", get(probes::ready))
+        .route("/healthz/settled", get(probes::settled))
         .route(
             "/api",
             get(async || Html(reference::page(&DESCRIPTION, LINKS))),

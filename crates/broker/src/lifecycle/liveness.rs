@@ -8,6 +8,7 @@ use metadata::MetadataImage;
 use registry::RegistryRequest;
 use security::Principal;
 use tokio::sync::Notify;
+use types::BrokerEpoch;
 
 use super::heartbeat::BrokerLifecycleState;
 use crate::access::ClientIdentity;
@@ -62,6 +63,12 @@ impl BrokerLiveness {
             true => BrokerStage::Serving,
             false => BrokerStage::Fenced,
         }
+    }
+
+    /// The epoch of this process's registration.
+    #[must_use]
+    pub fn broker_epoch(&self) -> BrokerEpoch {
+        self.state.broker_epoch()
     }
 
     /// The broker's current metadata image.

@@ -28,6 +28,7 @@ use super::check::BackgroundCheck;
 use super::image_check::ImageCheck;
 use super::proposals::NewestProposals;
 use super::recovery::RecoverySchedule;
+use super::shutdown::ShutdownPermits;
 use super::upkeep::UpkeepSchedule;
 use crate::decide::{
     self, ActivationError, ControllerActivation, ControllerResult, ControllerSettings,
@@ -64,6 +65,7 @@ pub struct ControllerEngine {
     /// The time of the next check for expired delegation tokens.
     pub(super) next_tokens: Duration,
     pub(super) recovery: RecoverySchedule,
+    pub(super) shutdown_permits: ShutdownPermits,
     /// When the connection to a registered broker broke, until its next heartbeat. Only for the history.
     pub(super) lost_at_ms: BTreeMap<NodeId, TimestampMs>,
 }
@@ -83,6 +85,7 @@ impl ControllerEngine {
             mutations: QuotaBuckets::default(),
             next_tokens: now,
             recovery: RecoverySchedule::begin(now),
+            shutdown_permits: ShutdownPermits::begin(config.session_timeout, now),
             lost_at_ms: BTreeMap::new(),
             config,
         }
@@ -117,6 +120,7 @@ impl ControllerEngine {
         self.sessions.begin(brokers, now);
         self.upkeep = UpkeepSchedule::begin(&self.config.settings.elections, now);
         self.recovery = RecoverySchedule::begin(now);
+        self.shutdown_permits = ShutdownPermits::begin(self.config.session_timeout, now);
         self.lost_at_ms.clear();
         let file = &self.config.settings.file;
         let check = image

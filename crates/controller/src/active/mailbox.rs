@@ -3,7 +3,7 @@
 //! nor find the mailbox full.
 
 use metadata::v1;
-use rpc::QuorumStatus;
+use rpc::{QuorumStatus, ShutdownRequest, ShutdownVerdict};
 use tokio::sync::mpsc;
 
 use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestError, answer, reply};
@@ -16,6 +16,11 @@ pub(crate) enum MailboxMessage {
     /// A request for a description of the quorum. The task adds the controllers when it reads the message.
     DescribeQuorum {
         reply: ControllerReplySender<QuorumStatus>,
+    },
+    /// A node wants to stop. The task adds the state of the voters when it reads the message.
+    PermitShutdown {
+        request: ShutdownRequest,
+        reply: ControllerReplySender<ShutdownVerdict>,
     },
     /// The quorum has changed its members on a client's request, which brokers learn for their history.
     VotersChanged {
@@ -60,6 +65,7 @@ impl MailboxMessage {
         match self {
             Self::Event(event) => event.refuse(error),
             Self::DescribeQuorum { reply } => answer(reply, Err(error)),
+            Self::PermitShutdown { reply, .. } => answer(reply, Err(error)),
             Self::VotersChanged { reply, .. } => answer(reply, Err(error)),
         }
     }

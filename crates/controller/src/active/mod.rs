@@ -27,6 +27,7 @@ mod mailbox;
 mod proposals;
 mod recovery;
 mod remote_storage;
+mod shutdown;
 mod task;
 mod term;
 mod upkeep;

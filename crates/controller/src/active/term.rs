@@ -245,6 +245,9 @@ impl ActiveTask {
                 controllers: describe_controllers(&self.quorum, now.wall_ms),
                 reply,
             },
+            MailboxMessage::PermitShutdown { request, reply } => {
+                return self.on_shutdown_request(batch, request, reply, now.monotonic);
+            }
             MailboxMessage::VotersChanged {
                 changes,
                 cause,

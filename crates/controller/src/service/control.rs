@@ -330,6 +330,18 @@ impl Control for ControlService {
         Ok(Response::new(wire::QueryBalancerResponse { json }))
     }
 
+    async fn permit_shutdown(
+        &self,
+        request: Request<wire::PermitShutdownRequest>,
+    ) -> Result<Response<wire::PermitShutdownResponse>, Status> {
+        let request = request.into_inner().into();
+        let asked = self
+            .mailbox
+            .ask(|reply| MailboxMessage::PermitShutdown { request, reply });
+        let verdict = asked.await.map_err(|error| self.refused(error))?;
+        Ok(Response::new(verdict.into()))
+    }
+
     async fn describe_quorum(
         &self,
         _request: Request<wire::DescribeQuorumRequest>,

@@ -214,7 +214,7 @@ impl BrokerSessionTable {
         }
     }
 
-    fn has_session(&self, broker: NodeId, now: Duration) -> bool {
+    pub(crate) fn has_session(&self, broker: NodeId, now: Duration) -> bool {
         let session = self.sessions.get(&broker);
         session.is_some_and(|it| now.saturating_sub(it.silent_since) < self.timeout)
     }

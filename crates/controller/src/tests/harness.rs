@@ -107,6 +107,7 @@ impl Node {
             voters,
             names_voters: true,
             may_create_cluster: true,
+            replacement: None,
             observed: Vec::new(),
             cluster_id: Some(self.cluster_id.to_owned()),
             timing: QuorumTiming::default(),

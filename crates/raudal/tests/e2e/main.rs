@@ -19,6 +19,7 @@ mod quorum;
 mod quotas;
 mod refuse;
 mod released;
+mod safe_shutdown;
 mod settings;
 mod share_delivery;
 mod start;

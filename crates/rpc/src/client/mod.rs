@@ -26,6 +26,7 @@ use crate::load_reports;
 use crate::log_reports::{self, BrokerLogReport};
 use crate::proto::control::v1 as wire;
 use crate::remote_storage::{RemoteStorageRequest, RemoteStorageResponse};
+use crate::shutdown_permits::{SHUTDOWN_TRY_TIMEOUT, ShutdownRequest, ShutdownVerdict};
 use crate::status::refused;
 use attempts::ControllerAttempts;
 use pool::{ControllerCallKind, ControllerPool, ControllerStub};
@@ -316,6 +317,35 @@ impl ControllerClient {
             }
         });
         Ok(response.await?.json)
+    }
+
+    /// Requests the permit to stop a node. A node that gets it must stop at once, because permits are not stored.
+    ///
+    /// # Errors
+    /// `StaleBrokerEpoch`, `BrokerIdNotRegistered`, or [`Error::NoController`] after `timeout`, also if the active
+    /// controller is of a version without permits.
+    ///
+    /// # Cancel safety
+    /// A dropped call may have been carried out; repeating it is harmless.
+    pub async fn permit_shutdown(
+        &self,
+        request: ShutdownRequest,
+        timeout: Duration,
+    ) -> Result<ShutdownVerdict, Error> {
+        let attempts =
+            ControllerAttempts::within(&self.pool, timeout).with_try_timeout(SHUTDOWN_TRY_TIMEOUT);
+        let response = self.call_with(attempts, |mut stub, bound| async move {
+            let request = bounded(wire::PermitShutdownRequest::from(request), bound);
+            let response = stub.permit_shutdown(request).await;
+            response.map_err(|error| match error.code() {
+                // An older controller responds this way even as a follower, so the others have to be tried.
+                Code::Unimplemented => {
+                    Status::unavailable("controllers before version 0.3.0 grant no permits")
+                }
+                _ => error,
+            })
+        });
+        Ok(response.await?.into())
     }
 
     /// The voters and observers of the quorum, with their offsets.
