@@ -118,7 +118,7 @@ fn create_topic(client: &Client, replicas: &[i32]) {
     assert_eq!(client.ask(&request, 7).topics[0].error_code, 0);
 }
 
-/// Retries only `NOT_LEADER_OR_FOLLOWER`, which a leader returns if its lease ends during a slow controller failover.
+/// Retries `NOT_LEADER_OR_FOLLOWER` as a client would, but fails on `NOT_ENOUGH_REPLICAS` and all other errors.
 fn produce(client: &Client, value: &str) {
     for _ in 0..TIMEOUT.as_secs() {
         let Err(code) = client.produce("orders", &[value]) else {
