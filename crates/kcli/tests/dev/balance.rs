@@ -111,6 +111,45 @@ pub(crate) fn decommissioning_outlives_the_command(binary: &Path) {
     wait_for_replicas(&cluster, "t", &[1, 2]);
 }
 
+pub(crate) fn several_brokers_are_decommissioned_together_or_not_at_all(binary: &Path) {
+    let cluster = start(binary);
+    let assert_not_drained = |id: i32| {
+        let resumed = cluster.kcli(&format!("broker resume {id} -o json")).ok();
+        assert_eq!(resumed.json()[0]["result"], "was not draining");
+    };
+    cluster.kcli("topic create t --replica-assignment 2,3").ok();
+    cluster
+        .kcli("topic create wide --replica-assignment 2:3")
+        .ok();
+    let both = "broker decommission 2 3 -y --keep-registered --timeout 60s";
+    fails(
+        &cluster,
+        both,
+        1,
+        "has 2 replicas, and only 1 broker is left",
+    );
+    fails(
+        &cluster,
+        "broker decommission 2 9 -y",
+        1,
+        "there is no broker 9",
+    );
+    assert_not_drained(2);
+    assert_not_drained(3);
+
+    cluster.kcli("topic delete wide -y").ok();
+    cluster.kcli(both).ok();
+    wait_for_replicas(&cluster, "t", &[1]);
+    cluster.kcli("dev stop 3").ok();
+    let unregister = "broker decommission 3 --if-exists -y";
+    cluster.kcli(unregister).ok();
+    until(&cluster, unregister, |brokers| {
+        brokers[0]["result"] == "not registered"
+    });
+    cluster.kcli("dev restart 3").ok();
+    assert_not_drained(3);
+}
+
 pub(crate) fn a_dead_broker_is_healed_and_decommissioned(binary: &Path) {
     let cluster = start(binary);
     cluster.kcli("topic create t --replica-assignment 1:3").ok();

@@ -33,6 +33,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         balance::decommissioning_outlives_the_command,
     ),
     (
+        "balance_several_brokers_are_decommissioned_together_or_not_at_all",
+        balance::several_brokers_are_decommissioned_together_or_not_at_all,
+    ),
+    (
         "balance_a_dead_broker_is_healed_and_decommissioned",
         balance::a_dead_broker_is_healed_and_decommissioned,
     ),

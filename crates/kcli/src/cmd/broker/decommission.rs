@@ -1,12 +1,13 @@
 //! `kcli broker decommission`: moves all replicas off a broker, then unregisters it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use balance::steps::BalanceGoal;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use client::admin::Reassignment;
+use client::admin::{DescribedBroker, Reassignment};
 use tokio::time::Instant;
 use types::TopicPartition;
 
@@ -26,6 +27,7 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   kcli broker decommission 4 --dry-run            only show the reassignment plan
   kcli broker decommission 4 --throttle 20MB/s    confirm the plan, reassign, then unregister the broker
+  kcli broker decommission 4 5                    remove two brokers with one plan
 
 When the broker has no replicas left, stop its process. The command waits for that (--timeout) and
 then unregisters the broker. If it is interrupted, run it again to resume.
@@ -41,9 +43,12 @@ const AGAIN: &str = "run the command again to reassign the new partitions";
 /// Reassign all replicas of a broker, then unregister it.
 #[derive(Debug, Args)]
 pub(crate) struct BrokerDecommissionArgs {
-    /// The broker ID
-    #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
-    id: i32,
+    /// The broker IDs
+    #[arg(id = "id", required = true, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    ids: Vec<i32>,
+    /// Skip brokers that are not registered
+    #[arg(long)]
+    if_exists: bool,
     /// Limit replication to this many bytes per second on each broker, such as 10MB/s
     #[arg(long, value_name = "RATE", value_parser = throttle::rate)]
     throttle: Option<u64>,
@@ -59,51 +64,124 @@ pub(crate) struct BrokerDecommissionArgs {
 /// and unregisters the broker.
 pub(super) async fn run(command: &BrokerDecommissionArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let broker = find(&admin, command.id).await?;
-    let is_up = broker.is_fenced != Some(true);
+    let mut brokers = Vec::new();
+    let mut results = Vec::new();
+    let registered = admin.describe_cluster().await?.brokers;
+    for id in command.ids.iter().copied().collect::<BTreeSet<_>>() {
+        if command.if_exists && registered.iter().all(|listed| listed.broker.id != id) {
+            refuse_if_assigned(id, &admin).await?;
+            results.push(ItemResult::done(id.to_string(), "not registered"));
+        } else {
+            brokers.push(find(&admin, id).await?);
+        }
+    }
+    let ids: Vec<i32> = brokers.iter().map(|listed| listed.broker.id).collect();
     let has_balancer = inspect::balancer::is_supported(&admin).await?;
-    let planned = plan(command.id, has_balancer, &admin, context).await?;
+    let planned = plan(&ids, has_balancer, &admin, context).await?;
     if context.is_dry_run {
         return context
             .output
             .print(&moves::explained(&planned).report(&planned.changes));
     }
-    ask(command.id, &planned, context).await?;
-    let draining = match is_up {
-        true => inspect::brokers::is_draining(&admin, command.id).await,
-        false => None,
-    };
-    if draining == Some(false) {
-        draining::set(&admin, command.id, true).await?;
-        drain::wait_until_drained(&admin, command.id, context).await?;
+    if ids.is_empty() {
+        return items::finish(context, "BROKER", &results);
     }
+    ask(&ids, &planned, context).await?;
+    let drained = drain_all(&brokers, &admin, context).await?;
     // The controller never passes the disk limit, so kcli itself carries out a plan that does.
     let is_delegated = has_balancer
         && planned.ignored_disk_percent.is_none()
-        && match leaving::set(&admin, &broker, command.throttle).await {
-            Ok(()) => true,
-            // Reassignments need only Alter on the cluster, and no access to its configs.
-            Err(failure) if failure.exit == ExitReason::Denied => false,
-            Err(failure) => return Err(failure),
-        };
+        && delegate(&brokers, command.throttle, &admin).await?;
     let moved = if is_delegated {
-        leaving::wait_until_empty(&admin, command.id, context).await?;
-        if !command.keep_registered {
-            leaving::finish(&admin, command.id).await?;
+        for id in &ids {
+            leaving::wait_until_empty(&admin, *id, context).await?;
+        }
+        for id in ids.iter().filter(|_| !command.keep_registered) {
+            leaving::finish(&admin, *id).await?;
         }
         planned.changes
     } else {
-        reassign(command, planned, &admin, context).await?
+        reassign(command, &ids, planned, &admin, context).await?
     };
-    let result = forget(command, draining.is_some(), &admin, context).await?;
-    let copies: usize = moved.iter().map(|change| change.adding().len()).sum();
-    let item = ItemResult::done(command.id.to_string(), result).with("PARTITIONS", moved.len());
-    items::finish(context, "BROKER", &[item.with("COPIED", copies)])
+    for id in ids {
+        let result = forget(
+            command,
+            id,
+            drained.contains(&id),
+            has_balancer,
+            &admin,
+            context,
+        )
+        .await?;
+        let own = moved.iter().filter(|change| change.from.contains(&id));
+        let copies: usize = own.clone().map(|change| change.adding().len()).sum();
+        let item = ItemResult::done(id.to_string(), result).with("PARTITIONS", own.count());
+        results.push(item.with("COPIED", copies));
+    }
+    items::finish(context, "BROKER", &results)
+}
+
+/// Fails if an unregistered broker still has replicas, because a script may delete its data after a success.
+async fn refuse_if_assigned(id: i32, admin: &Admin) -> Result {
+    if inspect::brokers::replicas(&*admin.client().all_topics().await?, id) == 0 {
+        return Ok(());
+    }
+    Err(CommandFailure::failed(format!(
+        "broker {id} is not registered, but still has replicas"
+    ))
+    .hint("start the broker, then run the command again"))
+}
+
+/// Drains the brokers that are running and support it, and returns their IDs.
+async fn drain_all(
+    brokers: &[DescribedBroker],
+    admin: &Admin,
+    context: &CommandContext,
+) -> Result<Vec<i32>> {
+    let mut drained = Vec::new();
+    for listed in brokers
+        .iter()
+        .filter(|listed| listed.is_fenced != Some(true))
+    {
+        let id = listed.broker.id;
+        let is_draining = inspect::brokers::is_draining(admin, id).await;
+        if is_draining == Some(false) {
+            draining::set(admin, id, true).await?;
+            // A partition whose replicas all leave has no other leader until it is reassigned.
+            if brokers.len() == 1 {
+                drain::wait_until_drained(admin, id, context).await?;
+            }
+        }
+        drained.extend(is_draining.map(|_| id));
+    }
+    Ok(drained)
+}
+
+/// Asks the controller to empty the brokers. Returns `false` if the user may not.
+async fn delegate(
+    brokers: &[DescribedBroker],
+    throttle: Option<u64>,
+    admin: &Admin,
+) -> Result<bool> {
+    for broker in brokers {
+        match leaving::set(admin, broker, throttle).await {
+            // Reassignments need only Alter on the cluster, and no access to its configs.
+            Err(failure) if failure.exit == ExitReason::Denied => return Ok(false),
+            result => result?,
+        }
+    }
+    Ok(true)
+}
+
+/// `broker 4`, or `brokers 4, 5`.
+fn named(ids: &[i32]) -> String {
+    inspect::brokers::named(&ids.iter().copied().collect())
 }
 
 /// Empties the broker without the controller's balancer, and returns the reassignments.
 async fn reassign(
     command: &BrokerDecommissionArgs,
+    ids: &[i32],
     mut planned: LocalPlan,
     admin: &Admin,
     context: &CommandContext,
@@ -126,33 +204,31 @@ async fn reassign(
         }
         // Partitions may have been created on the broker while the question was open, and a broker that cannot drain
         // still gets new ones.
-        planned = plan(command.id, false, admin, context).await?;
+        planned = plan(ids, false, admin, context).await?;
         if planned.changes.is_empty() {
             if let Some(obstacle) = planned.evacuation_obstacle() {
                 return Err(CommandFailure::failed(format!(
-                    "broker {} still has replicas: {obstacle}",
-                    command.id
+                    "{} still {} replicas: {obstacle}",
+                    named(ids),
+                    if ids.len() == 1 { "has" } else { "have" }
                 )));
             }
             break;
         }
         if round >= ROUNDS_MAX {
-            let message = format!(
-                "new partitions keep being assigned to broker {}",
-                command.id
-            );
+            let message = format!("new partitions keep being assigned to {}", named(ids));
             return Err(CommandFailure::failed(message).hint(AGAIN));
         }
         context.remark("new partitions were assigned to the broker in the meantime");
-        ask(command.id, &planned, context).await.map_err(|no| {
+        ask(ids, &planned, context).await.map_err(|no| {
             // Something has been done by now, so the exit code for "not confirmed, nothing was done" would be wrong.
             let exit = match no.exit {
                 ExitReason::Interrupted => ExitReason::Interrupted,
                 _ => ExitReason::Failed,
             };
             let message = format!(
-                "not confirmed: the new partitions stay on broker {}, and it was not unregistered",
-                command.id
+                "not confirmed: the new partitions stay on {}, and no broker was unregistered",
+                named(ids)
             );
             CommandFailure::new(exit, message)
         })?;
@@ -161,27 +237,33 @@ async fn reassign(
 }
 
 /// Shows which replicas will move, and asks.
-async fn ask(id: i32, planned: &LocalPlan, context: &CommandContext) -> Result {
+async fn ask(ids: &[i32], planned: &LocalPlan, context: &CommandContext) -> Result {
     if !planned.changes.is_empty() {
         rebalance::show(context, planned)?;
     }
     let question = rebalance::question(&planned.changes);
-    let question = format!("decommission broker {id}: {question}");
+    let question = format!("decommission {}: {question}", named(ids));
     context.confirm(&question).await
 }
 
 /// The moves after which the broker has no replicas. A balancer also handles partitions that are being reassigned.
 async fn plan(
-    id: i32,
+    ids: &[i32],
     has_balancer: bool,
     admin: &Admin,
     context: &CommandContext,
 ) -> Result<LocalPlan> {
     let now = PlacementSnapshot::snapshot(admin).await?;
-    let held = Held::sort(id, now.on(id), |partition| now.moving(partition));
+    let mut seen = BTreeSet::new();
+    let mut placements: Vec<_> = ids.iter().flat_map(|id| now.on(*id)).collect();
+    placements.retain(|placed| seen.insert(placed.partition.clone()));
+    let held = Held::sort(ids, placements, |partition| now.moving(partition));
     if let Some(first) = held.busy.first().filter(|_| !has_balancer) {
         let others = and_others(held.busy.len());
-        let message = format!("{first}{others} on broker {id}: a reassignment is in progress");
+        let message = format!(
+            "{first}{others} on {}: a reassignment is in progress",
+            named(ids)
+        );
         return Err(CommandFailure::failed(message).hint(
             "wait for the reassignments (`kcli partition status`) or cancel them (`kcli partition \
              cancel`)",
@@ -190,12 +272,13 @@ async fn plan(
     let mut planned = LocalPlan::default();
     if !held.staying.is_empty() {
         let cluster = admin.describe_cluster().await?;
-        let inventory = rebalance::brokers(admin, &cluster, &[id]).await;
+        let inventory = rebalance::brokers(admin, &cluster, ids).await;
         // Other partitions count towards the load, unless the planner would also move them off an unlisted broker.
         let is_listed = |id: &i32| cluster.brokers.iter().any(|listed| listed.broker.id == *id);
         let mut model = inventory.model(&now, |name| {
-            now.replicas(name)
-                .is_some_and(|ids| ids.contains(&id) || ids.iter().all(is_listed))
+            now.replicas(name).is_some_and(|replicas| {
+                replicas.iter().any(|id| ids.contains(id)) || replicas.iter().all(is_listed)
+            })
         });
         if !has_balancer {
             plan::assume_recovery(&mut model);
@@ -221,7 +304,7 @@ struct Held {
 
 impl Held {
     fn sort<'a>(
-        id: i32,
+        ids: &[i32],
         all: Vec<PartitionPlacement>,
         moving: impl Fn(&TopicPartition) -> Option<&'a Reassignment>,
     ) -> Self {
@@ -229,7 +312,7 @@ impl Held {
         for placed in all {
             match moving(&placed.partition) {
                 None => held.staying.push(placed),
-                Some(moving) if moving.target().contains(&id) => {
+                Some(moving) if moving.target().iter().any(|id| ids.contains(id)) => {
                     let TopicPartition { topic, partition } = &placed.partition;
                     held.busy.push(format!("{topic}/{partition}"));
                 }
@@ -247,7 +330,9 @@ impl Held {
 /// Unregisters the broker once its process has ended, and ends its draining if possible.
 async fn forget(
     command: &BrokerDecommissionArgs,
+    id: i32,
     drains: bool,
+    has_balancer: bool,
     admin: &Admin,
     context: &CommandContext,
 ) -> Result<&'static str> {
@@ -255,26 +340,28 @@ async fn forget(
         return Ok("empty");
     }
     if !command.while_running {
-        wait_until_down(command.id, admin, context).await?;
+        wait_until_down(id, admin, context).await?;
     }
-    // A broker that no longer drains gets new partitions, and only a running broker accepts a change of its configs.
-    // So draining ends as late as possible, and stays set if the process has ended.
-    let is_resumed =
-        command.while_running && drains && draining::set(admin, command.id, false).await.is_ok();
-    refuse_if_in_use(command.id, admin).await?;
-    if let Err(error) = admin.unregister_broker(command.id).await {
+    // A broker that no longer drains gets new partitions, so draining ends as late as possible. Without the balancer,
+    // only a running broker accepts a change of its configs.
+    let is_resumed = if has_balancer {
+        leaving::cancel(admin, id).await.is_ok()
+    } else {
+        command.while_running && drains && draining::set(admin, id, false).await.is_ok()
+    };
+    refuse_if_in_use(id, admin).await?;
+    if let Err(error) = admin.unregister_broker(id).await {
         // If the first answer was lost and the request was repeated, the controller no longer knows the broker: it is
         // unregistered.
         let cluster = admin.describe_cluster().await?;
-        if cluster.brokers.iter().any(|b| b.broker.id == command.id) {
+        if cluster.brokers.iter().any(|b| b.broker.id == id) {
             return Err(error.into());
         }
     }
     if drains && !is_resumed {
         context.remark(&format!(
-            "note: if a broker {0} registers again, it stays drained until you run `kcli broker \
-             resume {0}`",
-            command.id
+            "note: if a broker {id} registers again, it stays drained until you run `kcli broker \
+             resume {id}`"
         ));
     }
     Ok("decommissioned")
@@ -356,7 +443,9 @@ mod tests {
             placed(1, &[3, 1, 4]),
             placed(2, &[4, 1, 3]),
         ];
-        let held = Held::sort(4, all, |name| moves.iter().find(|it| it.partition == *name));
+        let held = Held::sort(&[4], all, |name| {
+            moves.iter().find(|it| it.partition == *name)
+        });
         assert_eq!(held.staying, [placed(0, &[1, 4])]);
         assert_eq!(held.leaving[0].from, [1, 4]);
         assert_eq!(held.leaving[0].to, [3, 1]);
