@@ -1,7 +1,7 @@
 //! Runs the commands that reach other machines, or asks the user to.
 
 use std::os::unix::process::CommandExt as _;
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
@@ -17,6 +17,21 @@ use crate::output::note;
 /// # Errors
 /// It cannot be run, fails, or takes longer than `patience`. Then it goes on by itself.
 pub(crate) async fn run(words: &[String], timeout: Duration) -> Result<String> {
+    let output = output(words, timeout).await?;
+    if output.status.success() {
+        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+    }
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    Err(CommandFailure::failed(format!(
+        "{}: {}: {}",
+        remote_command::shown(words),
+        output.status,
+        stderr.trim()
+    )))
+}
+
+/// As [`run`], but leaves the exit status to the caller.
+pub(super) async fn output(words: &[String], timeout: Duration) -> Result<Output> {
     let shown = remote_command::shown(words);
     let (program, rest) = words
         .split_first()
@@ -37,13 +52,7 @@ pub(crate) async fn run(words: &[String], timeout: Duration) -> Result<String> {
         Ok(Ok(Err(error))) => Err(error.to_string()),
         Ok(Ok(Ok(output))) => Ok(output),
     };
-    let failure = |why: String| CommandFailure::failed(format!("{shown}: {why}"));
-    let output = output.map_err(failure)?;
-    if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
-    }
-    let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-    Err(failure(format!("{}: {said}", output.status)))
+    output.map_err(|why| CommandFailure::failed(format!("{shown}: {why}")))
 }
 
 /// Prints instructions and waits for Enter. `false` if Ctrl-C came instead.

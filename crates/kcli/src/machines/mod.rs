@@ -1,6 +1,7 @@
 //! The machines that nodes run on: which one, how it is reached, and commands that are run there.
 
 mod command;
+pub(crate) mod kubernetes;
 pub(crate) mod remote_command;
 mod zones;
 
@@ -12,6 +13,7 @@ use client::Address;
 pub(crate) use command::{ask_person, run};
 pub(crate) use zones::NodeLocation;
 
+use self::kubernetes::KubectlArgs;
 use crate::dev_cluster;
 use crate::failure::{CommandFailure, Result};
 
@@ -42,9 +44,50 @@ pub(crate) struct MachineArgs {
     /// The node's service name, if it is not raudal or several nodes share a machine; {id} is substituted
     #[arg(long, value_name = "NAME")]
     pub(crate) service: Option<String>,
+    #[command(flatten)]
+    pub(crate) kubectl: KubectlArgs,
     /// The zones that [`Self::look_up_zones`] has found, by node id.
     #[arg(skip)]
     listed_zones: BTreeMap<i32, String>,
+}
+
+impl MachineArgs {
+    /// Rejects the options for machines with `--method kubectl`, and the options for pods without it.
+    pub(crate) fn check_method(&self, is_kubectl: bool) -> Result {
+        if is_kubectl {
+            reject_with_kubectl(&[
+                ("--host", self.host.is_some()),
+                ("--instance", self.instance.is_some()),
+                ("--zone", self.zone.is_some()),
+                ("--project", self.project.is_some()),
+                ("--iap", self.iap),
+                ("--service", self.service.is_some()),
+            ])
+        } else {
+            reject_without_kubectl(&[
+                ("--namespace", self.kubectl.namespace.is_some()),
+                ("--context", self.kubectl.context.is_some()),
+                ("--pod", self.kubectl.pod.is_some()),
+            ])
+        }
+    }
+}
+
+/// Fails if one of these options, which `--method kubectl` does not use, was given.
+pub(crate) fn reject_with_kubectl(options: &[(&str, bool)]) -> Result {
+    reject(options, "cannot be used with --method kubectl")
+}
+
+/// Fails if one of these options, which only `--method kubectl` uses, was given.
+pub(crate) fn reject_without_kubectl(options: &[(&str, bool)]) -> Result {
+    reject(options, "needs --method kubectl")
+}
+
+fn reject(options: &[(&str, bool)], reason: &str) -> Result {
+    match options.iter().find(|(_, is_given)| *is_given) {
+        Some((name, _)) => Err(CommandFailure::usage(format!("{name} {reason}"))),
+        None => Ok(()),
+    }
 }
 
 /// The program that reaches other machines.
@@ -205,6 +248,7 @@ mod tests {
             project: None,
             iap: true,
             service: None,
+            kubectl: KubectlArgs::default(),
             listed_zones: BTreeMap::new(),
         }
     }

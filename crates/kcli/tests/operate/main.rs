@@ -6,6 +6,7 @@
 #[path = "../dev/cluster.rs"]
 mod cluster;
 mod health;
+mod kubernetes;
 mod load;
 mod pages;
 mod person;
@@ -31,6 +32,7 @@ fn main() -> ExitCode {
         .chain(repair::ALL)
         .chain(recovery::ALL)
         .chain(health::ALL)
+        .chain(kubernetes::ALL)
         .chain(pages::ALL)
         .map(|(name, scenario)| {
             let given = binary.clone();

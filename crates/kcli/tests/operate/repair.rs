@@ -54,7 +54,7 @@ fn lost_disk(binary: &Path) {
 }
 
 /// The disk with which a node votes.
-fn directory(cluster: &Cluster, id: i64) -> Value {
+pub(crate) fn directory(cluster: &Cluster, id: i64) -> Value {
     let voters = cluster.kcli("quorum voters -o json").json();
     let mut voters = voters.as_array().expect("voters").iter();
     let voter = voters.find(|voter| voter["nodeId"] == id);

@@ -1,15 +1,17 @@
-//! Stops, upgrades and starts nodes: in the dev cluster, on other machines, or by asking the user.
+//! Stops, upgrades and starts nodes: in the dev cluster, on other machines, in pods, or by asking the user.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use inspect::ClusterSnapshot;
 use lab::cluster::{ProcessState, SavedCluster};
 use tokio_util::sync::CancellationToken;
 
 use super::members::ClusterMember;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::machines::kubernetes::{ClusterPods, NodePod};
 use crate::machines::remote_command::{filled, shown};
 use crate::machines::{MachineArgs, NodeMachines, SshTransport, ask_person, run};
 
@@ -25,6 +27,8 @@ pub(super) enum NodeControlMethod {
     Ssh,
     /// Connect to the node's machine with gcloud compute ssh
     Gcloud,
+    /// Delete the node's Kubernetes pod with kubectl
+    Kubectl,
     /// Print each step and wait for you to perform it
     Manual,
 }
@@ -64,6 +68,7 @@ pub(super) struct NodeProcessStatus {
 pub(super) struct NodeControl {
     method: NodeControlMethod,
     machines: NodeMachines,
+    pods: ClusterPods,
     upgrade: NodeUpgrade,
     /// Whether the user handles nodes of the `kcli dev start` cluster by hand.
     is_dev_by_hand: bool,
@@ -94,7 +99,7 @@ impl NodeControl {
                 return Err(CommandFailure::usage(
                     "--method is required: it selects how kcli reaches the machines",
                 )
-                .hint("ssh and gcloud restart the service on each machine")
+                .hint("ssh and gcloud restart the service on each machine, and kubectl deletes each pod")
                 .hint(
                     "manual works everywhere: kcli prints the commands and waits while you \
                          run them",
@@ -102,6 +107,15 @@ impl NodeControl {
             }
         };
         let refuse = |message: &str, hint: &str| Err(CommandFailure::usage(message).hint(hint));
+        reach
+            .machines
+            .check_method(method == NodeControlMethod::Kubectl)?;
+        if method == NodeControlMethod::Kubectl && upgrade.command.is_some() {
+            return refuse(
+                "--upgrade cannot be used with --method kubectl",
+                "change the image with `helm upgrade`",
+            );
+        }
         if method == NodeControlMethod::Gcloud && reach.machines.instance.is_none() {
             return refuse(
                 "--method gcloud needs the instance names",
@@ -134,6 +148,7 @@ impl NodeControl {
         let control = Self {
             method,
             machines,
+            pods: ClusterPods::default(),
             upgrade,
             is_dev_by_hand: is_ours && method == NodeControlMethod::Manual,
         };
@@ -153,6 +168,43 @@ impl NodeControl {
             ));
         }
         Ok(control)
+    }
+
+    /// With `--method kubectl`, finds and verifies the pods of these nodes.
+    ///
+    /// # Errors
+    /// A pod is not found.
+    pub(super) async fn find_pods(&mut self, snapshot: &ClusterSnapshot, ids: &[i32]) -> Result {
+        if self.method == NodeControlMethod::Kubectl {
+            let listeners = snapshot
+                .quorum
+                .iter()
+                .flatten()
+                .flat_map(|quorum| &quorum.listeners);
+            let voters = listeners.map(|listener| &listener.address);
+            let brokers = snapshot
+                .cluster
+                .brokers
+                .iter()
+                .map(|listed| &listed.broker.address);
+            let hosts: Vec<&str> = voters
+                .chain(brokers)
+                .map(|address| address.host.as_str())
+                .collect();
+            self.pods = ClusterPods::find(
+                &self.machines.args().kubectl,
+                &snapshot.cluster.cluster_id,
+                &hosts,
+                ids,
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// The pod that [`Self::find_pods`] has found for a node.
+    pub(super) fn pod(&self, id: i32) -> Option<&NodePod> {
+        self.pods.of(id).ok()
     }
 
     /// Whether kcli itself starts nodes.
@@ -175,6 +227,7 @@ impl NodeControl {
                 };
                 format!("kcli dev restart {id}{upgraded}")
             }
+            NodeControlMethod::Kubectl => format!("kubectl deletes {}", self.pods.name(id)),
             NodeControlMethod::Manual => format!("you run {}", self.down_command(id)),
             NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
                 let service = self.service(id);
@@ -193,6 +246,9 @@ impl NodeControl {
     /// # Errors
     /// It cannot, or has not.
     pub(super) async fn check(&self, id: i32) -> Result {
+        if let Some(pod) = self.pod(id) {
+            return pod.check_delete().await;
+        }
         if !matches!(
             self.method,
             NodeControlMethod::Ssh | NodeControlMethod::Gcloud
@@ -224,7 +280,9 @@ impl NodeControl {
         let carrier = match self.method {
             NodeControlMethod::Ssh => SshTransport::Ssh,
             NodeControlMethod::Gcloud => SshTransport::Gcloud,
-            NodeControlMethod::Dev | NodeControlMethod::Manual => return Ok(()),
+            NodeControlMethod::Dev | NodeControlMethod::Kubectl | NodeControlMethod::Manual => {
+                return Ok(());
+            }
         };
         for file in &self.upgrade.copies {
             let words = self
@@ -235,7 +293,7 @@ impl NodeControl {
         Ok(())
     }
 
-    /// Stops a node, and returns when its process has ended.
+    /// Stops a node, and returns when its process has ended. A pod has already been restarted by then.
     ///
     /// # Errors
     /// It does not stop, or it is not known whether it did.
@@ -250,6 +308,11 @@ impl NodeControl {
                         Ok(cluster.stop(&[node], timeout).await?)
                     }
                 }
+            }
+            NodeControlMethod::Kubectl => {
+                let pod = self.pods.of(id)?;
+                let deleted = pod.delete().await?;
+                pod.wait_for_restart(&deleted, timeout).await
             }
             NodeControlMethod::Manual => self.ask(id, &self.down_command(id)).await,
             NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
@@ -286,6 +349,7 @@ impl NodeControl {
     pub(super) async fn start(&self, id: i32) -> Result {
         match self.method {
             NodeControlMethod::Dev => Ok(self.dev_cluster()?.restore(id).await?),
+            NodeControlMethod::Kubectl => Ok(()),
             NodeControlMethod::Manual => self.ask(id, &self.start_command(id)).await,
             NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
                 let words = self.far_words(id, &self.start_command(id));
@@ -305,6 +369,11 @@ impl NodeControl {
                     restarts: 0,
                 })
             }
+            NodeControlMethod::Kubectl => Some(NodeProcessStatus {
+                // The kubelet never gives up on a container.
+                down: None,
+                restarts: self.pod(id)?.describe().await.ok()?.restart_count(),
+            }),
             NodeControlMethod::Manual => None,
             NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
                 let service = self.service(id);
@@ -318,15 +387,15 @@ impl NodeControl {
 
     /// The last lines that a service has logged.
     pub(super) async fn last_lines(&self, id: i32) -> String {
-        if !matches!(
-            self.method,
-            NodeControlMethod::Ssh | NodeControlMethod::Gcloud
-        ) {
-            return String::new();
-        }
-        let service = self.service(id);
-        let question = format!("sudo journalctl -u {service} -n 5 --no-pager -o cat");
-        let last = run(&self.far_words(id, &question), ANSWER_WITHIN).await;
+        let last = match (self.pod(id), self.method) {
+            (Some(pod), _) => pod.last_lines().await,
+            (None, NodeControlMethod::Ssh | NodeControlMethod::Gcloud) => {
+                let service = self.service(id);
+                let question = format!("sudo journalctl -u {service} -n 5 --no-pager -o cat");
+                run(&self.far_words(id, &question), ANSWER_WITHIN).await
+            }
+            (None, _) => return String::new(),
+        };
         match last.unwrap_or_default().trim_end() {
             "" => String::new(),
             last => format!("; its last log lines:\n{last}"),

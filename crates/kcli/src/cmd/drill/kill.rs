@@ -70,7 +70,17 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
         DrillClusterState::snapshot(&admin, kill.load.topic.as_deref(), context).await?;
     refuse_compacted(&cluster_state)?;
     let victims = kill.target.choose(&cluster_state)?;
-    let striker = FaultInjector::new(kill.method.clone(), &cluster_state)?;
+    let mut striker = FaultInjector::new(kill.method.clone(), &cluster_state)?;
+    if striker.is_kubectl() && kill.mode == FaultMode::Stop {
+        let message =
+            "--mode stop cannot be used with --method kubectl: Kubernetes restarts a stopped node";
+        return Err(CommandFailure::usage(message).hint(
+            "use --mode term for a controlled shutdown, or --mode pause for a longer outage",
+        ));
+    }
+    striker
+        .find_pods(&cluster_state, &victims, kill.mode)
+        .await?;
     for id in victims.iter().filter(|_| kill.restore) {
         let known = striker.check_restore(*id, kill.mode);
         known.map_err(|failure| failure.at(&"--restore"))?;
@@ -142,9 +152,12 @@ impl DrillKillArgs {
             );
             plan.push(("strike", how));
         }
-        let restore = match self.restore {
-            true => format!("after another {}", shown(self.down_time())),
-            false => "no: the node is left as it is".to_owned(),
+        let restore = if striker.is_kubectl() && self.mode != FaultMode::Pause {
+            "the kubelet restarts the container by itself".to_owned()
+        } else if self.restore {
+            format!("after another {}", shown(self.down_time()))
+        } else {
+            "no: the node is left as it is".to_owned()
         };
         plan.push(("restore", restore));
         plan.push((

@@ -48,8 +48,11 @@ pub(crate) async fn run(rolling: DrillRollingRestartArgs, context: &CommandConte
     let cluster_state =
         DrillClusterState::snapshot(&admin, rolling.load.topic.as_deref(), context).await?;
     refuse_compacted(&cluster_state)?;
-    let striker = FaultInjector::new(rolling.method.clone(), &cluster_state)?;
+    let mut striker = FaultInjector::new(rolling.method.clone(), &cluster_state)?;
     let order = order(&cluster_state);
+    striker
+        .find_pods(&cluster_state, &order, FaultMode::Stop)
+        .await?;
     for id in &order {
         striker.check_restore(*id, FaultMode::Stop)?;
     }

@@ -110,7 +110,11 @@ pub(crate) async fn take(
 ///
 /// # Errors
 /// No majority has fetched in time.
-async fn wait_for_majority(admin: &Admin, id: i32, context: &CommandContext) -> Result<usize> {
+pub(crate) async fn wait_for_majority(
+    admin: &Admin,
+    id: i32,
+    context: &CommandContext,
+) -> Result<usize> {
     let until = Instant::now() + OBSERVATION_TIMEOUT;
     let mut listening = VoterObservation::default();
     loop {

@@ -41,6 +41,7 @@ Examples:
   kcli cluster roll --method ssh --host admin@{host} --copy raudal.deb \\
       --upgrade 'sudo apt-get install -y ./raudal.deb'
   kcli cluster roll --method ssh --only 2         restart only node 2
+  kcli cluster roll --method kubectl              restart all pods, one at a time
   kcli cluster roll --raudal target/quick/raudal  upgrade the `kcli dev` cluster to another binary
 
 The roll stops if it detects a problem. On Ctrl-C, it stops after the current node. To resume, run the
@@ -65,7 +66,7 @@ pub(super) async fn run(roll: ClusterRollArgs, context: &CommandContext) -> Resu
         },
     };
     let reach = members::with_zones(&roll.reach, &members).await;
-    let control = NodeControl::new(&reach, upgrade, &snapshot.cluster.cluster_id, &members)?;
+    let mut control = NodeControl::new(&reach, upgrade, &snapshot.cluster.cluster_id, &members)?;
     let drained = inspect::brokers::draining(&admin, &snapshot.cluster).await;
     let drained = drained.into_iter().filter(|(_, drains)| *drains);
     let drained: Vec<i32> = drained.map(|(id, _)| id).collect();
@@ -75,6 +76,8 @@ pub(super) async fn run(roll: ClusterRollArgs, context: &CommandContext) -> Resu
     let RollPlan { record, done } = RollPlan::new(&members, &roll.only, &drained, planned, now)?;
     let due = in_order(&members, &record, members::active_controller(&snapshot));
     tell_plan(&snapshot, &due, &done, context);
+    let ids: Vec<i32> = due.iter().map(|member| member.id).collect();
+    control.find_pods(&snapshot, &ids).await?;
     for member in &due {
         control.check(member.id).await?;
     }

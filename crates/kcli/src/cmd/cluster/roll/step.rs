@@ -218,7 +218,8 @@ impl NodeRoller<'_> {
         // The machine of this kcli may have slept since the node's turn began.
         self.hold.check().await?;
         self.whole.control.stop(id, self.whole.max_wait).await?;
-        if !(member.is_broker && decides) {
+        // A pod is known to be the right node, and may have registered again already.
+        if !(member.is_broker && decides) || self.whole.control.pod(id).is_some() {
             return Ok(decides);
         }
         let away = self.wait_until_away(id).await;

@@ -1,6 +1,7 @@
 //! Injects a fault into a node and restores it: through the dev cluster, by a signal on this
-//! machine, by a command on another machine, or by asking the user.
+//! machine, by a command on another machine or in a pod, or by asking the user.
 
+mod pod_faults;
 mod remote_command;
 
 use std::time::Duration;
@@ -12,11 +13,15 @@ use tokio_util::sync::CancellationToken;
 
 pub(super) use remote_command::FaultMode;
 
+use self::pod_faults::PodFaults;
 use super::cluster_state::DrillClusterState;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::machines::kubernetes::ClusterPods;
 use crate::machines::remote_command::{filled, shown};
-use crate::machines::{MachineArgs, NodeMachines, SERVICE, SshTransport, ask_person, run};
+use crate::machines::{
+    MachineArgs, NodeMachines, SERVICE, SshTransport, ask_person, reject_with_kubectl, run,
+};
 
 /// How long a command on another machine may take.
 const COMMAND_MAX: Duration = Duration::from_secs(120);
@@ -32,6 +37,8 @@ pub(super) enum FaultMethod {
     Ssh,
     /// Connect to the node's machine with gcloud compute ssh
     Gcloud,
+    /// Signal or delete the node's Kubernetes pod with kubectl
+    Kubectl,
     /// Print each step and wait for you to perform it
     Manual,
 }
@@ -62,6 +69,7 @@ pub(super) struct FaultInjector {
     args: MethodArgs,
     machines: NodeMachines,
     cluster: Option<SavedCluster>,
+    pods: PodFaults,
     /// The process that `--pid` named when the drill began.
     process: Option<ProcessIdentity>,
     /// Whether the user injects faults into the `kcli dev start` cluster by hand.
@@ -90,7 +98,7 @@ impl FaultInjector {
                          you run them",
                 )
                 .hint(
-                    "ssh, gcloud and signal inject the fault for you; dev is for the cluster \
+                    "ssh, gcloud, kubectl and signal inject the fault for you; dev is for the cluster \
                          of `kcli dev start`",
                 ));
             }
@@ -100,6 +108,7 @@ impl FaultInjector {
             return Err(CommandFailure::usage(message)
                 .hint("give that cluster's directory with --dir, or choose another --method"));
         }
+        args.machines.check_method(kind == FaultMethod::Kubectl)?;
         let needs = |is_there: bool, flag: &str| match is_there {
             true => Ok(()),
             false => Err(CommandFailure::usage(format!("this --method needs {flag}"))),
@@ -110,6 +119,11 @@ impl FaultInjector {
                 args.machines.instance.is_some(),
                 "--instance, for example raudal-{id}",
             )?,
+            FaultMethod::Kubectl => reject_with_kubectl(&[
+                ("--pid", args.pid.is_some()),
+                ("--command", args.command.is_some()),
+                ("--restore-command", args.restore_command.is_some()),
+            ])?,
             FaultMethod::Dev | FaultMethod::Ssh | FaultMethod::Manual => {}
         }
         Ok(Self {
@@ -117,6 +131,7 @@ impl FaultInjector {
             machines: NodeMachines::new(args.machines.clone(), &scene.addresses(), &scene.racks)?,
             is_dev_by_hand: is_ours && kind == FaultMethod::Manual,
             cluster: found.filter(|_| kind == FaultMethod::Dev),
+            pods: PodFaults::default(),
             process: args
                 .pid
                 .and_then(|pid| ProcessIdentity::identify(pid.try_into().ok()?)),
@@ -124,11 +139,48 @@ impl FaultInjector {
         })
     }
 
+    /// With `--method kubectl`, finds and verifies the pods of these nodes.
+    ///
+    /// # Errors
+    /// A pod is not found, or the fault cannot be injected into it.
+    pub(super) async fn find_pods(
+        &mut self,
+        cluster_state: &DrillClusterState,
+        ids: &[i32],
+        mode: FaultMode,
+    ) -> Result {
+        if self.is_kubectl() {
+            let voters = cluster_state
+                .listeners
+                .iter()
+                .map(|listener| &listener.address);
+            let brokers = cluster_state.brokers.iter().map(|(_, address)| address);
+            let hosts: Vec<&str> = voters
+                .chain(brokers)
+                .map(|address| address.host.as_str())
+                .collect();
+            let pods = ClusterPods::find(
+                &self.args.machines.kubectl,
+                &cluster_state.cluster_id,
+                &hosts,
+                ids,
+            )
+            .await?;
+            self.pods = PodFaults::new(pods, ids, mode).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether the nodes are pods, which Kubernetes restarts by itself.
+    pub(super) fn is_kubectl(&self) -> bool {
+        self.kind == FaultMethod::Kubectl
+    }
+
     /// Whether the time of a strike is only known from its effects.
     pub(super) fn is_slow(&self) -> bool {
         matches!(
             self.kind,
-            FaultMethod::Ssh | FaultMethod::Gcloud | FaultMethod::Manual
+            FaultMethod::Ssh | FaultMethod::Gcloud | FaultMethod::Kubectl | FaultMethod::Manual
         )
     }
 
@@ -143,7 +195,7 @@ impl FaultInjector {
     /// No command is known that starts the node.
     pub(super) fn check_restore(&self, id: i32, mode: FaultMode) -> Result {
         let is_known = match self.kind {
-            FaultMethod::Dev | FaultMethod::Manual => true,
+            FaultMethod::Dev | FaultMethod::Kubectl | FaultMethod::Manual => true,
             FaultMethod::Signal => mode == FaultMode::Pause,
             FaultMethod::Ssh | FaultMethod::Gcloud => self.node(id).restore(mode).is_some(),
         };
@@ -171,6 +223,7 @@ impl FaultInjector {
                 let pid = self.args.pid.unwrap_or_default();
                 format!("kill -{} {pid}", signal_of(mode).0)
             }
+            FaultMethod::Kubectl => self.pods.plan(id, mode),
             FaultMethod::Manual => format!("you run {}", self.inject_command(id, mode)),
             FaultMethod::Ssh | FaultMethod::Gcloud => {
                 let command = self.inject_command(id, mode);
@@ -184,7 +237,7 @@ impl FaultInjector {
     /// # Errors
     /// The strike failed. Then no node is known to be down.
     pub(super) async fn inject(
-        &self,
+        &mut self,
         id: i32,
         mode: FaultMode,
         interrupt: &CancellationToken,
@@ -194,6 +247,7 @@ impl FaultInjector {
                 Ok(cluster.node(id)?.send(signal_of(mode).1).await?)
             }
             (FaultMethod::Signal, _) => self.send(signal_of(mode).1),
+            (FaultMethod::Kubectl, _) => self.pods.inject(id, mode).await,
             (FaultMethod::Manual, _) => {
                 let command = self.inject_command(id, mode);
                 match ask_person(&self.instructions(id, &command), interrupt).await? {
@@ -243,6 +297,7 @@ impl FaultInjector {
                 let words = ["sh".to_owned(), "-c".to_owned(), command];
                 run(&words, COMMAND_MAX).await.map(drop)
             }
+            FaultMethod::Kubectl => self.pods.restore(id, mode, interrupt).await,
             // The instructions are printed even after Ctrl-C, since the node is still down.
             FaultMethod::Manual => ask_person(&self.instructions(id, &command), interrupt)
                 .await

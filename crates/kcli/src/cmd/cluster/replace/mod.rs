@@ -6,6 +6,10 @@
 //!
 //! Each step is skipped if it is done, so the same command goes on where it was.
 
+mod pod_volume;
+mod sole_replicas;
+mod voter_swap;
+
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
@@ -14,19 +18,20 @@ use client::admin::QuorumDescription;
 use inspect::ClusterSnapshot;
 use inspect::PartitionHealth;
 use tokio::time::{Instant, sleep};
-use types::Uuid;
 
+use self::pod_volume::{VolumeDeletion, VolumeDeletionArgs};
+use self::sole_replicas::only_there;
 use super::control::{NodeControl, NodeControlArgs, NodeControlMethod, NodeUpgrade};
 use super::members::{self, ClusterMember};
 use super::recovery::{LOOK_EVERY, NodeRecoveryWaiter};
 use super::settings::{self, NewNode};
 use crate::cmd::dev;
 use crate::cmd::quorum::voter_observation::VoterObservation;
-use crate::cmd::quorum::{add_voter, remove_voter};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::machines::reject_without_kubectl;
 use crate::machines::remote_command::shown;
 use crate::output::note;
 use crate::time_spec;
@@ -35,6 +40,7 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   kcli cluster replace node 2                   node 2 has lost its machine and its disk
   kcli cluster replace node 2 --method ssh      the new machine is already installed; kcli starts the node
+  kcli cluster replace node 2 --method kubectl  delete the volume claim and the pod of node 2
   kcli cluster replace disk 2                   one disk of node 2 has failed
   kcli cluster replace voter 101                a dedicated controller has failed
 
@@ -67,6 +73,8 @@ pub(crate) struct LostNodeArgs {
     wait: Duration,
     #[command(flatten)]
     reach: NodeControlArgs,
+    #[command(flatten)]
+    deletion: VolumeDeletionArgs,
 }
 
 /// Takes the former vote, has the node started, and waits until it is whole.
@@ -76,6 +84,13 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
         ClusterReplaceCommand::Disk(lost) => (true, lost),
     };
     let id = lost.id;
+    let is_kubectl = lost.reach.method == Some(NodeControlMethod::Kubectl);
+    if !is_kubectl {
+        reject_without_kubectl(&[
+            ("--while-running", lost.deletion.while_running),
+            ("--accept-data-loss", lost.deletion.accept_data_loss),
+        ])?;
+    }
     let bootstrap = &context.settings.client.bootstrap;
     if let Some(login) = dev::login_for(&lost.reach.machines.dev_dir, bootstrap)? {
         context.log_in_by(login);
@@ -95,60 +110,29 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
         .filter(|(broker, _, _)| *broker == id)
         .map(|(_, path, _)| *path)
         .collect();
-    if (is_up || !member.is_broker) && (has_vote || !member.is_voter) && failed.is_empty() {
+    let is_working =
+        (is_up || !member.is_broker) && (has_vote || !member.is_voter) && failed.is_empty();
+    if is_working && !lost.deletion.while_running {
         let is_waiting = quorum.observers.iter().any(|it| it.node_id == id);
         if !(is_waiting && should_vote(&admin, &member, is_up).await) {
             let message =
                 format!("node {id} is up and its disks are online: there is nothing to replace");
-            return Err(CommandFailure::failed(message).hint(
-                "`kcli cluster roll` restarts nodes, `kcli broker decommission` removes them",
-            ));
+            return Err(CommandFailure::failed(message)
+                .hint("`kcli cluster roll` restarts nodes, `kcli broker decommission` removes them")
+                .hint_if(
+                    is_kubectl
+                        .then(|| "to delete its volume anyway, add --while-running".to_owned()),
+                ));
         }
     }
     let reach = members::with_zones(&lost.reach, std::slice::from_ref(&member)).await;
-    let control = control(&reach, &snapshot, &members)?;
-    let takes_vote = former.filter(|_| !has_vote);
+    let mut control = control(&reach, &snapshot, &members)?;
+    control.find_pods(&snapshot, &[id]).await?;
+    let mut takes_vote = former.filter(|_| !has_vote);
     let listeners = quorum.listeners.iter().filter(|it| it.node_id == id);
     let listeners: Vec<_> = listeners
         .map(|it| (it.name.clone(), it.address.clone()))
         .collect();
-    let model = settings::model(&admin, &snapshot, id).await;
-    let advice = match (is_disk && is_up, &model) {
-        (true, _) => disk_advice(&failed),
-        (false, Ok(model)) => machine_advice(model, &member, former.is_some()),
-        (false, Err(failure)) => {
-            format!("restore its previous server.properties ({failure}), and start it")
-        }
-    };
-    let alone = only_there(&snapshot, id);
-    if !alone.is_empty() {
-        let (first, count) = (&alone[0], alone.len());
-        note(&format!(
-            "warning: {count} partitions, such as {first}, have no other in-sync replica: their \
-             records are lost"
-        ));
-    }
-    if context.is_dry_run {
-        note(&format!("on the machine of node {id}:\n\n{advice}\n"));
-        let item =
-            ItemResult::done(id.to_string(), "would be replaced").with("ROLES", member.roles());
-        return items::finish(context, "NODE", &[item]);
-    }
-    if !is_up {
-        let question = format!("replace the old disk of node {id} with an empty one");
-        let asked = Instant::now();
-        context.confirm(&question).await?;
-        let was_open = asked.elapsed() >= HEARD_WITHIN;
-        if was_open && takes_vote.is_some() && is_heard(&admin, id, context).await? {
-            let message = format!("node {id} has come back with its old disk in the meantime");
-            return Err(CommandFailure::failed(message).hint("see `kcli cluster health`"));
-        }
-    }
-    if let Some(directory_id) = takes_vote {
-        remove_voter::take(&admin, id, directory_id, context).await?;
-        context.remark(&format!("node {id}: removed the old voter from the quorum"));
-    }
-    let begun = Instant::now();
     let whole = NodeRecoveryWaiter {
         admin: &admin,
         control: &control,
@@ -156,10 +140,60 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
         max_wait: lost.wait,
         gives_up_lost: true,
     };
-    let until = begun + lost.wait;
-    if !is_up || !failed.is_empty() {
-        start(&whole, id, is_up, &advice).await?;
+    // After an interrupted run, or if the server has begun the replacement, the pod already has its new volume.
+    let has_new_volume = if member.is_voter {
+        !has_vote && has_new_disk(&quorum, id)
+    } else {
+        is_working && !lost.deletion.while_running
+    };
+    if !is_kubectl || lost.deletion.accept_data_loss {
+        warn_of_loss(&only_there(&snapshot, id));
     }
+    let mut begun = Instant::now();
+    match control.pod(id) {
+        Some(_) if has_new_volume => {}
+        Some(pod) => {
+            let deletion = VolumeDeletion {
+                waiter: whole,
+                member: &member,
+                pod,
+                args: &lost.deletion,
+                is_one_disk: is_disk,
+            };
+            Box::pin(deletion.run()).await?;
+            takes_vote = former;
+        }
+        None => {
+            let model = settings::model(&admin, &snapshot, id).await;
+            let advice = match (is_disk && is_up, &model) {
+                (true, _) => disk_advice(&failed),
+                (false, Ok(model)) => machine_advice(model, &member, former.is_some()),
+                (false, Err(failure)) => {
+                    format!("restore its previous server.properties ({failure}), and start it")
+                }
+            };
+            if context.is_dry_run {
+                note(&format!("on the machine of node {id}:\n\n{advice}\n"));
+            } else {
+                if !is_up {
+                    confirm_loss(&admin, id, takes_vote.is_some(), context).await?;
+                }
+                if let Some(directory_id) = takes_vote {
+                    voter_swap::remove(&whole, id, directory_id).await?;
+                }
+                begun = Instant::now();
+                if !is_up || !failed.is_empty() {
+                    start(&whole, id, is_up, &advice).await?;
+                }
+            }
+        }
+    }
+    if context.is_dry_run {
+        let item =
+            ItemResult::done(id.to_string(), "would be replaced").with("ROLES", member.roles());
+        return items::finish(context, "NODE", &[item]);
+    }
+    let until = begun + lost.wait;
     let votes = match former {
         Some(_) => takes_vote.is_some(),
         // An earlier call has taken its vote, or it never had one.
@@ -169,9 +203,7 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
         }
     };
     if votes {
-        wait_for_follower(&whole, id, takes_vote, until).await?;
-        add_voter::let_in(&admin, id, listeners).await?;
-        context.remark(&format!("node {id}: added to the quorum with its new disk"));
+        voter_swap::complete(&whole, id, takes_vote, &listeners, until).await?;
         member.is_voter = true;
     }
     whole.wait(&member, false).await?;
@@ -187,6 +219,34 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
     let item = ItemResult::done(id.to_string(), "replaced").with("ROLES", member.roles());
     let item = item.with("SECONDS", begun.elapsed().as_secs());
     items::finish(context, "NODE", &[item])
+}
+
+fn warn_of_loss(partitions: &[String]) {
+    if let Some(first) = partitions.first() {
+        note(&format!(
+            "warning: {} partitions, such as {first}, have no other in-sync replica: their \
+             records may be lost",
+            partitions.len()
+        ));
+    }
+}
+
+/// Asks whether the old disk is given up, and checks that its voter has not returned while the prompt was open.
+async fn confirm_loss(
+    admin: &Admin,
+    id: i32,
+    takes_vote: bool,
+    context: &CommandContext,
+) -> Result {
+    let question = format!("replace the old disk of node {id} with an empty one");
+    let asked = Instant::now();
+    context.confirm(&question).await?;
+    let was_open = asked.elapsed() >= HEARD_WITHIN;
+    if was_open && takes_vote && is_heard(admin, id, context).await? {
+        let message = format!("node {id} has come back with its old disk in the meantime");
+        return Err(CommandFailure::failed(message).hint("see `kcli cluster health`"));
+    }
+    Ok(())
 }
 
 /// The node as a broker or voter, or as a controller whose former vote was taken by an earlier call.
@@ -296,15 +356,6 @@ async fn should_vote(admin: &Admin, member: &ClusterMember, is_up: bool) -> bool
     roles.is_some_and(|(_, roles)| roles.is_some_and(|roles| roles.contains("controller")))
 }
 
-/// Partitions that no other broker has completely.
-fn only_there(snapshot: &ClusterSnapshot, id: i32) -> Vec<String> {
-    let partitions = snapshot.partitions().into_iter();
-    let alone = partitions.filter(|(_, partition, _)| partition.isr == [id]);
-    alone
-        .map(|(topic, partition, _)| format!("{topic}/{}", partition.index))
-        .collect()
-}
-
 /// Partitions that have no leader.
 fn offline(snapshot: &ClusterSnapshot) -> Vec<String> {
     let partitions = snapshot.partitions().into_iter();
@@ -399,29 +450,11 @@ fn go_on(whole: &NodeRecoveryWaiter<'_>, id: i32, until: Instant) -> Result {
         return Ok(());
     }
     let message = format!("node {id} has not come back yet");
-    Err(CommandFailure::new(ExitReason::Unhealthy, message)
-        .hint("start it on its new machine, then run the same command again to resume"))
-}
-
-/// Waits until the node follows the quorum with another disk than the former one.
-async fn wait_for_follower(
-    whole: &NodeRecoveryWaiter<'_>,
-    id: i32,
-    former: Option<Uuid>,
-    until: Instant,
-) -> Result {
-    loop {
-        let quorum = whole.admin.describe_quorum().await;
-        let follows = quorum.is_ok_and(|quorum| {
-            let mut observers = quorum.observers.iter();
-            observers.any(|it| {
-                it.node_id == id && !it.directory_id.is_zero() && Some(it.directory_id) != former
-            })
-        });
-        if follows {
-            return Ok(());
+    let hint = match whole.control.pod(id) {
+        Some(pod) => {
+            format!("check the events of {pod}; once it runs, repeat the command to resume")
         }
-        go_on(whole, id, until)?;
-        sleep(LOOK_EVERY).await;
-    }
+        None => "start it on its new machine, then run the same command again to resume".to_owned(),
+    };
+    Err(CommandFailure::new(ExitReason::Unhealthy, message).hint(hint))
 }
