@@ -31,7 +31,8 @@ use crate::initial_voters::{InitialVoter, controller_address, find_initial_voter
 use crate::liveness::ControllerLiveness;
 use crate::quorum::{
     AutoJoinPolicy, FileStore, ForeignController, MissingStore, QuorumConfig, QuorumNode,
-    QuorumTiming, SnapshotPolicy, VoterConfig, VoterIdentity, VoterNode,
+    QuorumTiming, ReplacementConfig, ReplacementMarker, SnapshotPolicy, VoterConfig, VoterIdentity,
+    VoterNode,
 };
 use crate::service::ControlService;
 
@@ -248,6 +249,19 @@ impl Controller {
         self.quorum.find_foreign_controller().await
     }
 
+    /// Whether this controller has a new disk that has yet to become a voter.
+    #[must_use]
+    pub fn is_replacing(&self) -> bool {
+        self.quorum.is_replacing()
+    }
+
+    /// A function that returns what this controller waits for, or `None` if it has caught up with the metadata log and,
+    /// unless it is meant to be an observer, votes.
+    pub fn wait_reason_provider(&self) -> impl Fn() -> Option<String> + Send + Sync + use<> {
+        let quorum = Arc::clone(&self.quorum);
+        move || quorum.wait_reason()
+    }
+
     /// The newest committed image.
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
@@ -393,6 +407,7 @@ fn quorum_config(options: &ControllerOptions) -> QuorumConfig {
         names_voters: matches!(config.quorum, QuorumVoters::Voters(_))
             && options.initial_voters.is_none(),
         may_create_cluster: config.metadata_log.auto_create_cluster_enable,
+        replacement: replacement(config),
         observed: observed(options),
         identity,
         dir: store_dir(config),
@@ -415,6 +430,18 @@ fn quorum_config(options: &ControllerOptions) -> QuorumConfig {
 
 pub(crate) fn store_dir(config: &ServerConfig) -> PathBuf {
     config.metadata_log_dir.join(STORE_DIR)
+}
+
+fn replacement(config: &ServerConfig) -> Option<ReplacementConfig> {
+    let settings = &config.metadata_log;
+    let mut beside_store = store_dir(config);
+    beside_store.pop();
+    settings
+        .quorum_auto_replace_enable
+        .then_some(ReplacementConfig {
+            delay: settings.quorum_auto_replace_delay,
+            marker: ReplacementMarker::Directory(beside_store),
+        })
 }
 
 /// Whether this node asks for a vote.

@@ -42,6 +42,9 @@ const ASK_PAUSE: Duration = Duration::from_millis(500);
 /// Connections of admin clients that may wait to be served.
 const ADMIN_BACKLOG: usize = 16;
 
+/// Returns what this node's controller waits for; `None` if it has caught up and votes, or if there is none.
+pub(crate) type VoterWait = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+
 /// The running controller of this node, if it has the role, and a client of the active one.
 pub(crate) struct NodeQuorum {
     controller: Option<Controller>,
@@ -153,10 +156,10 @@ impl NodeQuorum {
         &mut self,
         config: &Arc<ServerConfig>,
     ) -> Result<(), FatalError> {
-        if self.joins_restored {
+        let controller = self.controller.as_ref();
+        if self.joins_restored || controller.is_some_and(Controller::is_replacing) {
             return Ok(());
         }
-        let controller = self.controller.as_ref();
         if let Some(controller) = controller.filter(|own| !own.stored_voters().is_empty()) {
             return voter_check::check_own_store(config, controller).await;
         }
@@ -230,6 +233,13 @@ impl NodeQuorum {
                 async move { liveness.decider().await }
             }),
         ]
+    }
+
+    pub(crate) fn voter_wait(&self) -> VoterWait {
+        match &self.controller {
+            Some(controller) => Arc::new(controller.wait_reason_provider()),
+            None => Arc::new(|| None),
+        }
     }
 
     /// The controller's own threads, if it has some.

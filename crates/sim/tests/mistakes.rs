@@ -105,6 +105,7 @@ const KILLERS: &[(&str, u64)] = &[
     ("quorum::FormerLeaderGoesOn", 1),
     ("quorum::LossForgotten", 7),
     ("quorum::LossNotMadeGood", 4),
+    ("quorum::ReplacementForgotten", 1),
     ("quorum::LiveLeaderDeposed", 30),
     ("recovery::EmptiedLogLoses", 545),
     ("recovery::LaterEpochWinsRestore", 117),

@@ -21,9 +21,9 @@ use super::local::{LocalQuorumNode, leading_vote};
 use super::raft_types::{Membership, VoterNode, node_id, raft_id};
 
 /// Members at most, voters and observers together.
-const MEMBERS_MAX: usize = 64;
+pub(super) const MEMBERS_MAX: usize = 64;
 /// An observer that has not been heard of for so long is forgotten. It is taken in again when it asks.
-const OBSERVER_SILENCE_MAX: Duration = Duration::from_secs(300);
+pub(super) const OBSERVER_SILENCE_MAX: Duration = Duration::from_secs(300);
 /// How long admitting an observer may take.
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -85,6 +85,16 @@ pub(super) async fn add_voter(
         .lock(deadline)
         .await
         .ok_or(MembershipChangeError::Busy)?;
+    promote(local, id, node, deadline).await
+}
+
+/// As [`add_voter`], for a caller that holds the change lock.
+pub(super) async fn promote(
+    local: &LocalQuorumNode,
+    id: NodeId,
+    node: VoterNode,
+    deadline: Instant,
+) -> Result<()> {
     let membership = leaders_membership(local)?;
     let raft_id = raft_id(id);
     if is_voter(&membership, raft_id) {
@@ -124,13 +134,19 @@ pub(super) async fn remove_voter(
     if membership.voter_ids().count() == 1 {
         return Err(MembershipChangeError::LastVoter(id));
     }
-    let voters = ChangeMembers::RemoveVoters(BTreeSet::from([raft_id]));
-    commit(local, voters, deadline).await?;
-    tracing::info!(controller = id.0, "controller removed from the voters");
+    demote(local, id, deadline).await?;
     warn_about_number(local);
     if raft_id == local.id() {
         step_down(local).await;
     }
+    Ok(())
+}
+
+/// Turns a voter into an observer. The caller holds the change lock.
+pub(super) async fn demote(local: &LocalQuorumNode, id: NodeId, deadline: Instant) -> Result<()> {
+    let voters = ChangeMembers::RemoveVoters(BTreeSet::from([raft_id(id)]));
+    commit(local, voters, deadline).await?;
+    tracing::info!(controller = id.0, "controller removed from the voters");
     Ok(())
 }
 
@@ -181,6 +197,13 @@ pub(super) async fn on_wish(
     let is_voter = is_voter(&membership, raft_id(id));
     if is_voter && known.is_none_or(|known| known.directory_id != node.directory_id) {
         // Another disk's vote is not touched: the sender finds out and stops.
+        return;
+    }
+    let last_seen = local.followers.get(raft_id(id)).last_seen();
+    if known.is_some_and(|known| known.directory_id != node.directory_id)
+        && last_seen.is_some_and(|at| at.elapsed() < local.timing.election_timeout_max)
+    {
+        // A former disk that returns must not displace its replacement while that catches up.
         return;
     }
     let has_moved = known.is_some_and(|known| known.address != node.address);
@@ -239,7 +262,7 @@ pub(super) async fn tidy(local: &LocalQuorumNode, leads_since: Instant) -> Resul
         return commit(local, voters, deadline).await;
     }
     let is_gone = |id: &u64| {
-        let heard_at = local.followers.get(*id).fetch_at.unwrap_or(leads_since);
+        let heard_at = local.followers.get(*id).last_seen().unwrap_or(leads_since);
         *id != local.id() && heard_at.max(leads_since).elapsed() > OBSERVER_SILENCE_MAX
     };
     let gone: BTreeSet<u64> = membership.learner_ids().filter(is_gone).collect();
@@ -274,7 +297,7 @@ pub(super) async fn step_down(local: &LocalQuorumNode) {
     }
 }
 
-fn leaders_membership(local: &LocalQuorumNode) -> Result<Membership> {
+pub(super) fn leaders_membership(local: &LocalQuorumNode) -> Result<Membership> {
     let metrics = local.metrics();
     let metrics = metrics.borrow();
     match leading_vote(&metrics) {
@@ -283,7 +306,7 @@ fn leaders_membership(local: &LocalQuorumNode) -> Result<Membership> {
     }
 }
 
-fn is_voter(membership: &Membership, id: u64) -> bool {
+pub(super) fn is_voter(membership: &Membership, id: u64) -> bool {
     membership.voter_ids().any(|voter| voter == id)
 }
 
@@ -310,6 +333,7 @@ async fn observe(
         }
         None => {}
     }
+    local.followers.on_admitted(id);
     let nodes = ChangeMembers::AddNodes(BTreeMap::from([(id, node)]));
     commit(local, nodes, deadline).await
 }

@@ -72,6 +72,7 @@ impl Node {
             },
             names_voters: true,
             may_create_cluster: true,
+            replacement: None,
             voters: if observed.is_empty() {
                 vec![voter]
             } else {

@@ -8,6 +8,7 @@ use types::NodeId;
 
 use super::durable::VoterIdentity;
 use super::raft_types::VoterNode;
+use super::replacement::ReplacementConfig;
 
 /// Everything about one node of the quorum.
 #[derive(Debug, Clone)]
@@ -31,6 +32,8 @@ pub(crate) struct QuorumConfig {
     pub(crate) names_voters: bool,
     /// `raudal.auto.create.cluster.enable`: whether voters with empty stores may found the quorum.
     pub(crate) may_create_cluster: bool,
+    /// `None` unless `raudal.quorum.auto.replace.enable` is set.
+    pub(crate) replacement: Option<ReplacementConfig>,
     /// Controllers that may know the voters, for a node that is not one of the first.
     pub(crate) observed: Vec<PeerConnector>,
     /// The cluster that this node was formatted for.

@@ -1,5 +1,7 @@
 //! Nodes whose links are cut: no node raises its term in vain or leads alone.
 
+mod lost_disks;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -131,6 +133,7 @@ impl Cluster {
             voters: (0..self.links.len()).map(voter).collect(),
             names_voters: true,
             may_create_cluster: true,
+            replacement: None,
             observed: Vec::new(),
             cluster_id: None,
             timing: QuorumTiming::default(),
@@ -148,6 +151,10 @@ impl Cluster {
     async fn restart(&mut self, index: usize, store: Arc<MemoryStore>) {
         self.nodes[index].take().expect("running").kill().await;
         let config = self.config(index, directory_id(id(index)));
+        self.start_node(index, store, config).await;
+    }
+
+    async fn start_node(&mut self, index: usize, store: Arc<MemoryStore>, config: QuorumConfig) {
         let (connector, incoming) = in_process();
         for from in 0..self.links.len() {
             self.links[from][index].lead_to(Some(connector.clone()));
@@ -202,8 +209,9 @@ fn node_id(index: usize) -> NodeId {
     NodeId(i32::try_from(index).expect("small") + 1)
 }
 
+/// Has no port, so that a node which dials it instead of its link fails without a DNS query.
 fn address(index: usize) -> String {
-    format!("c{}:9093", id(index))
+    format!("voter-{}", id(index))
 }
 
 /// Commits something: a topic, once.

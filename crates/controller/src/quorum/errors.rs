@@ -33,7 +33,9 @@ pub(crate) enum QuorumStopReason {
          remove-voter {node_id} --directory-id {voter} (or kafka-metadata-quorum \
          remove-controller --controller-id {node_id} --controller-directory-id {voter}), start \
          this node again, and then run kcli quorum add-voter {node_id} --endpoint \
-         CONTROLLER://{address} (or kafka-metadata-quorum add-controller)"
+         CONTROLLER://{address} (or kafka-metadata-quorum add-controller). With \
+         raudal.quorum.auto.replace.enable=true on every controller, an empty disk replaces the \
+         former one automatically"
     )]
     ReplacedDisk {
         /// This node.

@@ -33,9 +33,28 @@ pub(crate) struct FollowerContact {
     stored: Option<(u64, LogId)>,
     /// Whether it has lost entries, which are being sent again.
     is_refilled: bool,
+    /// When this node admitted it as an observer.
+    admitted_at: Option<Instant>,
+}
+
+impl FollowerContact {
+    /// The start of the follower's silence: its last response, or else its admission.
+    pub(crate) fn last_seen(&self) -> Option<Instant> {
+        self.beat_at.max(self.fetch_at).max(self.admitted_at)
+    }
 }
 
 impl FollowerContacts {
+    /// A disk joins the quorum. What is known under its node id may be about another disk, and is discarded.
+    pub(crate) fn on_admitted(&self, id: u64) {
+        self.update(id, |follower| {
+            *follower = FollowerContact {
+                admitted_at: Some(Instant::now()),
+                ..FollowerContact::default()
+            };
+        });
+    }
+
     /// A follower has answered a beat.
     pub(crate) fn on_beat(&self, id: u64) {
         self.update(id, |follower| follower.beat_at = Some(Instant::now()));

@@ -8,7 +8,7 @@
 //! ```text
 //!   most of the first voters are as new as this node ─▶ found the quorum together, unless one that
 //!                                                       answers remembers an older one
-//!   the leader knows this node by another disk       ─▶ wiped: this node stops
+//!   the leader knows this node by another disk       ─▶ wiped: this node stops, or requests a `replacement`
 //!   the leader does not know this node               ─▶ it gets the log, without a vote
 //!   otherwise                                        ─▶ ask again
 //! ```
@@ -38,6 +38,7 @@ use super::errors::{QuorumStopReason, malformed};
 use super::local::{LocalQuorumNode, leading_vote};
 use super::peers::directory_id_to_wire;
 use super::raft_types::{LogId, Membership, VoterNode, is_majority, node_id, raft_id};
+use super::replacement;
 use super::wire::{directory_id_from_wire, log_id_to_wire, optional_log_id};
 use crate::decide::QuorumMember;
 
@@ -48,21 +49,23 @@ const ROUND_TRIP_MAX: Duration = Duration::from_millis(250);
 
 /// What another node says of itself and of this one.
 #[derive(Debug, Clone)]
-struct Acquaintance {
+pub(super) struct PeerIntroduction {
     node_id: NodeId,
     directory_id: DirectoryId,
     is_founding: bool,
     /// The disk by which this node is known there; `None` if it is not a member.
     known_as: Option<DirectoryId>,
     is_voter: bool,
-    is_leader: bool,
-    leader: Option<(NodeId, String)>,
+    pub(super) is_leader: bool,
+    pub(super) leader: Option<(NodeId, String)>,
     /// What it serves; empty if it does not say.
     features: BTreeMap<String, SupportedLevels>,
     /// It leads, or hears from a leader.
-    has_leader: bool,
+    pub(super) has_leader: bool,
     /// How far this node had stored the log when it last followed that one.
     stored: Option<LogId>,
+    /// What the requested replacement waits for; empty if the node does not handle it.
+    pub(super) replacement_status: String,
 }
 
 /// Answers who this node is, and whom it takes the sender for.
@@ -82,18 +85,26 @@ pub(super) fn answer(
     let same_cluster = request.cluster_id.is_empty()
         || own_cluster_id.is_empty()
         || request.cluster_id == own_cluster_id;
+    let mut replacement_status = String::new();
     if is_leader && request.wants_log && same_cluster {
         let node = VoterNode {
             address: request.address,
             directory_id,
         };
-        let wants_vote = request.wants_vote;
-        let (local, sender) = (local.clone(), node_id(sender));
-        let changes = local.tasks.clone();
-        // The sender asks again if this is in vain, and need not wait.
-        changes.spawn(async move {
-            change::on_wish(&local, sender, node, wants_vote).await;
-        });
+        if request.wants_replacement
+            && let Some(config) = &local.replacement
+        {
+            replacement_status =
+                replacement::on_request(local, node_id(sender), node, config.delay);
+        } else {
+            let wants_vote = request.wants_vote;
+            let (local, sender) = (local.clone(), node_id(sender));
+            let changes = local.tasks.clone();
+            // The sender asks again if this is in vain, and need not wait.
+            changes.spawn(async move {
+                change::on_wish(&local, sender, node, wants_vote).await;
+            });
+        }
     }
     let leader = metrics.current_leader;
     let leader_node = leader.and_then(|leader| membership.get_node(&leader));
@@ -110,6 +121,7 @@ pub(super) fn answer(
         leader_id: leader.map_or(NodeId::NONE, node_id).0,
         leader_address: leader_node.map_or_else(String::new, |node| node.address.clone()),
         refuses_other_clusters: true,
+        replacement_status,
         features: own_features().collect(),
         has_leader: is_leader || local.contact.is_fresh(local.timing.election_timeout_min),
         stored: local
@@ -125,7 +137,9 @@ fn is_founding(local: &LocalQuorumNode, membership: &Membership) -> bool {
     let own = membership.get_node(&local.id());
     match own {
         Some(own) => own.directory_id == DirectoryId::ZERO,
-        None => local.may_create_cluster && membership.nodes().next().is_none(),
+        None => {
+            local.may_create_cluster && !local.is_replacing() && membership.nodes().next().is_none()
+        }
     }
 }
 
@@ -141,6 +155,8 @@ pub(super) enum IntroductionOutcome {
     Found,
     /// A leader has admitted the node.
     Joined,
+    /// The quorum exists, and this disk has to request the vote of its node id.
+    NeedsReplacement,
 }
 
 /// Asks the other first voters, and the leader that they name, until it is clear what this node is.
@@ -162,7 +178,7 @@ pub(super) async fn find_out(
         }
         let others = voters.iter().filter(|v| raft_id(v.node_id) != own);
         let ways = others.map(|voter| &voter.connector).chain(&hinted);
-        let asked = ways.map(|way| ask(local, way, Wish::None));
+        let asked = ways.map(|way| ask(local, way, IntroductionWish::None));
         let answers = futures_util::future::join_all(asked).await;
         // The leader may be a voter that was added later.
         let followers = answers.iter().flatten().filter(|it| it.has_leader);
@@ -189,6 +205,10 @@ pub(super) async fn find_out(
                 founders.insert(raft_id(answer.node_id));
             }
             if answer.is_leader {
+                // Also if the node id has no vote: a disk may be lost again in the middle of its replacement.
+                if local.replacement.is_some() && answer.known_as != Some(DirectoryId::ZERO) {
+                    return Ok(IntroductionOutcome::NeedsReplacement);
+                }
                 check_known(local, &answer)?;
                 leader = leader.or_else(|| answer.leader.clone());
             }
@@ -196,7 +216,10 @@ pub(super) async fn find_out(
         if let Some((_, address)) = leader {
             // A quorum that does not count on this node, or has it on record: the leader sends the
             // log.
-            let _taken_in = ask(local, &local.peers.to(address), Wish::Log).await;
+            let _taken_in = ask(local, &local.peers.to(address), IntroductionWish::Log).await;
+        } else if local.is_replacing() {
+            // The marker proves that a quorum existed.
+            return Ok(IntroductionOutcome::NeedsReplacement);
         } else if !local.may_create_cluster {
             if !std::mem::replace(&mut is_told, true) {
                 tracing::warn!(
@@ -236,9 +259,11 @@ pub(super) async fn find_out_what_is_lost(local: &LocalQuorumNode, config: &Quor
             None => configured.map(|voter| voter.connector.clone()).collect(),
         };
         let ways: Vec<PeerConnector> = ways.into_iter().chain(hinted.take()).collect();
-        let asked = ways.iter().map(|way| ask(local, way, Wish::None));
+        let asked = ways
+            .iter()
+            .map(|way| ask(local, way, IntroductionWish::None));
         let answers = futures_util::future::join_all(asked).await;
-        let answers: Vec<Acquaintance> = answers.into_iter().flatten().collect();
+        let answers: Vec<PeerIntroduction> = answers.into_iter().flatten().collect();
         if let Some(had) = answers.iter().filter_map(|answer| answer.stored).max() {
             let has = local.last_log_id();
             if has < Some(had) && local.probation.is_enough(has) {
@@ -272,7 +297,7 @@ pub(super) async fn find_out_what_is_lost(local: &LocalQuorumNode, config: &Quor
     }
 }
 
-fn answered(answers: &[Acquaintance], own: u64) -> BTreeSet<u64> {
+fn answered(answers: &[PeerIntroduction], own: u64) -> BTreeSet<u64> {
     let others = answers.iter().map(|answer| raft_id(answer.node_id));
     others.chain([own]).collect()
 }
@@ -307,10 +332,10 @@ pub(super) async fn keep_in_touch(
             joining = AutoJoinPolicy::Never;
         }
         let wish = match joining {
-            AutoJoinPolicy::Once | AutoJoinPolicy::Always => Wish::Vote,
-            AutoJoinPolicy::Never => Wish::Log,
+            AutoJoinPolicy::Once | AutoJoinPolicy::Always => IntroductionWish::Vote,
+            AutoJoinPolicy::Never => IntroductionWish::Log,
         };
-        let is_content = (wish == Wish::Log || votes(local)) && is_recorded(local);
+        let is_content = (wish == IntroductionWish::Log || votes(local)) && is_recorded(local);
         if leads && !is_content {
             let own = VoterNode {
                 address: local.own_address.clone(),
@@ -362,7 +387,7 @@ fn members(local: &LocalQuorumNode) -> Vec<PeerConnector> {
 }
 
 /// A leader that knows this node by another disk.
-fn check_known(local: &LocalQuorumNode, answer: &Acquaintance) -> Result<(), QuorumStopReason> {
+fn check_known(local: &LocalQuorumNode, answer: &PeerIntroduction) -> Result<(), QuorumStopReason> {
     match answer.known_as {
         Some(known)
             if answer.is_voter
@@ -382,10 +407,12 @@ fn check_known(local: &LocalQuorumNode, answer: &Acquaintance) -> Result<(), Quo
 
 /// What a node asks for besides an introduction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Wish {
+pub(super) enum IntroductionWish {
     None,
     Log,
     Vote,
+    /// A vote in place of the former disk. A leader that does not replace voters treats it as `Vote`.
+    Replacement,
 }
 
 fn votes(local: &LocalQuorumNode) -> bool {
@@ -420,7 +447,9 @@ pub(super) async fn find_foreign(
     local: &LocalQuorumNode,
     ways: &[PeerConnector],
 ) -> Option<ForeignController> {
-    let requests = ways.iter().map(|way| introduce(local, way, Wish::None));
+    let requests = ways
+        .iter()
+        .map(|way| introduce(local, way, IntroductionWish::None));
     let responses = futures_util::future::join_all(requests).await;
     let mut responses = responses.iter().flatten();
     let has_other_leader = |response: &wire::IntroduceResponse| {
@@ -444,15 +473,16 @@ fn has_other_cluster_id(local: &LocalQuorumNode, response: &wire::IntroduceRespo
 async fn introduce(
     local: &LocalQuorumNode,
     way: &PeerConnector,
-    wish: Wish,
+    wish: IntroductionWish,
 ) -> Option<wire::IntroduceResponse> {
     let request = wire::IntroduceRequest {
         cluster_id: local.cluster_id.get().unwrap_or_default(),
         node_id: local.identity.node_id.0,
         directory_id: directory_id_to_wire(local.identity.directory_id),
         address: local.own_address.clone(),
-        wants_log: wish != Wish::None,
-        wants_vote: wish == Wish::Vote,
+        wants_log: wish != IntroductionWish::None,
+        wants_vote: matches!(wish, IntroductionWish::Vote | IntroductionWish::Replacement),
+        wants_replacement: wish == IntroductionWish::Replacement,
     };
     let mut client = local.peers.client_at(way);
     let asked = timeout(introduction_timeout(way), client.introduce(request)).await;
@@ -460,7 +490,11 @@ async fn introduce(
 }
 
 /// `None` for no answer, or one from another cluster or from this node itself.
-async fn ask(local: &LocalQuorumNode, way: &PeerConnector, wish: Wish) -> Option<Acquaintance> {
+pub(super) async fn ask(
+    local: &LocalQuorumNode,
+    way: &PeerConnector,
+    wish: IntroductionWish,
+) -> Option<PeerIntroduction> {
     let answer = introduce(local, way, wish).await?;
     if has_other_cluster_id(local, &answer) {
         tracing::warn!(
@@ -478,7 +512,7 @@ async fn ask(local: &LocalQuorumNode, way: &PeerConnector, wish: Wish) -> Option
         false => Some(directory_id_from_wire(&answer.known_directory_id).ok()?),
     };
     let leader = NodeId(answer.leader_id);
-    Some(Acquaintance {
+    Some(PeerIntroduction {
         node_id: NodeId(answer.node_id),
         directory_id,
         is_founding: answer.is_founding,
@@ -489,6 +523,7 @@ async fn ask(local: &LocalQuorumNode, way: &PeerConnector, wish: Wish) -> Option
         features: answer.features.iter().filter_map(levels).collect(),
         has_leader: answer.has_leader,
         stored: optional_log_id(answer.stored).ok()?,
+        replacement_status: answer.replacement_status,
     })
     .filter(|answer| (answer.node_id, directory_id) != own_key(local))
 }
@@ -503,7 +538,7 @@ pub(super) async fn disk_of(
     id: u64,
     way: &PeerConnector,
 ) -> Option<DirectoryId> {
-    let answer = ask(local, way, Wish::None).await?;
+    let answer = ask(local, way, IntroductionWish::None).await?;
     // A leader that does not know this node leads another cluster with the same id.
     let leader = answer.leader.as_ref().map(|(leader, _)| *leader);
     let is_foreign = leader == Some(answer.node_id) && answer.known_as.is_none();
@@ -535,7 +570,7 @@ pub(super) async fn ask_what_members_serve(local: &LocalQuorumNode) -> Vec<Quoru
             true => own_features().filter_map(|it| levels(&it)).collect(),
             false => {
                 let connector = local.peers.connector(*id, &node.address);
-                let answer = ask(local, &connector, Wish::None).await;
+                let answer = ask(local, &connector, IntroductionWish::None).await;
                 let answer = answer.filter(|it| raft_id_of(it.node_id) == Some(*id));
                 answer.map(|it| it.features).unwrap_or_default()
             }
@@ -574,7 +609,7 @@ pub(super) async fn check_what_it_serves(
     }
     let connector = local.peers.connector(raft_id(id), &node.address);
     let candidate = loop {
-        if let Some(answer) = ask(local, &connector, Wish::None).await {
+        if let Some(answer) = ask(local, &connector, IntroductionWish::None).await {
             let features = answer.features;
             break QuorumMember { id, features };
         }

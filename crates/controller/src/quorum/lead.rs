@@ -11,7 +11,7 @@ use rpc::proto::quorum::v1 as wire;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 use tonic::{Status, Streaming};
-use types::NodeId;
+use types::{DirectoryId, NodeId};
 
 use super::contact::{self, LeaderKey, LeaderLoss};
 use super::local::{LocalQuorumNode, leading_vote};
@@ -29,6 +29,8 @@ const LAG_MAX: Duration = Duration::from_millis(250);
 pub(super) struct FollowerStream {
     pub(super) local: LocalQuorumNode,
     pub(super) from: u64,
+    /// [`DirectoryId::ZERO`] if the follower's version does not send it.
+    pub(super) from_directory_id: DirectoryId,
     /// Whom the follower takes for its leader.
     pub(super) leader: LeaderKey,
     pub(super) requests: Streaming<wire::FollowRequest>,
@@ -56,8 +58,13 @@ impl FollowerStream {
         leading_vote(&metrics)
     }
 
+    /// A replaced disk is no follower: its responses must not extend the lease on behalf of its replacement.
     fn has_follower(&self) -> bool {
-        self.local.membership().get_node(&self.from).is_some()
+        let membership = self.local.membership();
+        membership.get_node(&self.from).is_some_and(|node| {
+            node.directory_id == self.from_directory_id
+                || [node.directory_id, self.from_directory_id].contains(&DirectoryId::ZERO)
+        })
     }
 
     async fn beat(&mut self, vote: Vote) {
@@ -69,14 +76,14 @@ impl FollowerStream {
         loop {
             tokio::select! {
                 request = self.requests.message() => match request {
-                    Ok(Some(answer)) => {
+                    Ok(Some(answer)) if self.has_follower() => {
                         self.local.followers.on_beat(self.from);
                         let now = self.local.uptime.now();
                         if let Some(sent_at) = sent_at(opened, now, answer.beat_sent_ms) {
                             self.local.followers.on_answer(self.from, sent_at);
                         }
                     }
-                    Ok(None) | Err(_) => return,
+                    Ok(_) | Err(_) => return,
                 },
                 changed = metrics.changed() => {
                     if changed.is_err() {
@@ -169,6 +176,9 @@ pub(super) async fn check_majority(local: LocalQuorumNode) {
 async fn reign(local: &LocalQuorumNode, vote: Vote) -> Result<(), Fatal<u64>> {
     let within = local.timing.election_timeout_max;
     let mut grace_until = Instant::now() + within * 2;
+    local
+        .listening_since
+        .send_replace(Some((vote, Instant::now())));
     loop {
         let metrics = local.metrics().borrow().clone();
         if leading_vote(&metrics) != Some(vote) {
@@ -197,6 +207,11 @@ async fn reign(local: &LocalQuorumNode, vote: Vote) -> Result<(), Fatal<u64>> {
         // While this node was held up, it could not take in what others said.
         if planned.elapsed() > LAG_MAX {
             grace_until = Instant::now() + within;
+        }
+        if planned.elapsed() > within {
+            local
+                .listening_since
+                .send_replace(Some((vote, Instant::now())));
         }
     }
 }

@@ -21,6 +21,7 @@ use super::log_store::SharedRaftLog;
 use super::peers::QuorumPeers;
 use super::published_metadata::KnownClusterId;
 use super::raft_types::{LogId, Membership, Raft, Vote, VoterNode, raft_id};
+use super::replacement::{ReplacementConfig, ReplacementRequests};
 
 pub(crate) type ServerMetrics = RaftServerMetrics<u64, VoterNode>;
 
@@ -58,6 +59,15 @@ pub(crate) struct LocalQuorumNode {
     pub(crate) own_address: String,
     /// `raudal.auto.create.cluster.enable`.
     pub(crate) may_create_cluster: bool,
+    /// `None` unless `raudal.quorum.auto.replace.enable` is set.
+    pub(crate) replacement: Option<ReplacementConfig>,
+    pub(crate) replacement_requests: ReplacementRequests,
+    /// What this node's own replacement waits for; `None` if none is in progress.
+    pub(crate) replacement_status: watch::Sender<Option<String>>,
+    /// The last vote with which this node led, and since when it has done so without a long pause.
+    pub(crate) listening_since: watch::Sender<Option<(Vote, Instant)>>,
+    /// The highest commit index that a leader has sent since this node started.
+    pub(crate) leader_commit: watch::Sender<Option<LogId>>,
     /// The last term in which this node resigned, and its preferred successor.
     pub(crate) resigned: watch::Sender<Option<LeaderResignation>>,
 }
@@ -115,6 +125,11 @@ impl LocalQuorumNode {
     /// The next beat, the same for everything that beats here: the node wakes once for all of it.
     pub(crate) fn next_beat(&self) -> Instant {
         Instant::now() + until_multiple(self.beats_since.elapsed(), self.timing.heartbeat_interval)
+    }
+
+    /// Whether this node has a new disk that has yet to become a voter.
+    pub(crate) fn is_replacing(&self) -> bool {
+        self.replacement_status.borrow().is_some()
     }
 
     /// The end of this node's log.
@@ -185,7 +200,7 @@ pub(crate) fn leading_vote(metrics: &ServerMetrics) -> Option<Vote> {
 ///
 /// ```text
 ///   empty store ─▶ on probation ─▶ first start ─────────────▶ votes
-///                        └──────── lost its disk ───────────▶ stops
+///                        └──────── lost its disk ───────────▶ stops, or is replaced
 ///   other store ─▶ returning ─┬─── has all that it had ─────▶ votes
 ///                             └─── was set back with its disk ▶ votes for those who have what it had
 /// ```

@@ -28,6 +28,7 @@ use types::DirectoryId;
 
 use super::durable::StoredSnapshot;
 use super::followers::FollowerContacts;
+use super::local::NOBODY;
 use super::log_store::{READ_BYTES_MAX, SharedRaftLog};
 use super::peers::{QuorumChannelKind, QuorumPeers};
 use super::published_metadata::CurrentSnapshot;
@@ -287,7 +288,12 @@ impl RaftNetwork<TypeConfig> for VoterClient {
                     return Err(RPCError::Unreachable(Unreachable::new(&error)));
                 }
             }
-            AppendEntriesResponse::PartialSuccess(_) | AppendEntriesResponse::HigherVote(_) => {}
+            AppendEntriesResponse::HigherVote(higher) => {
+                return Ok(AppendEntriesResponse::HigherVote(vote_to_adopt(
+                    vote, higher,
+                )));
+            }
+            AppendEntriesResponse::PartialSuccess(_) => {}
         }
         Ok(result)
     }
@@ -324,7 +330,7 @@ impl RaftNetwork<TypeConfig> for VoterClient {
                     let (term, upto) = (vote.leader_id.term, snapshot.meta.last_log_id);
                     self.own.followers.on_stored_upto(self.target, term, upto);
                 }
-                Ok(SnapshotResponse::new(answer))
+                Ok(SnapshotResponse::new(vote_to_adopt(vote, answer)))
             }
             Err(status) => Err(streaming(failure::<Fatal<u64>>(status))),
         }
@@ -358,6 +364,16 @@ impl RaftNetwork<TypeConfig> for VoterClient {
             Some(pause.saturating_mul(2).min(BACKOFF_MAX))
         });
         Backoff::new(pauses)
+    }
+}
+
+/// openraft adopts a higher vote from a response, and leads if that vote has its node id. Such a vote can belong to the
+/// disk that has replaced this one, so only its term is passed on.
+fn vote_to_adopt(sent: Vote, received: Vote) -> Vote {
+    if received > sent && received.leader_id.node_id == sent.leader_id.node_id {
+        Vote::new(received.leader_id.term, NOBODY)
+    } else {
+        received
     }
 }
 

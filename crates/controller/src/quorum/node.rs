@@ -32,12 +32,13 @@ use super::raft_types::{ApplyOutcome, ProposedRecords, Raft, VoterNode, node_id,
 use super::records::{self, RecordVoterDisksError};
 use super::service::QuorumService;
 use super::start::{
-    forget_reign, found, is_pristine, join, make_snapshots, open_store, raft_failed, stored_voters,
+    first_stage, forget_reign, found, is_pristine, join, make_snapshots, open_store, raft_failed,
+    stored_voters,
 };
 use super::state_machine::{MetadataStateMachine, SnapshotBacklog};
 use super::tasks::QuorumTasks;
 use super::view::QuorumNodeView;
-use super::{election, follow};
+use super::{election, follow, readiness, replacement};
 use crate::decide::QuorumMember;
 
 /// How long a leader that leaves waits for another one.
@@ -109,11 +110,9 @@ impl QuorumNode {
             return Err(QuorumError::CreationDisabled);
         }
         let stored_voters = stored_voters(&recovered);
-        let step = match is_pristine {
-            true if config.may_found() && !config.is_alone() => ProbationStage::OnProbation,
-            false if stored_voters != [config.identity.node_id] => ProbationStage::Returning,
-            true | false => ProbationStage::Votes,
-        };
+        let replacement_status = replacement::initial_status(config.replacement.as_ref()).await;
+        let replacement_status = replacement_status.map_err(OpenStoreError::Io)?;
+        let step = first_stage(&config, is_pristine, &stored_voters);
         let former_reign = match step {
             ProbationStage::Returning => forget_reign(&mut recovered, id),
             ProbationStage::OnProbation | ProbationStage::Votes => None,
@@ -161,6 +160,11 @@ impl QuorumNode {
             changes: ChangeLock::new(),
             own_address: config.own_address.clone(),
             may_create_cluster: config.may_create_cluster,
+            replacement: config.replacement.clone(),
+            replacement_requests: replacement::ReplacementRequests::default(),
+            replacement_status: watch::Sender::new(replacement_status),
+            listening_since: watch::Sender::new(None),
+            leader_commit: watch::Sender::new(None),
             tasks,
             resigned: watch::Sender::new(None),
         };
@@ -450,6 +454,23 @@ impl QuorumNode {
         let ((_term, id), ago) = self.local.contact.take_gone()?;
         // An older loss was followed by another leader, and that node may have come back since.
         (ago <= self.local.timing.election_timeout_max * 4).then_some((node_id(id), ago))
+    }
+
+    /// Every voter, and whether it is in contact and has caught up. Only meaningful on the leader.
+    pub(crate) fn voters_in_sync(&self) -> Vec<(NodeId, bool)> {
+        let state = |id| (node_id(id), readiness::is_in_sync(&self.local, id));
+        self.local.membership().voter_ids().map(state).collect()
+    }
+
+    /// What this node waits for; `None` if it has caught up and, unless it is meant to be an observer, votes.
+    pub(crate) fn wait_reason(&self) -> Option<String> {
+        let is_configured_voter = self.config.names_voters && self.config.may_found();
+        readiness::wait_reason(&self.local, is_configured_voter)
+    }
+
+    /// Whether this node has a new disk that has yet to become a voter.
+    pub(crate) fn is_replacing(&self) -> bool {
+        self.local.is_replacing()
     }
 
     /// Every member, and how far it is.

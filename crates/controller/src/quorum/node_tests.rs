@@ -27,6 +27,7 @@ fn config(id: i32, voters: Vec<VoterConfig>) -> QuorumConfig {
         voters,
         names_voters: true,
         may_create_cluster: true,
+        replacement: None,
         observed: Vec::new(),
         cluster_id: None,
         timing: QuorumTiming::default(),

@@ -38,6 +38,7 @@ pub(crate) struct QuorumPeers(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     own_id: NodeId,
+    own_directory_id: DirectoryId,
     cluster_id: KnownClusterId,
     /// Ways to the voters that the configuration names. Others are dialled by the address that the
     /// membership holds.
@@ -59,6 +60,7 @@ impl QuorumPeers {
         let connectors = named.map(|voter| (voter.node_id, voter.connector.clone()));
         Self(Arc::new(Inner {
             own_id: config.identity.node_id,
+            own_directory_id: config.identity.directory_id,
             cluster_id,
             connectors: connectors.collect(),
             dialler: config.dialler.clone(),
@@ -111,6 +113,7 @@ impl QuorumPeers {
         wire::Envelope {
             cluster_id: self.0.cluster_id.get().unwrap_or_default(),
             from_node_id: self.0.own_id.0,
+            from_directory_id: directory_id_to_wire(self.0.own_directory_id),
             to_node_id: node_id(to).0,
             to_directory_id: directory_id_to_wire(directory_id),
         }

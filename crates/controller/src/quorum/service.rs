@@ -84,7 +84,13 @@ impl QuorumService {
             let message = "this is the only voter of another cluster with the same id".to_owned();
             return Err(refused(ErrorCode::InconsistentClusterId, message));
         }
-        Ok(Caller { id, knows_disk })
+        let directory_id =
+            directory_id_from_wire(&envelope.from_directory_id).map_err(|e| malformed(&e))?;
+        Ok(Caller {
+            id,
+            directory_id,
+            knows_disk,
+        })
     }
 
     /// The only voter has every change of its membership, so a sender that it does not know has another history, even
@@ -147,6 +153,7 @@ impl QuorumService {
 /// Who sends a request that means this voter.
 struct Caller {
     id: u64,
+    directory_id: DirectoryId,
     /// It names this node's disk.
     knows_disk: bool,
 }
@@ -228,6 +235,11 @@ impl Quorum for QuorumService {
         self.check_pulse()?;
         let leads = vote.committed && vote >= self.local.metrics().borrow().vote;
         let _working = leads.then(|| self.local.contact.working_for(&vote));
+        if leads {
+            self.local
+                .leader_commit
+                .send_modify(|known| *known = append.leader_commit.max(*known));
+        }
         exchanged.entries_received.add_len(append.entries.len());
         let reply = self.local.raft.append_entries(append).await;
         let answer = match reply.map_err(|e| failed(&e))? {
@@ -276,6 +288,7 @@ impl Quorum for QuorumService {
         let follower = lead::FollowerStream {
             local: self.local.clone(),
             from: caller.id,
+            from_directory_id: caller.directory_id,
             leader: contact::key(&vote),
             requests,
             beats: sender,

@@ -55,6 +55,7 @@ async fn serving_on(store: &Arc<MemoryStore>) -> (QuorumNode, QuorumClient<Chann
 
 fn envelope(to_node_id: i32, to_directory_id: &[u8], cluster_id: &str) -> Option<Envelope> {
     Some(Envelope {
+        from_directory_id: Bytes::new(),
         cluster_id: cluster_id.to_owned(),
         from_node_id: 3,
         to_node_id,

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use metadata::{MetadataImage, MetadataOffset, MetadataRecord};
 use rpc::transport::{IncomingConnections, PeerConnector, TransportConfig, serve};
@@ -19,6 +20,7 @@ use super::config::{
 use super::durable::{DirectStore, FileStore, VoterIdentity};
 use super::node::QuorumNode;
 use super::raft_types::VoterNode;
+use super::replacement::{ReplacementConfig, ReplacementMarker};
 
 pub use super::durable::DeferredStoreJobs;
 pub use super::link::InProcessLink;
@@ -32,6 +34,16 @@ const SNAPSHOTS: SnapshotPolicy = SnapshotPolicy {
     entries_kept: 3,
     purge_batch: 1,
 };
+
+/// `raudal.quorum.auto.replace.delay.ms`.
+const REPLACE_DELAY: Duration = Duration::from_secs(1);
+
+/// What a voter's volume holds besides its store.
+#[derive(Debug, Clone)]
+pub struct SimulatedVolume {
+    identity: VoterIdentity,
+    marker: ReplacementMarker,
+}
 
 /// One process of a voter.
 pub struct SimulatedVoter {
@@ -56,20 +68,23 @@ pub struct VoterLeadership {
     pub is_sure: bool,
 }
 
-/// Makes the store of a voter that has never run.
+/// Makes an empty store. Each `generation` of a node's disks has its own directory id.
 ///
 /// # Errors
 /// Those of the disk.
-pub fn format(disk: &FaultDisk, id: NodeId) -> Result<(), String> {
-    let formatted = FileStore::format(disk, Path::new(DIR), &identity(id));
-    formatted.map_err(|error| error.to_string())
+pub fn format(disk: &FaultDisk, id: NodeId, generation: u64) -> Result<SimulatedVolume, String> {
+    let identity = identity(id, generation);
+    FileStore::format(disk, Path::new(DIR), &identity).map_err(|error| error.to_string())?;
+    let marker = ReplacementMarker::Memory(Arc::default());
+    Ok(SimulatedVolume { identity, marker })
 }
 
-fn identity(node_id: NodeId) -> VoterIdentity {
+fn identity(node_id: NodeId, generation: u64) -> VoterIdentity {
     let byte = u8::try_from(node_id.0).unwrap_or(u8::MAX);
+    let bits = u128::from_be_bytes([byte; 16]) ^ u128::from(generation);
     VoterIdentity {
         node_id,
-        directory_id: DirectoryId(Uuid::from_bytes([byte; 16])),
+        directory_id: DirectoryId(Uuid::from_bytes(bits.to_be_bytes())),
     }
 }
 
@@ -81,14 +96,16 @@ impl SimulatedVoter {
     /// The store cannot be opened.
     pub async fn start(
         disk: &FaultDisk,
-        id: NodeId,
+        volume: SimulatedVolume,
         ways: &[PeerConnector],
         incoming: IncomingConnections,
         luck: u64,
         errands: &Arc<DeferredStoreJobs>,
     ) -> Result<Self, String> {
+        let SimulatedVolume { identity, marker } = volume;
+        let id = identity.node_id;
         let disk: Arc<dyn Disk> = Arc::new(disk.clone());
-        let opened = DirectStore::open(disk, Path::new(DIR), &identity(id), Arc::clone(errands));
+        let opened = DirectStore::open(disk, Path::new(DIR), &identity, Arc::clone(errands));
         let (store, recovered) = opened.map_err(|error| error.to_string())?;
         // Without a port: a voter that dials it, instead of the way that it was given, fails at once.
         let address = |id: NodeId| format!("voter-{id}");
@@ -105,7 +122,7 @@ impl SimulatedVoter {
             });
         let transport = TransportConfig::default();
         let config = QuorumConfig {
-            identity: identity(id),
+            identity,
             dir: DIR.into(),
             missing_store: MissingStore::Refuse,
             own_address: address(id),
@@ -114,6 +131,10 @@ impl SimulatedVoter {
             voters: voters.collect(),
             names_voters: true,
             may_create_cluster: true,
+            replacement: Some(ReplacementConfig {
+                delay: REPLACE_DELAY,
+                marker,
+            }),
             observed: Vec::new(),
             cluster_id: Some("simulated".to_owned()),
             timing: QuorumTiming {
@@ -157,6 +178,13 @@ impl SimulatedVoter {
     #[must_use]
     pub fn votes(&self) -> bool {
         self.quorum.local().probation.votes()
+    }
+
+    /// The number of voters by this node's log, once it has caught up and has no replacement in progress.
+    #[must_use]
+    pub fn settled_voter_count(&self) -> Option<usize> {
+        let is_settled = self.quorum.wait_reason().is_none();
+        is_settled.then(|| self.quorum.local().membership().voter_ids().count())
     }
 
     /// The newest image that is committed here.

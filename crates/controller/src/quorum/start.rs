@@ -16,8 +16,9 @@ use super::config::{MissingStore, QuorumConfig, SnapshotPolicy, VoterConfig};
 use super::durable::{FileStore, OpenStoreError, RecoveredStore};
 use super::errors::{QuorumError, QuorumStopReason};
 use super::introduce;
-use super::local::{LocalQuorumNode, ServerMetrics};
+use super::local::{LocalQuorumNode, ProbationStage, ServerMetrics};
 use super::raft_types::{Membership, Raft, Vote, VoterNode, node_id, raft_id};
+use super::replacement;
 use super::state_machine::SnapshotBacklog;
 use super::tasks::QuorumTasks;
 
@@ -60,17 +61,32 @@ pub(super) async fn join(
     config: &QuorumConfig,
     is_pristine: bool,
 ) -> Result<(), QuorumStopReason> {
+    let known = config.other_controllers();
+    let mut replaces = local.is_replacing();
     if is_pristine && config.may_found() {
         match introduce::find_out(local, &config.voters).await? {
             introduce::IntroductionOutcome::Joined => {}
+            introduce::IntroductionOutcome::NeedsReplacement => replaces = true,
             introduce::IntroductionOutcome::Found => found(local, &config.voters)
                 .await
                 .map_err(|error| QuorumStopReason::Raft(error.to_string()))?,
         }
+    } else if is_pristine && !replaces && config.replacement.is_some() {
+        // The configuration does not name this disk as a voter, so it only observes unless its node id has a vote.
+        match introduce::keep_in_touch(local, &known, config.joining).await {
+            Err(QuorumStopReason::ReplacedDisk { .. }) if local.last_log_id().is_none() => {
+                replaces = true
+            }
+            ended => return ended,
+        }
     }
-    let known = config.other_controllers();
-    let mut in_touch = pin!(introduce::keep_in_touch(local, &known, config.joining));
-    if !local.probation.votes() {
+    let mut in_touch = pin!(async {
+        if replaces && let Some(settings) = &config.replacement {
+            replacement::request_until_voter(local, settings, &known).await?;
+        }
+        introduce::keep_in_touch(local, &known, config.joining).await
+    });
+    if !is_pristine && !local.probation.votes() {
         tokio::select! {
             () = introduce::find_out_what_is_lost(local, config) => {}
             ended = &mut in_touch => return ended,
@@ -90,6 +106,21 @@ pub(super) fn open_store(
         }
     }
     FileStore::open(disk, &config.dir, &config.identity)
+}
+
+/// What a node that starts has to verify before it may vote.
+pub(super) fn first_stage(
+    config: &QuorumConfig,
+    is_pristine: bool,
+    stored_voters: &[NodeId],
+) -> ProbationStage {
+    if is_pristine && config.may_found() && !config.is_alone() {
+        ProbationStage::OnProbation
+    } else if !is_pristine && stored_voters != [config.identity.node_id] {
+        ProbationStage::Returning
+    } else {
+        ProbationStage::Votes
+    }
 }
 
 /// Whether nothing was ever stored.

@@ -1,6 +1,7 @@
 //! Several nodes form a cluster, lose nodes and replace them.
 
 mod admin;
+mod lost_disks;
 mod split;
 
 use std::process::Stdio;

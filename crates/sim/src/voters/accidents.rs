@@ -21,6 +21,10 @@ const VOTES_BY: Duration = ms(20_000);
 const FAILURE_MAX: Duration = ms(200);
 /// In this time two voters elect one of them, if they may.
 const ELECTION: Duration = ms(2000);
+/// An undisturbed replacement of a disk ends within this time.
+const REPLACEMENT: Duration = ms(4000);
+/// Longer than a leader's attempt to promote an observer, so that the observer has to request it again.
+const INTERRUPTION: Duration = ms(6000);
 /// Pause between two looks.
 const POLL_INTERVAL: Duration = ms(20);
 
@@ -54,6 +58,7 @@ impl VoterFault {
             | Self::FillDisk { victim, .. }
             | Self::CutOff { victim, .. }
             | Self::Copy { victim }
+            | Self::LoseDisk { victim, .. }
             | Self::SetBack { victim, .. } => Some(*victim),
             Self::HandOver => None,
         }
@@ -133,6 +138,12 @@ async fn happen(cluster: &VoterCluster, node: NodeId, accident: VoterFault) {
             is_trap,
             ..
         } => set_back(cluster, node, survives, down, is_trap).await,
+        VoterFault::LoseDisk {
+            interrupted,
+            calls,
+            survives,
+            ..
+        } => lose_disk(cluster, node, interrupted, calls, survives).await,
         VoterFault::HandOver => {
             if let Some(leader) = cluster.leader().and_then(|node| cluster.voter(node)) {
                 leader.hand_over().await;
@@ -192,6 +203,36 @@ async fn set_back(
         cluster.cut_off(third, false);
         sleep(ELECTION).await;
         cluster.start(leader).await;
+    }
+}
+
+async fn lose_disk(
+    cluster: &VoterCluster,
+    node: NodeId,
+    interrupted: NodeId,
+    calls: u64,
+    survives: u64,
+) {
+    settle(cluster).await;
+    cluster.end(node).await;
+    cluster.replace_disk(node);
+    cluster.start(node).await;
+    cluster.expect_stop(interrupted);
+    cluster
+        .disk(interrupted)
+        .plan(None, calls, u64::MAX, DiskFault::Killed);
+    cluster.until_stopped(interrupted, REPLACEMENT).await;
+    restart(cluster, interrupted, Some(survives), INTERRUPTION).await;
+    let voter_count = |node| cluster.voter(node)?.settled_voter_count();
+    let replaced = async {
+        while nodes().any(|node| voter_count(node) != Some(nodes().count())) {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    if timeout(HEALED_BY, replaced).await.is_err() {
+        let counts: Vec<_> = nodes().map(voter_count).collect();
+        let text = format!("{node} lost its disk; the nodes count {counts:?} voters");
+        cluster.truth.violated("a lost disk is replaced", text);
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use controller::simulation::{
-    self, DeferredStoreJobs, InProcessLink, SimulatedVoter, VoterLeadership,
+    self, DeferredStoreJobs, InProcessLink, SimulatedVolume, SimulatedVoter, VoterLeadership,
 };
 use rpc::transport::{PeerConnector, in_process};
 use storage::disk::FaultDisk;
@@ -22,6 +22,7 @@ use super::truth::VoterGroundTruth;
 /// A disk, and the process that runs on it, if one does.
 struct Machine {
     disk: RefCell<FaultDisk>,
+    volume: RefCell<SimulatedVolume>,
     /// A snapshot of the volume.
     copy: RefCell<Option<FaultDisk>>,
     process: RefCell<Option<Process>>,
@@ -65,10 +66,11 @@ impl VoterCluster {
     ) -> Result<Self, String> {
         let machine = |node| {
             let disk = FaultDisk::new(Arc::new(ManualClock::default()));
-            simulation::format(&disk, node)?;
+            let volume = simulation::format(&disk, node, 0)?;
             Ok(Machine {
                 copy: RefCell::default(),
                 disk: RefCell::new(disk),
+                volume: RefCell::new(volume),
                 process: RefCell::default(),
                 may_stop: Rc::default(),
                 starts: Cell::default(),
@@ -120,6 +122,18 @@ impl VoterCluster {
         }
     }
 
+    /// Replaces the volume by an empty one with another directory id.
+    pub(super) fn replace_disk(&self, node: NodeId) {
+        let machine = self.machine(node);
+        let disk = FaultDisk::new(Arc::new(ManualClock::default()));
+        match simulation::format(&disk, node, machine.starts.get()) {
+            Ok(volume) => *machine.volume.borrow_mut() = volume,
+            Err(error) => self.truth.violated("an empty disk can be formatted", error),
+        }
+        *machine.disk.borrow_mut() = disk;
+        *machine.copy.borrow_mut() = None;
+    }
+
     /// The running process.
     pub(super) fn voter(&self, node: NodeId) -> Option<Rc<SimulatedVoter>> {
         let process = self.machine(node).process.borrow();
@@ -142,8 +156,9 @@ impl VoterCluster {
             .collect();
         let (connector, incoming) = in_process();
         let disk = self.disk(node);
+        let volume = machine.volume.borrow().clone();
         let started =
-            SimulatedVoter::start(&disk, node, &ways, incoming, luck, &self.errands).await;
+            SimulatedVoter::start(&disk, volume, &ways, incoming, luck, &self.errands).await;
         let voter = match started {
             Ok(voter) => Rc::new(voter),
             Err(error) => {

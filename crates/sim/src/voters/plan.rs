@@ -103,6 +103,17 @@ pub enum VoterFault {
         /// asked, and sends nothing.
         is_trap: bool,
     },
+    /// The voter restarts with an empty disk, and a machine loses power during the automatic replacement.
+    LoseDisk {
+        /// The affected voter.
+        victim: VoterFaultTarget,
+        /// The machine that loses power.
+        interrupted: NodeId,
+        /// The number of its disk calls before that.
+        calls: u64,
+        /// Says which of the writes that were not synced survive.
+        survives: u64,
+    },
     /// The leader transfers its leadership.
     HandOver,
 }
@@ -156,6 +167,19 @@ impl VoterPlan {
                     accident,
                 });
             }
+        }
+        // Last, because an empty disk would erase the damage that the other faults are meant to reveal.
+        if random.between(0, 2) == 1 {
+            plan.steps.push(VoterPlanStep {
+                pause: random.duration(ms(0), pause_max),
+                topics: random.between(0, topics_max),
+                accident: VoterFault::LoseDisk {
+                    victim: VoterFaultTarget::Voter(NodeId(1 + random.below(VOTERS))),
+                    interrupted: NodeId(1 + random.below(VOTERS)),
+                    calls: u64::from(random.between(0, 30)),
+                    survives: random.number(),
+                },
+            });
         }
         plan
     }

@@ -7,6 +7,7 @@
 //! | one leader in a term; at most one that is sure of itself | at each new image and decision |
 //! | no voter stops but for its disk, and none panics | always |
 //! | each store opens again | at each start |
+//! | a lost disk is replaced, and there are three voters again | a while after each loss |
 //! | a voter whose disk was set back votes again; a leader is found and all have everything | a while after each, and at the end |
 
 use std::cell::RefCell;

@@ -1,7 +1,7 @@
 //! No second cluster appears unnoticed: not from nodes that ran alone before, and not from lost disks.
 
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use protocol::Str;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
@@ -12,13 +12,18 @@ use crate::support::{Client, Server, raudal, run, write};
 const FORBID: &str = "raudal.auto.create.cluster.enable=false";
 
 /// A node that is not expected to become ready. Killed when dropped.
-struct WaitingNode(Child);
+pub(super) struct WaitingNode(Child);
 
 impl WaitingNode {
     /// Starts the node, and returns once it has logged a line with this text.
     fn start(node: &Node, args: &[&str], text: &str) -> Self {
         let mut command = raudal(node.dir.path(), &["server.properties"]);
-        let child = command.args(args).stderr(Stdio::piped()).spawn();
+        command.args(args);
+        Self::spawn(command, text)
+    }
+
+    pub(super) fn spawn(mut command: Command, text: &str) -> Self {
+        let child = command.stderr(Stdio::piped()).spawn();
         let mut waiting = Self(child.expect("the binary starts"));
         let log = BufReader::new(waiting.0.stderr.as_mut().expect("piped"));
         for line in log.lines().map_while(Result::ok) {
