@@ -9,8 +9,8 @@ def set_up(release: Release) -> None:
     release.install(topics=[TOPIC])
 
 
-def replica_lists(release: Release) -> list[list[int]]:
-    return [sorted(row["replicas"]) for row in release.query("partition list") if row["topic"] == TOPIC["name"]]
+def replica_lists(release: Release, topic: str = "load") -> list[list[int]]:
+    return [sorted(row["replicas"]) for row in release.query("partition list") if row["topic"] == topic]
 
 
 def draining_brokers(release: Release) -> list[int]:
@@ -47,8 +47,11 @@ def test_a_rollback_to_fewer_brokers_moves_the_only_replica_first(release: Relea
 def test_an_unfinished_removal_stops_no_pod_and_can_be_cancelled(release: Release) -> None:
     with under_load(release):
         release.upgrade(replicas=4)
-        release.kcli("topic create large --replica-assignment 3")
+        # A leader adds its recent produce rate to the throttle, so the records are produced to another broker.
+        release.kcli("topic create large --replica-assignment 0")
         release.kcli("produce large", f"{'x' * 1000}\n" * 5000)
+        release.kcli("partition move large/0 3 -y")
+        wait_until("the partition has moved", lambda: replica_lists(release, "large") == [[3]])
         before = release.containers()
         error_of(lambda: release.upgrade("--timeout 60s", replicas=3, hooks={"decommissionThrottle": "1KiB/s"}))
         assert_equal(draining_brokers(release), [3])
