@@ -20,6 +20,16 @@ def test_cluster_replace_gives_a_node_a_new_volume(release: Release) -> None:
     release.kcli("audit load")
 
 
+def test_cluster_replace_completes_a_waiting_replacement_and_keeps_the_new_volume(release: Release) -> None:
+    lost = release.voters()[2]
+    release.lose_volume("kafka-2")
+    wait_until("the new disk waits", lambda: "has not yet been silent" in release.kubectl("logs kafka-2"))
+    before = release.containers()
+    release.kcli(f"cluster replace node 2 --method kubectl --namespace {release.namespace} --wait 4m -y")
+    assert release.voters()[2] != lost
+    assert_equal(release.containers(), before)
+
+
 def test_records_survive_an_uninstall_and_a_new_install(release: Release) -> None:
     with under_load(release) as load:
         cluster_id = release.query("cluster info")["clusterId"]

@@ -24,8 +24,9 @@ pub(super) fn describe_controllers(quorum: &QuorumNode, now: TimestampMs) -> Quo
             address: host_and_port(&member.address).to_owned(),
         }
     };
-    let members = quorum.members();
-    let (voters, learners): (Vec<_>, Vec<_>) = members.into_iter().partition(|m| m.is_voter);
+    // As in Kafka, a new disk is listed as an observer while its former disk is still a voter.
+    let members = quorum.members().into_iter().chain(quorum.waiting_disks());
+    let (voters, learners): (Vec<_>, Vec<_>) = members.partition(|m| m.is_voter);
     QuorumStatus {
         leader_id: quorum.node_id(),
         leader_epoch: -1,

@@ -473,6 +473,19 @@ impl QuorumNode {
         self.local.is_replacing()
     }
 
+    /// Returns as soon as [`is_replacing`](Self::is_replacing) is true, or the node has stopped.
+    pub(crate) fn until_replacing(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut status = self.local.replacement_status.subscribe();
+        async move { drop(status.wait_for(Option::is_some).await) }
+    }
+
+    /// The new disks that wait to replace a voter. They are not members yet.
+    pub(crate) fn waiting_disks(&self) -> Vec<MemberState> {
+        self.local
+            .replacement_requests
+            .waiting_disks(&self.local.membership())
+    }
+
     /// Every member, and how far it is.
     pub(crate) fn members(&self) -> Vec<MemberState> {
         let metrics = self.local.raft.metrics();

@@ -75,7 +75,7 @@ pub(super) async fn join(
         // The configuration does not name this disk as a voter, so it only observes unless its node id has a vote.
         match introduce::keep_in_touch(local, &known, config.joining).await {
             Err(QuorumStopReason::ReplacedDisk { .. }) if local.last_log_id().is_none() => {
-                replaces = true
+                replaces = true;
             }
             ended => return ended,
         }

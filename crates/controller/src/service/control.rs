@@ -175,8 +175,14 @@ impl Control for ControlService {
         let from_offset = request.into_inner().from_offset.max(0);
         let tail = TailStream::new(published, from_offset, self.tail_idle_interval, sender);
         let stop = self.stop.clone();
+        let replacing = self.quorum.until_replacing();
         self.streams.spawn(async move {
-            stop.run_until_cancelled(tail.run()).await;
+            tokio::select! {
+                biased;
+                // A disk that waits for its vote gets no metadata, so the reader must move to another controller.
+                () = replacing => {}
+                _ = stop.run_until_cancelled(tail.run()) => {}
+            }
         });
         Ok(Response::new(Box::pin(ReceiverStream::new(stream))))
     }

@@ -12,7 +12,7 @@ use super::decision::{MemberHealth, ReplacementBlocker, check_removal};
 use crate::quorum::change::{self, MEMBERS_MAX, MembershipChangeError};
 use crate::quorum::local::{LocalQuorumNode, leading_vote};
 use crate::quorum::raft_types::{Membership, VoterNode, node_id, raft_id};
-use crate::quorum::{introduce, readiness};
+use crate::quorum::{MemberState, introduce, readiness};
 
 /// How long one attempt may take. The node's next request resumes an attempt that timed out.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,8 +26,8 @@ pub(crate) struct ReplacementRequests(Arc<Mutex<BTreeMap<u64, Request>>>);
 #[derive(Debug)]
 struct Request {
     received_at: Instant,
-    /// Whether the node passed the last peer check. Only then does the request affect other replacements.
-    is_verified: bool,
+    /// The node, if it passed the last peer check. Only then does the request affect other replacements.
+    verified: Option<VoterNode>,
     is_running: bool,
     status: String,
 }
@@ -41,8 +41,32 @@ impl ReplacementRequests {
 
     fn verified(&self) -> Vec<u64> {
         let requests = self.0.lock();
-        let verified = requests.iter().filter(|(_, request)| request.is_verified);
+        let verified = requests
+            .iter()
+            .filter(|(_, request)| request.verified.is_some());
         verified.map(|(id, _)| *id).collect()
+    }
+
+    /// The verified new disks whose former disk is still a voter.
+    pub(crate) fn waiting_disks(&self, membership: &Membership) -> Vec<MemberState> {
+        let requests = self.0.lock();
+        let waiting = requests.iter().filter_map(|(id, request)| {
+            let (node, former) = (request.verified.as_ref()?, membership.get_node(id)?);
+            let heard_ago = request.received_at.elapsed();
+            let is_waiting = heard_ago < REQUEST_LIFETIME
+                && change::is_voter(membership, *id)
+                && former.directory_id != node.directory_id;
+            is_waiting.then(|| MemberState {
+                node_id: node_id(*id),
+                directory_id: node.directory_id,
+                address: node.address.clone(),
+                is_voter: false,
+                log_end_offset: None,
+                heard_ago: Some(heard_ago),
+                caught_up_ago: None,
+            })
+        });
+        waiting.collect()
     }
 }
 
@@ -72,7 +96,7 @@ pub(crate) fn on_request(
     }
     let request = requests.entry(raft_id(id)).or_insert_with(|| Request {
         received_at: Instant::now(),
-        is_verified: false,
+        verified: None,
         is_running: false,
         status: "the active controller is checking this node".to_owned(),
     });
@@ -113,7 +137,9 @@ async fn attempt(
     let deadline = Instant::now() + ATTEMPT_TIMEOUT;
     let requests = &local.replacement_requests;
     let checked = check_peer(local, id, &node, deadline).await;
-    requests.update(id, |request| request.is_verified = checked.is_ok());
+    requests.update(id, |request| {
+        request.verified = checked.is_ok().then(|| node.clone());
+    });
     checked?;
 
     let _one_at_a_time = local

@@ -452,7 +452,9 @@ fn go_on(whole: &NodeRecoveryWaiter<'_>, id: i32, until: Instant) -> Result {
     let message = format!("node {id} has not come back yet");
     let hint = match whole.control.pod(id) {
         Some(pod) => {
-            format!("check the events of {pod}; once it runs, repeat the command to resume")
+            format!(
+                "check the events of {pod}; once it runs, repeat the command without --while-running to resume"
+            )
         }
         None => "start it on its new machine, then run the same command again to resume".to_owned(),
     };
