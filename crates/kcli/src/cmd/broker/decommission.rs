@@ -345,6 +345,7 @@ async fn forget(
     // A broker that no longer drains gets new partitions, so draining ends as late as possible. Without the balancer,
     // only a running broker accepts a change of its configs.
     let is_resumed = if has_balancer {
+        refuse_if_in_use(id, admin).await?;
         leaving::cancel(admin, id).await.is_ok()
     } else {
         command.while_running && drains && draining::set(admin, id, false).await.is_ok()
