@@ -14,7 +14,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// This is far longer than an election. After it, the quorum has stopped, or this node is cut off and fenced.
 const NO_CONTROLLER_MAX: Duration = Duration::from_secs(15);
 /// When all brokers stop, controllers stay this long, so that every node gets its permit and its controlled shutdown.
-pub(super) const QUORUM_LINGER: Duration = RETRY_PAUSE.saturating_mul(4);
+pub(super) const QUORUM_LINGER: Duration = RETRY_PAUSE.saturating_mul(10);
 
 /// Returns the permit, or `None` after a warning if the node has to stop without one.
 ///

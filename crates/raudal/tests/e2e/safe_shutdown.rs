@@ -47,7 +47,7 @@ impl NodeFiles {
 /// Nodes with ids from 1, of which the first three are voters. Their shutdown timeout outlasts any test.
 fn configure<const N: usize>(roles: [&str; N]) -> [NodeFiles; N] {
     let nodes = roles.map(|_| NodeFiles {
-        dir: TempDir::new().unwrap(),
+        dir: TempDir::new().expect("a directory"),
         client_port: ReservedPort::reserve(),
         controller_port: ReservedPort::reserve(),
     });
@@ -77,7 +77,7 @@ fn configure<const N: usize>(roles: [&str; N]) -> [NodeFiles; N] {
 
 fn start_settled<const N: usize>(commands: [Command; N]) -> [Server; N] {
     let starts = commands.map(|command| std::thread::spawn(|| Server::spawn(command)));
-    let servers = starts.map(|start| start.join().unwrap());
+    let servers = starts.map(|start| start.join().expect("the node starts"));
     for server in &servers {
         assert_eq!(probe(server, SETTLED, 200), json!({ "isSettled": true }));
     }
@@ -97,7 +97,7 @@ fn probe_until(server: &Server, path: &str, is_wanted: impl Fn(u16, &Value) -> b
     let probing = http.until(path, |response| {
         is_wanted(response.status, &response.json())
     });
-    runtime.unwrap().block_on(probing).json()
+    runtime.expect("a runtime").block_on(probing).json()
 }
 
 fn create_topic(client: &Client, replicas: &[i32]) {
@@ -148,7 +148,10 @@ fn set_config(client: &Client, resource_type: i8, name: &str, key: &str, value: 
 
 fn assert_reason(line: &Value, expected: &str) {
     assert!(
-        line["reason"].as_str().unwrap().contains(expected),
+        line["reason"]
+            .as_str()
+            .expect("a reason")
+            .contains(expected),
         "{line}"
     );
 }
@@ -171,7 +174,7 @@ fn a_node_that_catches_up_is_not_settled_and_delays_the_shutdown_of_the_next() {
             "1",
             "leader.replication.throttled.rate",
             rate,
-        )
+        );
     };
     throttle("10000");
     set_config(
