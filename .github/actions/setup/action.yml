@@ -22,3 +22,6 @@ runs:
         rustup toolchain install
         sudo apt-get update -qq
       shell: bash
+    # tests/helm and tests/buckets isolate themselves in user namespaces, which Ubuntu restricts by default.
+    - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      shell: bash
