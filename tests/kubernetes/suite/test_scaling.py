@@ -68,3 +68,12 @@ def test_fewer_brokers_than_a_replication_factor_fail_the_upgrade(release: Relea
         assert_contains(error_of(lambda: release.upgrade(replicas=3)), "wide")
     assert_equal(release.containers(), before)
     assert_equal(draining_brokers(release), [])
+
+
+def test_a_refused_rollback_names_the_command_that_unblocks_the_release(release: Release) -> None:
+    before = release.containers()
+    assert_contains(error_of(lambda: release.helm("rollback kafka 1")), "wide")
+    assert_contains(error_of(release.upgrade), "another operation")
+    release.kubectl(release.kubectl("logs job/kafka-pre-rollback").rpartition("kubectl ")[2])
+    release.upgrade()
+    assert_equal(release.containers(), before)

@@ -4,6 +4,7 @@
 # shellcheck source-path=SCRIPTDIR
 source "${0%/*}/release.sh"
 action=${1:?usage: post-change.sh upgrade|rollback}
+trap 'explain_failed_rollback $? "$action"' EXIT
 
 record_cluster() {
   local id recorded
@@ -81,7 +82,18 @@ resources_to_apply() {
     | .topics |= map(if .name | IN($existing[]) then {name, configs: (.configs | harmless)} else . end)'
 }
 
+# A pod with a full disk is unready until a shorter retention applies, so that must not wait for the pod.
+apply_early_if_no_pod_changes() {
+  local recorded
+  recorded=$(read_state replicas)
+  [[ $action == upgrade && $recorded == "$REPLICAS" ]] || return 0
+  stateful_set "$RELEASE" | jq -e '.status.observedGeneration == .metadata.generation
+    and .status.updatedReplicas == .spec.replicas and .status.readyReplicas != .spec.replicas' >/dev/null || return 0
+  apply_resources "$mounts/chart/resources.json" --yes --timeout 15s || say "this is repeated when all pods are ready"
+}
+
 write_client_properties "$BROKERS"
+apply_early_if_no_pod_changes
 record_cluster
 if ((COMBINED_NODES == 0)); then wait_for_rollout "$RELEASE-controller"; fi
 wait_for_rollout "$RELEASE"

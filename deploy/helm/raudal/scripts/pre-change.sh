@@ -4,6 +4,7 @@
 # shellcheck source-path=SCRIPTDIR
 source "${0%/*}/release.sh"
 action=${1:?usage: pre-change.sh upgrade|rollback}
+trap 'explain_failed_rollback $? "$action"' EXIT
 
 # The StatefulSet's annotation stands in for the ConfigMap until the first start has been recorded.
 check_fixed_values() {

@@ -6,6 +6,14 @@ source "${BASH_SOURCE[0]%/*}/properties.sh"
 state_name=$RELEASE-cluster-id
 state_path=api/v1/namespaces/$NAMESPACE/configmaps/$state_name
 
+# Helm leaves a failed rollback pending, and then refuses every upgrade.
+explain_failed_rollback() { # EXIT_STATUS ACTION
+  if [[ $1 != 0 && $2 == rollback ]]; then
+    say "Before you upgrade or roll back again, remove the pending revision:" \
+      "kubectl delete secret --namespace $NAMESPACE -l owner=helm,name=$RELEASE,status=pending-rollback"
+  fi
+}
+
 read_state() { # KEY
   api GET "$state_path" | jq -r --arg key "$1" '.data[$key] // empty'
 }

@@ -16,6 +16,7 @@
 'raudal\.auto\.create\.cluster\.enable': the chart turns it off after the first start
 'log\.retention\.(ms|minutes|hours|bytes)|log\.cleanup\.policy': >-
   set log.retention.ms, log.retention.bytes or log.cleanup.policy in brokerConfigs, where a rollback does not revert them
+'log\.cleaner\.(delete\.retention|min\.compaction\.lag)\.ms': set it in brokerConfigs, where a rollback does not revert it
 'min\.insync\.replicas': set it in brokerConfigs, because only a new cluster reads it from server.properties
 {{- end }}
 
