@@ -7,7 +7,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rpc::proto::quorum::v1 as wire;
 use rpc::proto::quorum::v1::quorum_client::QuorumClient;
-use rpc::transport::{NodeDialler, PeerConnector, TransportConfig, protocol};
+use rpc::transport::{NodeDialler, PeerChannel, PeerConnector, TransportConfig, protocol};
 use tonic::transport::Channel;
 use types::{DirectoryId, NodeId};
 
@@ -51,7 +51,7 @@ struct Inner {
 #[derive(Debug)]
 struct Way {
     address: String,
-    channels: [Channel; 3],
+    channels: [PeerChannel; 3],
 }
 
 impl QuorumPeers {
@@ -75,7 +75,7 @@ impl QuorumPeers {
         id: u64,
         address: &str,
         channel_kind: QuorumChannelKind,
-    ) -> QuorumClient<Channel> {
+    ) -> QuorumClient<PeerChannel> {
         let size = self.0.transport.message_bytes_max;
         QuorumClient::new(self.channel(id, address, channel_kind))
             .max_decoding_message_size(size)
@@ -124,14 +124,14 @@ impl QuorumPeers {
         self.envelope(to, node.directory_id)
     }
 
-    fn channel(&self, id: u64, address: &str, channel_kind: QuorumChannelKind) -> Channel {
+    fn channel(&self, id: u64, address: &str, channel_kind: QuorumChannelKind) -> PeerChannel {
         let mut ways = self.0.ways.lock();
         if ways.get(&id).is_none_or(|way| way.address != address) {
             if ways.len() >= WAYS_MAX {
                 ways.clear();
             }
             let connector = self.connector(id, address);
-            let channel = || connector.channel(&self.0.transport);
+            let channel = || PeerChannel::new(&connector, &self.0.transport);
             let way = Way {
                 address: address.to_owned(),
                 channels: [channel(), channel(), channel()],

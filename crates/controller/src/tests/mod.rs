@@ -7,5 +7,6 @@ mod one;
 mod other_cluster;
 mod partitions;
 mod sessions;
+mod stale_address;
 mod tail;
 mod three;

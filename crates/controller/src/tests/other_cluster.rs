@@ -18,7 +18,7 @@ use super::harness::{
 const OTHER_CLUSTER: &str = "Q1-9e8PPTKOO47PxzI39VA";
 
 /// A cluster with a longer history than that of the broker's own cluster, most of it in a snapshot.
-async fn other_cluster() -> Single {
+pub(super) async fn other_cluster() -> Single {
     let other = Single::start_on(Node::of(OTHER_CLUSTER, 1)).await;
     let mut broker = registration(1, 1);
     broker.cluster_id = None;

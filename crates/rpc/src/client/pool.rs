@@ -6,7 +6,6 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::RwLock;
 use tonic::Status;
 use tonic::service::interceptor::InterceptedService;
-use tonic::transport::Channel;
 use types::{NodeId, Offset};
 
 use super::config::{ClientConfig, ControllerEndpoint};
@@ -15,9 +14,10 @@ use crate::proto::control::v1::control_client::ControlClient;
 use crate::proto::quorum::v1::IntroduceRequest;
 use crate::proto::quorum::v1::quorum_client::QuorumClient;
 use crate::status::LeaderHint;
-use crate::transport::PeerConnector;
+use crate::transport::{PeerChannel, PeerConnector};
 
-pub(super) type ControllerStub = ControlClient<InterceptedService<Channel, ClusterIdInterceptor>>;
+pub(super) type ControllerStub =
+    ControlClient<InterceptedService<PeerChannel, ClusterIdInterceptor>>;
 
 /// The largest number of controllers. Hints may add some, and each has a bit in a 64-bit word.
 const PEERS_MAX: usize = 64;
@@ -50,7 +50,7 @@ pub(super) struct ControllerPeer {
     index: usize,
     node_id: Option<NodeId>,
     connector: PeerConnector,
-    lanes: [OnceLock<Channel>; 3],
+    lanes: [OnceLock<PeerChannel>; 3],
     /// Whether the controller refuses calls for other clusters by itself.
     refuses_other_clusters: AtomicBool,
 }
@@ -173,7 +173,8 @@ impl ControllerPeer {
         pool: &ControllerPool,
     ) -> Result<ControllerStub, Status> {
         let config = &pool.config.transport;
-        let channel = self.lanes[call_kind as usize].get_or_init(|| self.connector.channel(config));
+        let channel = self.lanes[call_kind as usize]
+            .get_or_init(|| PeerChannel::new(&self.connector, config));
         let cluster = pool.cluster.get();
         if let Some(cluster) = cluster {
             self.check_cluster(channel, cluster).await?;
@@ -189,7 +190,7 @@ impl ControllerPeer {
     /// Asks the controller for its cluster, unless it checks the cluster id in each call.
     async fn check_cluster(
         &self,
-        channel: &Channel,
+        channel: &PeerChannel,
         cluster: &TargetCluster,
     ) -> Result<(), Status> {
         if cluster.is_named() && self.refuses_other_clusters.load(Ordering::Relaxed) {
@@ -201,11 +202,11 @@ impl ControllerPeer {
         };
         let answer = QuorumClient::new(channel.clone()).introduce(request).await;
         let answer = answer?.into_inner();
-        cluster.check(&answer.cluster_id)?;
+        // The flag is also stored for another cluster's controller, so that its rejections make the channel reconnect.
         let refuses_other_clusters = answer.refuses_other_clusters;
         self.refuses_other_clusters
             .store(refuses_other_clusters, Ordering::Relaxed);
-        Ok(())
+        cluster.check(&answer.cluster_id)
     }
 }
 

@@ -77,7 +77,8 @@ impl PeerConnector {
     }
 
     /// A channel that connects at the first call, and again after the connection breaks. While the peer cannot be
-    /// reached, calls fail with `UNAVAILABLE` within `connect_timeout`.
+    /// reached, calls fail with `UNAVAILABLE` within `connect_timeout`. Long-lived callers use
+    /// [`PeerChannel`](super::PeerChannel).
     #[must_use]
     pub fn channel(&self, config: &TransportConfig) -> Channel {
         let connector = self.clone();

@@ -8,6 +8,7 @@
 //! that a peer that has vanished is noticed.
 
 mod address;
+mod channel;
 mod config;
 mod connection;
 mod connector;
@@ -20,6 +21,7 @@ mod log_throttle;
 mod server;
 
 pub use address::{address, host_and_port, protocol};
+pub use channel::PeerChannel;
 pub use config::TransportConfig;
 pub use connection::{EncryptedStream, PeerPermissions, RpcConnection};
 pub use connector::PeerConnector;
