@@ -241,6 +241,8 @@ impl Node {
             quorum.wait_for_majority(supervisor).await?;
         }
         let cluster_id = directories.cluster_id();
+        // A node without a broker forwards admin requests too, and they must not reach another cluster.
+        quorum.client().name_cluster(cluster_id);
         let mut node = Self {
             _otel: otel::start(receiver, &config, cluster_id, &metrics, &clock),
             broker: None,

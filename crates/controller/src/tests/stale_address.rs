@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
+use rpc::proto::control::v1::TailRequest;
 use rpc::proto::control::v1::control_client::ControlClient;
-use rpc::proto::control::v1::{AllocateProducerIdsRequest, TailRequest};
+use rpc::proto::quorum::v1::quorum_client::QuorumClient;
+use rpc::proto::quorum::v1::{Envelope, PreVoteRequest};
 use rpc::transport::{
     IncomingConnections, PeerChannel, PeerConnector, TransportConfig, in_process,
 };
 use tokio::io::copy_bidirectional;
 use tokio::time::{Instant, sleep};
-use types::NodeId;
+use types::{ErrorCode, NodeId};
 
-use super::harness::{CLUSTER_ID, Node, Single, TIMEOUT, client, join, voter};
+use super::harness::{CLUSTER_ID, Node, Single, TIMEOUT, client, join, registration, state, voter};
 use super::other_cluster::other_cluster;
 use crate::Controller;
 
@@ -94,8 +96,15 @@ async fn a_broker_finds_the_active_controller_whose_name_led_to_a_standby() {
     let controllers = start(&[1, 2, 3].map(Node::new), &addresses, incoming).await;
     let active = leader(&addresses).await;
     addresses.sort_by_key(|(id, _)| *id != active);
+    let direct = client(&addresses);
+    let registered = direct.register(&registration(1, 1), TIMEOUT).await;
+    let epoch = registered.expect("the broker is new").broker_epoch;
+
     addresses[0].1 = stale_name(&addresses[1].1, &addresses[0].1);
-    assert_eq!(leader(&addresses).await, active);
+    let (mut session, alive) = (client(&addresses).session(NodeId(1), epoch), state(0));
+    let (found, heartbeat) = tokio::join!(leader(&addresses), session.heartbeat(&alive, TIMEOUT));
+    assert_eq!(found, active);
+    heartbeat.expect("the session reaches the active controller");
     stop(controllers).await;
 }
 
@@ -114,16 +123,20 @@ async fn a_broker_finds_the_controller_whose_name_led_to_another_cluster() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stream_continues_after_rejections_have_replaced_its_connection() {
+async fn a_stream_continues_after_a_rejection_has_replaced_its_connection() {
     let single = Single::start().await;
     let channel = PeerChannel::new(&single.connector, &TransportConfig::default());
-    let mut stub = ControlClient::new(channel);
+    let mut stub = ControlClient::new(channel.clone());
     let stream = stub.tail(TailRequest::default()).await;
     let mut stream = stream.expect("the stream opens").into_inner();
-    for _ in 0..25 {
-        let response = stub.allocate_producer_ids(AllocateProducerIdsRequest::default());
-        response.await.expect_err("the broker is not registered");
-    }
+    sleep(DNS_CACHE).await;
+    let for_another_voter = PreVoteRequest {
+        envelope: Some(Envelope::default()),
+        ..PreVoteRequest::default()
+    };
+    let response = QuorumClient::new(channel).pre_vote(for_another_voter).await;
+    let code = rpc::status::error_code(&response.expect_err("the receiver is not voter 0"));
+    assert_eq!(code, Some(ErrorCode::InvalidVoterKey));
     let replaced = Instant::now();
     while replaced.elapsed() < TIMEOUT {
         let message = stream.message().await.expect("the stream is open");

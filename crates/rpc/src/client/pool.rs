@@ -112,6 +112,12 @@ impl ControllerPool {
             return false;
         };
         if index == refused.index {
+            // Either the controller is not active yet, or its address has led to a standby.
+            refused
+                .lanes
+                .iter()
+                .filter_map(OnceLock::get)
+                .for_each(PeerChannel::reconnect);
             return false;
         }
         self.move_from(refused, index);
@@ -202,11 +208,13 @@ impl ControllerPeer {
         };
         let answer = QuorumClient::new(channel.clone()).introduce(request).await;
         let answer = answer?.into_inner();
-        // The flag is also stored for another cluster's controller, so that its rejections make the channel reconnect.
+        cluster
+            .check(&answer.cluster_id)
+            .inspect_err(|_| channel.reconnect())?;
         let refuses_other_clusters = answer.refuses_other_clusters;
         self.refuses_other_clusters
             .store(refuses_other_clusters, Ordering::Relaxed);
-        cluster.check(&answer.cluster_id)
+        Ok(())
     }
 }
 

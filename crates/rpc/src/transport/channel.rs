@@ -2,21 +2,26 @@
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use tokio::time::Instant;
+use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tonic::transport::{Channel, Error};
 use tower::{Service, ServiceExt as _};
+use types::ErrorCode;
 
 use super::{PeerConnector, TransportConfig};
+use crate::status::error_code;
 
-/// Consecutive rejections after which the connection is replaced. The right peer rejects calls too, for example
-/// during an election, and a new connection costs a DNS lookup and a handshake.
-const REJECTIONS_MAX: u32 = 10;
+/// The least time between two reconnects, because rejections can continue for minutes and each new connection costs a
+/// DNS lookup and a handshake.
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A channel that also reconnects when its peer keeps rejecting calls. Clones share the connection.
+/// A channel that also reconnects when its peer is another voter or in another cluster. Clones share the connection.
 ///
 /// DNS can return a peer's former address after another node has received it, as happens to pods. That node rejects
 /// every call but keeps the connection open, and only a new connection resolves the name again.
@@ -28,7 +33,7 @@ struct ChannelState {
     connector: PeerConnector,
     config: TransportConfig,
     channel: Channel,
-    rejections: u32,
+    created: Instant,
 }
 
 impl PeerChannel {
@@ -39,21 +44,16 @@ impl PeerChannel {
             connector: connector.clone(),
             config: config.clone(),
             channel: connector.channel(config),
-            rejections: 0,
+            created: Instant::now(),
         })))
     }
-}
 
-impl ChannelState {
-    fn on_response(&mut self, response: &Response<Body>) {
-        // gRPC sends the status in the headers if a call fails before its first message.
-        let status = response.headers().get("grpc-status");
-        let is_rejected = status.is_some_and(|code| code != "0");
-        self.rejections = if is_rejected { self.rejections + 1 } else { 0 };
-        if self.rejections == REJECTIONS_MAX {
-            // Calls and streams in progress keep the former connection open until they end.
-            self.channel = self.connector.channel(&self.config);
-            self.rejections = 0;
+    /// Makes the next call open a new connection, unless the current one is recent. Calls in progress continue.
+    pub(crate) fn reconnect(&self) {
+        let mut state = self.0.lock();
+        if state.created.elapsed() >= RECONNECT_INTERVAL {
+            state.channel = state.connector.channel(&state.config);
+            state.created = Instant::now();
         }
     }
 }
@@ -69,11 +69,18 @@ impl Service<Request<Body>> for PeerChannel {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let state = Arc::clone(&self.0);
-        let channel = state.lock().channel.clone();
+        let this = self.clone();
+        let channel = self.0.lock().channel.clone();
         Box::pin(async move {
             let response = channel.oneshot(request).await?;
-            state.lock().on_response(&response);
+            // A server checks identities before it sends a message, so gRPC puts that status in the headers.
+            let status = Status::from_header_map(response.headers());
+            if matches!(
+                status.as_ref().and_then(error_code),
+                Some(ErrorCode::InvalidVoterKey | ErrorCode::InconsistentClusterId)
+            ) {
+                this.reconnect();
+            }
             Ok(response)
         })
     }
