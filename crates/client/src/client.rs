@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::either::Either;
 
 use crate::broker_choice::{BrokerSuspicion, SuspectBrokers};
-use crate::connection::{BrokerConnection, ConnectFailure, ConnectFailureKind};
+use crate::connection::{BrokerConnection, ConnectFailure, ConnectFailureKind, ExpectedBroker};
 use crate::coordinator::CoordinatorKeyType;
 use crate::metadata::{Cluster, NewLeaderHint, Topic};
 use crate::security::ConnectionSecurity;
@@ -249,13 +249,17 @@ impl Client {
     /// Why the connection failed.
     pub async fn probe(&self, address: &Address) -> std::result::Result<Duration, Attempt> {
         let start = Instant::now();
-        let opened = self.open(address).await;
+        let opened = self.open(address, None).await;
         opened.map_err(|error| error.attempt)?;
         Ok(start.elapsed())
     }
 
-    async fn open(&self, address: &Address) -> Result<BrokerConnection, ConnectFailure> {
-        BrokerConnection::open(address, &self.inner.config, &self.inner.access).await
+    async fn open(
+        &self,
+        address: &Address,
+        expected: Option<ExpectedBroker<'_>>,
+    ) -> Result<BrokerConnection, ConnectFailure> {
+        BrokerConnection::open(address, expected, &self.inner.config, &self.inner.access).await
     }
 
     /// Marks the topic's metadata as outdated.
@@ -319,7 +323,12 @@ impl Client {
             return Err(Error::UnknownBroker { node_id });
         };
         let slot = self.slot((purpose, node_id), &broker.address);
-        let open = || async { self.open(&slot.address).await.map(Arc::new) };
+        let cluster_id = cluster.cluster_id.as_deref();
+        let expected = cluster_id.map(|cluster_id| ExpectedBroker {
+            cluster_id,
+            node_id,
+        });
+        let open = || async { self.open(&slot.address, expected).await.map(Arc::new) };
         let opened = slot.connection.get_or_try_init(open).await;
         opened.cloned().map_err(|error| {
             let attempt = error.attempt;
@@ -434,7 +443,7 @@ async fn open_bootstrap(config: &Config, access: &ConnectionSecurity) -> Result<
     loop {
         let next = left.next();
         let has_next = next.is_some();
-        dialling.extend(next.map(|address| BrokerConnection::open(address, config, access)));
+        dialling.extend(next.map(|address| BrokerConnection::open(address, None, config, access)));
         let dialled = match has_next {
             true => timeout(NEXT_DIAL_AFTER, dialling.next()).await,
             false => Ok(dialling.next().await),

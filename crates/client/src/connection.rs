@@ -33,6 +33,13 @@ pub(crate) struct BrokerConnection {
     expires: Option<Instant>,
 }
 
+/// The broker that the metadata lists at an address. Another one may have that address by now (KIP-1242).
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ExpectedBroker<'a> {
+    pub(crate) cluster_id: &'a str,
+    pub(crate) node_id: i32,
+}
+
 /// A failed attempt to connect.
 #[derive(Debug)]
 pub(crate) struct ConnectFailure {
@@ -81,6 +88,7 @@ impl BrokerConnection {
     /// The failed attempt.
     pub(crate) async fn open(
         address: &Address,
+        expected: Option<ExpectedBroker<'_>>,
         config: &Config,
         access: &ConnectionSecurity,
     ) -> Result<Self, ConnectFailure> {
@@ -117,17 +125,26 @@ impl BrokerConnection {
             attempt: attempt(&error),
             obstacle: ConnectFailureKind::of(&error),
         })?;
-        let negotiated = tokio::time::timeout(config.connect_timeout, negotiate(&connection)).await;
+        let negotiated =
+            tokio::time::timeout(config.connect_timeout, negotiate(&connection, expected)).await;
+        let failure = |reason: &str| {
+            ConnectFailure::from(Attempt {
+                address: address.clone(),
+                reason: reason.to_owned(),
+                is_name_unknown: false,
+                elapsed: start.elapsed(),
+            })
+        };
         let response = match negotiated {
+            Ok(Ok(response)) if response.error_code == ErrorCode::RebootstrapRequired.to_wire() => {
+                return Err(failure(
+                    "the broker there has another node ID or cluster ID",
+                ));
+            }
             Ok(Ok(response)) => response,
             // Whichever of the two timeouts is shorter: the address does not answer as a broker.
             Ok(Err(net::client::Error::Timeout { .. })) | Err(_) => {
-                return Err(ConnectFailure::from(Attempt {
-                    address: address.clone(),
-                    reason: "connected, but received no response".to_owned(),
-                    is_name_unknown: false,
-                    elapsed: start.elapsed(),
-                }));
+                return Err(failure("connected, but received no response"));
             }
             Ok(Err(net::client::Error::Io(error))) if why_closed(&error).is_some() => {
                 return Err(ConnectFailure::from(attempt(&net::client::Error::Io(
@@ -138,10 +155,7 @@ impl BrokerConnection {
                 let who = other_protocol(&error);
                 let reason =
                     format!("connected, but it does not speak the Kafka protocol: {who} ({error})");
-                return Err(ConnectFailure::from(Attempt {
-                    reason,
-                    ..attempt(&error)
-                }));
+                return Err(failure(&reason));
             }
         };
         Ok(Self {
@@ -355,27 +369,33 @@ fn reason(error: &net::client::Error) -> String {
 /// its own range.
 async fn negotiate(
     connection: &ClientConnection,
+    expected: Option<ExpectedBroker<'_>>,
 ) -> Result<ApiVersionsResponse, net::client::Error> {
     let highest = *ApiKey::ApiVersions.versions().end();
-    let first = request_versions(connection, highest).await?;
+    let first = request_versions(connection, highest, expected).await?;
     if first.error_code != ErrorCode::UnsupportedVersion.to_wire() {
         return Ok(first);
     }
     let own_key = ApiKey::ApiVersions.to_wire();
     let offered = first.api_keys.iter().find(|api| api.api_key == own_key);
     let version = offered.map_or(0, |api| api.max_version.clamp(0, highest));
-    request_versions(connection, version).await
+    request_versions(connection, version, expected).await
 }
 
 async fn request_versions(
     connection: &ClientConnection,
     version: i16,
+    expected: Option<ExpectedBroker<'_>>,
 ) -> Result<ApiVersionsResponse, net::client::Error> {
-    let request = ApiVersionsRequest {
+    let mut request = ApiVersionsRequest {
         client_software_name: Str::from_static("raudal-client"),
         client_software_version: Str::from_static(env!("CARGO_PKG_VERSION")),
         ..ApiVersionsRequest::default()
     };
+    if let Some(expected) = expected.filter(|_| version >= 5) {
+        request.cluster_id = Some(Str::from(expected.cluster_id));
+        request.node_id = expected.node_id;
+    }
     let header = RequestHeader {
         api_key: ApiKey::ApiVersions,
         api_version: version,

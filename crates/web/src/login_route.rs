@@ -220,9 +220,24 @@ impl LoginRoute {
             .await
             {
                 Err(client::Error::LoginRefused { .. }) if mechanisms.peek().is_some() => {}
-                connected => return connected,
+                connected => return check_cluster(connected?, node),
             }
         }
+    }
+}
+
+/// Rejects a client of another cluster. After a restart, DNS can still resolve this node's name to its former address.
+fn check_cluster(client: Client, node: &dyn NodeProcess) -> client::Result<Client> {
+    match (&client.cluster().cluster_id, node.cluster_id()) {
+        (Some(found), Some(own)) if *found != own => Err(client::Error::BootstrapUnreachable {
+            attempts: vec![client::Attempt {
+                address: client.bootstrap_address(),
+                reason: format!("the broker there belongs to cluster {found}, not to {own}"),
+                is_name_unknown: false,
+                elapsed: Duration::ZERO,
+            }],
+        }),
+        _ => Ok(client),
     }
 }
 

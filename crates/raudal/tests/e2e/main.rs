@@ -22,6 +22,7 @@ mod released;
 mod safe_shutdown;
 mod settings;
 mod share_delivery;
+mod stale_address;
 mod start;
 mod stop;
 mod support;
