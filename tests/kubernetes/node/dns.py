@@ -1,6 +1,7 @@
 """Stands in for CoreDNS: dns.py ADDRESS serves the A records of Services and of the pods of headless Services.
 
-Like CoreDNS, it caches its results, including "no such name". A namespace's annotation sets for how long.
+Like CoreDNS, it caches its results, including "no such name". A namespace's annotations set for how long, and can delay
+the responses.
 """
 
 import re
@@ -13,13 +14,14 @@ import time
 import api
 
 CACHE_ANNOTATION, DEFAULT_CACHE_SECONDS = "lab/dns-cache-seconds", 1
+DELAY_ANNOTATION = "lab/dns-delay-seconds"
 NAME = re.compile(r"(?:([\w-]+)\.)?([\w-]+)\.([\w-]+)\.svc\.cluster\.local")
 HEADER = struct.Struct("!6H")
 AUTHORITATIVE_RESPONSE, NO_SUCH_NAME = 0x8580, 3
 TYPE_A = CLASS_INTERNET = 1
 POINTER_TO_QUESTION = 0xC000 | HEADER.size
 
-cache: dict[str, tuple[float, list[str]]] = {}
+cache: dict[str, tuple[float, int, list[str]]] = {}
 
 
 def resolve(name: str) -> list[str]:
@@ -27,16 +29,15 @@ def resolve(name: str) -> list[str]:
     if not match:
         return []
     host, service, namespace = match.groups()
-    expiry, addresses = cache.get(name, (0, []))
+    expiry, delay, addresses = cache.get(name, (0, 0, []))
     if time.monotonic() >= expiry:
         addresses = look_up(host, service, namespace)
-        cache[name] = (time.monotonic() + cache_seconds(namespace), addresses)
+        annotations = api.request("GET", f"/api/v1/namespaces/{namespace}").get("metadata", {}).get("annotations", {})
+        expiry = time.monotonic() + int(annotations.get(CACHE_ANNOTATION, DEFAULT_CACHE_SECONDS))
+        delay = int(annotations.get(DELAY_ANNOTATION, 0))
+        cache[name] = (expiry, delay, addresses)
+    time.sleep(delay)
     return addresses
-
-
-def cache_seconds(namespace: str) -> int:
-    metadata = api.request("GET", f"/api/v1/namespaces/{namespace}").get("metadata", {})
-    return int(metadata.get("annotations", {}).get(CACHE_ANNOTATION, DEFAULT_CACHE_SECONDS))
 
 
 def look_up(host: str | None, service: str, namespace: str) -> list[str]:

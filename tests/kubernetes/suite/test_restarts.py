@@ -93,6 +93,18 @@ def test_a_rolling_restart_drill_replaces_every_pod(release: Release) -> None:
     assert_equal(release.restarted_since(before), PODS)
 
 
+def test_a_new_leader_keeps_its_followers_in_the_isr_while_dns_is_slow(release: Release) -> None:
+    # A restarted broker has no connections to followers until it leads a partition.
+    release.kubectl("delete pod kafka-0")
+    release.wait_until_healthy()
+    with under_load(release) as load:
+        release.kubectl(f"annotate namespace {release.namespace} lab/dns-delay-seconds=2")
+        release.kcli("partition elect-preferred load")
+        wait_until("a connection times out", lambda: "cannot reach the follower" in release.kubectl("logs kafka-0"))
+        assert_stays("no produce fails", lambda: not load.failed, 6)
+        release.kubectl(f"annotate namespace {release.namespace} lab/dns-delay-seconds-")
+
+
 def test_the_load_detects_a_stop_below_min_isr_and_missing_records(release: Release) -> None:
     def assert_rejected(load: Load, reason: str) -> None:
         try:

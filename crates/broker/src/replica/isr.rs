@@ -27,8 +27,7 @@ use crate::state::BrokerState;
 
 /// The interval between two checks for lagging followers.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
-/// A follower that no stream reaches for longer leaves the ISR, if the controller did not fence it
-/// before.
+/// See [`IsrLimits::disconnected_max`]. The controller usually fences a dead follower sooner.
 const DISCONNECTED_MAX: Duration = Duration::from_millis(1500);
 /// How long a request may look for a controller before it is made again.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);

@@ -21,7 +21,7 @@ pub struct IsrLimits {
     /// The longest time without catching up with the leader (`replica.lag.time.max.ms`).
     pub lag_max: Duration,
     /// The same limit while no stream carries the partition to the follower. It is usually shorter,
-    /// because the follower cannot catch up.
+    /// because the follower cannot catch up. It never takes the ISR below `min.insync.replicas`.
     pub disconnected_max: Duration,
 }
 
@@ -68,6 +68,7 @@ impl LeaderState {
         let leader_end = self.log_end_offset;
         let mut isr = Vec::with_capacity(self.registration.replicas.len());
         let mut incomplete = Vec::new();
+        let mut disconnected = Vec::new();
         let replicas = self.registration.replicas.clone();
         for node in replicas {
             if node == self.local {
@@ -83,8 +84,7 @@ impl LeaderState {
                 .session()
                 .map_or(BrokerEpoch::NONE, |s| s.broker_epoch);
             let belongs = if self.registration.isr.contains(&node) {
-                let is_late = lag_check.behind_for > limits.lag_max
-                    || lag_check.disconnected_for > limits.disconnected_max;
+                let is_late = lag_check.behind_for > limits.lag_max;
                 !progress.is_incomplete
                     && !progress.cannot_write
                     && (lag_check.is_at_end || !is_late)
@@ -93,9 +93,17 @@ impl LeaderState {
             };
             if belongs {
                 isr.push((node, epoch));
+                if lag_check.disconnected_for > limits.disconnected_max {
+                    disconnected.push(node);
+                }
             } else if progress.is_incomplete {
                 incomplete.push(node);
             }
+        }
+        // Below the minimum the high watermark stops anyway, so an early removal would only fail
+        // the produce requests that wait for a slow connection, such as a new leader's first one.
+        if isr.len() - disconnected.len() >= self.registration.min_isr {
+            isr.retain(|(node, _)| !disconnected.contains(node));
         }
         let is_same = isr.len() == self.registration.isr.len()
             && isr

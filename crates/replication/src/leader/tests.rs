@@ -346,6 +346,38 @@ fn a_disconnected_follower_leaves_sooner() {
 }
 
 #[test]
+fn a_new_leader_waits_for_a_slow_connection_to_its_last_follower() {
+    let mut leader = leader(&[1, 2], 2, 0, 0);
+    leader.on_append(10);
+    assert_eq!(proposed(&mut leader, 1), None);
+    assert_eq!(proposed(&mut leader, 5), None);
+    assert_eq!(leader.high_watermark(), 0);
+    follow(&mut leader, 2, 1, 0);
+    assert_eq!(leader.on_ack(NodeId(2), SessionId(1), 10), Ok(Some(10)));
+}
+
+#[test]
+fn disconnected_followers_that_min_isr_needs_leave_at_the_lag_limit() {
+    for (isr, min_isr) in [(&[1, 2][..], 2), (&[1, 2, 3], 2), (&[1, 2, 3], 3)] {
+        let mut leader = leader(isr, min_isr, 0, 0);
+        assert_eq!(proposed(&mut leader, 1), None);
+        assert_eq!(proposed(&mut leader, 11), None);
+        assert_eq!(proposed(&mut leader, 12), Some(vec![1]));
+    }
+}
+
+#[test]
+fn a_disconnected_follower_leaves_as_soon_as_another_one_satisfies_min_isr() {
+    for isr in [&[1, 2][..], &[1, 2, 3]] {
+        let mut leader = leader(isr, 2, 0, 0);
+        assert_eq!(proposed(&mut leader, 1), None);
+        assert_eq!(proposed(&mut leader, 5), None);
+        follow(&mut leader, 3, 1, 0);
+        assert_eq!(proposed(&mut leader, 6), Some(vec![1, 3]));
+    }
+}
+
+#[test]
 fn a_break_of_a_former_session_concerns_nobody() {
     let mut leader = leader(&[1, 2], 1, 0, 0);
     follow(&mut leader, 2, 1, 0);
