@@ -3,12 +3,11 @@
 use std::io;
 use std::sync::Arc;
 
-use hyper_util::rt::TokioIo;
 use metadata::SecurityProtocol;
 use tokio::io::duplex;
-use tonic::transport::{Channel, Endpoint, Uri};
-use tower::service_fn;
+use tonic::transport::{Channel, Endpoint};
 
+use super::connect_task::lazy_channel;
 use super::dialler::reach;
 use super::{
     IncomingSender, NodeDialler, NodeHandshake, RpcConnection, TransportConfig, address,
@@ -82,11 +81,10 @@ impl PeerConnector {
     #[must_use]
     pub fn channel(&self, config: &TransportConfig) -> Channel {
         let connector = self.clone();
-        self.endpoint(config)
-            .connect_with_connector_lazy(service_fn(move |_: Uri| {
-                let connector = connector.clone();
-                async move { connector.connect().await.map(TokioIo::new) }
-            }))
+        lazy_channel(&self.endpoint(config), config.connect_timeout, move || {
+            let connector = connector.clone();
+            async move { connector.connect().await }
+        })
     }
 
     /// Opens one connection.
@@ -123,7 +121,6 @@ impl PeerConnector {
         let endpoint = Endpoint::from_shared(format!("http://{}", self.authority()));
         let endpoint = endpoint.unwrap_or_else(|_| Endpoint::from_static("http://raudal.invalid"));
         endpoint
-            .connect_timeout(config.connect_timeout)
             .http2_keep_alive_interval(config.keepalive_interval)
             .keep_alive_timeout(config.keepalive_timeout)
             .keep_alive_while_idle(true)

@@ -10,6 +10,7 @@
 mod address;
 mod channel;
 mod config;
+mod connect_task;
 mod connection;
 mod connector;
 mod dialler;
