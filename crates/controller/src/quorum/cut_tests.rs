@@ -6,8 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt as _;
 use metadata::v1;
 use rpc::transport::{IncomingConnections, TransportConfig, in_process, serve};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 use types::{DirectoryId, NodeId, TopicId, Uuid};
 
@@ -610,5 +612,28 @@ async fn a_voter_that_was_set_back_elects_nobody_who_lacks_what_it_had() {
     cluster.cut_off(leader, true);
     sleep(LONG).await;
     assert!(!cluster.node(late).leads() && !cluster.node(follower).leads());
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_leader_backs_off_from_a_proxy_that_fails_every_request() {
+    let cluster = Cluster::start(3).await;
+    let leader = cluster.leader(&[]).await;
+    // The former connection closes while it is idle, so that all errors come from the proxy.
+    sleep(Duration::from_millis(1)).await;
+    let (proxy, mut connections) = in_process();
+    cluster.links[leader][(leader + 1) % 3].lead_to(Some(proxy));
+    sleep(Duration::from_millis(1)).await;
+    decide(&cluster.node(leader).quorum, 2)
+        .await
+        .expect("committed");
+    let started = tokio::time::Instant::now();
+    for _ in 0..50 {
+        let mut connection = connections.next().await.expect("open").expect("a pipe");
+        let response = b"HTTP/1.1 503 Service Unavailable\r\n\r\n";
+        connection.write_all(response).await.expect("written");
+        let _closed = connection.read_to_end(&mut Vec::new()).await;
+    }
+    assert!(started.elapsed() >= Duration::from_secs(1));
     cluster.stop().await;
 }

@@ -10,8 +10,8 @@ use metrics::Counter;
 use openraft::AnyError;
 use openraft::OptionalSend;
 use openraft::error::{
-    Fatal, InstallSnapshotError, NetworkError, RPCError, RaftError, ReplicationClosed,
-    StreamingError, Unreachable,
+    Fatal, InstallSnapshotError, RPCError, RaftError, ReplicationClosed, StreamingError,
+    Unreachable,
 };
 use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{
@@ -23,7 +23,7 @@ use prost::Message as _;
 use rpc::proto::quorum::v1 as wire;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use tonic::{Code, Request, Status};
+use tonic::{Request, Status};
 use types::DirectoryId;
 
 use super::durable::StoredSnapshot;
@@ -271,7 +271,7 @@ impl RaftNetwork<TypeConfig> for VoterClient {
         let was_everything = sent_upto >= self.last_log_id();
         let timeout = option.hard_ttl().max(RPC_TIMEOUT_MIN);
         let reply = self.append(rpc, timeout).await;
-        let result = append_result(reply.map_err(failure)?).map_err(malformed)?;
+        let result = append_result(reply.map_err(failure)?).map_err(failure)?;
         let (followers, term) = (&self.own.followers, vote.leader_id.term);
         match result {
             AppendEntriesResponse::Success => {
@@ -332,7 +332,7 @@ impl RaftNetwork<TypeConfig> for VoterClient {
                 }
                 Ok(SnapshotResponse::new(vote_to_adopt(vote, answer)))
             }
-            Err(status) => Err(streaming(failure::<Fatal<u64>>(status))),
+            Err(status) => Err(failure(status).into()),
         }
     }
 
@@ -353,9 +353,9 @@ impl RaftNetwork<TypeConfig> for VoterClient {
         let reply = client.vote(bounded(request, &option)).await;
         let reply = reply.map_err(failure)?.into_inner();
         Ok(VoteResponse {
-            vote: required_vote(reply.vote).map_err(malformed)?,
+            vote: required_vote(reply.vote).map_err(failure)?,
             vote_granted: reply.granted,
-            last_log_id: optional_log_id(reply.last_log_id).map_err(malformed)?,
+            last_log_id: optional_log_id(reply.last_log_id).map_err(failure)?,
         })
     }
 
@@ -400,25 +400,8 @@ fn bounded<T>(message: T, option: &RPCOption) -> Request<T> {
     request
 }
 
-/// openraft asks again at once after a failed request, and after a pause if the peer is away.
-fn failure<E: StdError>(status: Status) -> RPCError<u64, VoterNode, E> {
-    match status.code() {
-        Code::Unavailable | Code::FailedPrecondition | Code::Unimplemented | Code::Unknown => {
-            RPCError::Unreachable(Unreachable::new(&status))
-        }
-        _ => RPCError::Network(NetworkError::new(&status)),
-    }
-}
-
-fn streaming(
-    error: RPCError<u64, VoterNode, Fatal<u64>>,
-) -> StreamingError<TypeConfig, Fatal<u64>> {
-    match error {
-        RPCError::Network(error) => StreamingError::Network(error),
-        other => StreamingError::Unreachable(Unreachable::new(&other)),
-    }
-}
-
-fn malformed<E: StdError>(error: QuorumDecodeError) -> RPCError<u64, VoterNode, E> {
-    RPCError::Network(NetworkError::new(&AnyError::error(error)))
+/// Reports any failed request as `Unreachable`, the only error after which openraft backs off. Otherwise a proxy that
+/// closes each connection would keep the leader in a busy loop.
+fn failure(error: impl StdError + 'static) -> Unreachable {
+    Unreachable::new(&error)
 }
