@@ -13,7 +13,8 @@ use crate::{RegistryRequest, decide};
 
 const FORMATS: [&str; 4] = ["AVRO", "JSON", "PROTOBUF", "XML"];
 
-/// A schema with a number and a string, which needs no escapes.
+/// A schema with a number and a string, which needs no escapes. The string must not be `fieldD`, the default
+/// `json_name`, which is not printed.
 fn schema(format: &str, number: &str, string: &str) -> Value {
     let text = match format {
         "AVRO" => format!(
@@ -22,7 +23,7 @@ fn schema(format: &str, number: &str, string: &str) -> Value {
         "JSON" => format!(r#"{{"title":"{string}","maximum":{number},"enum":[{number}]}}"#),
         "PROTOBUF" => format!(
             r#"import "google/protobuf/descriptor.proto"; extend google.protobuf.FieldOptions {{ optional float f = 5000; }}
-            message M {{ optional double d = 1 [default = {number}, (f) = {number}, json_name = "{string}"]; }}"#
+            message M {{ optional double field_d = 1 [default = {number}, (f) = {number}, json_name = "{string}"]; }}"#
         ),
         _ => format!(
             r#"<schema xmlns="http://www.w3.org/2001/XMLSchema" version="{string}" id="n{number}">
