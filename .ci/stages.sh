@@ -11,6 +11,8 @@ declare -A background
 results=()
 failures=0
 scratch=
+# The label and start time of the stage in progress.
+running=()
 
 # Exits with the script's usage unless each argument is a stage, and prepares the machine.
 begin() { # STAGE...
@@ -31,6 +33,7 @@ begin() { # STAGE...
 # Never call it in a condition: bash would ignore `set -e` inside the stage.
 run_stage() { # STAGE
   local started=$SECONDS status
+  running=("$1" "$started")
   printf '\n== %s\n' "$1"
   set +e
   (
@@ -58,6 +61,7 @@ start() { # FUNCTION
 # Waits for a function that `start` has started, and prints its output. The table shows the time spent waiting.
 await() { # FUNCTION LABEL
   local started=$SECONDS status=0
+  running=("$2" "$started")
   printf '\n== %s\n' "$2"
   wait "${background[$1]}" || status=$?
   unset "background[$1]"
@@ -67,6 +71,7 @@ await() { # FUNCTION LABEL
 
 record() { # LABEL STARTED STATUS
   local result=passed
+  running=()
   if [ "$3" != 0 ]; then
     result=FAILED failures=$((failures + 1))
   elif [ -f "$scratch/skipped" ]; then
@@ -81,6 +86,8 @@ row() { printf '%-24s %4d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "$3"; } # L
 finish() {
   local status=$? group result=passed
   for group in "${background[@]}"; do kill -- "-$group" 2>/dev/null || true; done
+  # After a signal, such as that of a time limit, the status can be 0 although a stage has not finished.
+  [ "${#running[@]}" = 0 ] || record "${running[@]}" 1
   [ "$failures" = 0 ] || status=1
   [ "$status" = 0 ] || result=FAILED
   printf '\n%-24s %7s  %s\n' stage minutes result
