@@ -2,7 +2,7 @@
 # An upgrade or rollback that changes a value marked "Fixed" is refused before any pod stops.
 
 # No image is published. Build one, and push it to your registry:
-#   docker build -t REGISTRY/raudal:0.3.0 -f deploy/container/Containerfile .
+#   docker build -t REGISTRY/raudal:0.4.0 -f deploy/container/Containerfile .
 image:
   repository: raudal
   # The default is the chart's appVersion.
