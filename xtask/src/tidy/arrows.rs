@@ -126,6 +126,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     // tests across crates
+    ("testkit", &[]),
     (
         "sim",
         &[
