@@ -54,11 +54,16 @@ pub(crate) fn speaking(
     let own = all(key).filter_map(|it| Some(it.split_once("://")?.0));
     let names = own.chain(all("controller.listener.names"));
     let meant = names.filter(|name| {
-        let mut protocols =
-            all("listener.security.protocol.map").filter_map(|it| it.split_once(':'));
+        let mut protocols = all("listener.security.protocol.map").filter_map(protocol_entry);
         let own = protocols.find(|(listener, _)| listener.eq_ignore_ascii_case(name));
         let protocol = own.map_or(*name, |(_, protocol)| protocol);
-        is_meant(&protocol.trim().to_uppercase())
+        is_meant(&protocol.to_uppercase())
     });
     meant.map(str::to_lowercase).collect()
+}
+
+/// Splits an entry of `listener.security.protocol.map` into the listener's name and its protocol.
+pub(crate) fn protocol_entry(entry: &str) -> Option<(&str, &str)> {
+    let (name, protocol) = entry.rsplit_once(':')?;
+    Some((name.trim(), protocol.trim()))
 }

@@ -21,6 +21,8 @@ pub struct Properties {
     cut_short: BTreeMap<String, usize>,
     /// Keys that the file sets to different values, with the line of the last one.
     repeated: BTreeMap<String, usize>,
+    /// Whether an environment variable has set `zookeeper.connect`, and was ignored.
+    pub(crate) has_zookeeper_variable: bool,
 }
 
 /// Prints only names, because values may be secrets.
@@ -40,6 +42,7 @@ impl Properties {
             placeholders: BTreeMap::new(),
             cut_short: BTreeMap::new(),
             repeated: BTreeMap::new(),
+            has_zookeeper_variable: false,
         }
     }
 
@@ -87,7 +90,7 @@ impl Properties {
     }
 
     /// Sets a key from `key=value` on the command line. An empty value removes a `zookeeper.*` key, which is refused
-    /// with any value in a file.
+    /// with any value in a file without a quorum.
     ///
     /// # Errors
     /// The text has no `=`, or no key before it. The error is the text.
@@ -119,6 +122,16 @@ impl Properties {
         self.cut_short.remove(&name);
         self.repeated.remove(&name);
         self.values.insert(name, value.into());
+    }
+
+    /// Whether the key has a value that is not blank.
+    pub(crate) fn is_set(&self, name: &str) -> bool {
+        self.get(name).is_some_and(|text| !text.trim().is_empty())
+    }
+
+    /// Replaces a value with an equivalent one, and keeps its variable or placeholder.
+    pub(crate) fn rewrite(&mut self, name: &str, value: String) {
+        self.values.insert(name.to_owned(), value);
     }
 
     /// Removes a key.

@@ -12,7 +12,7 @@ const CONNECT: &str = "zookeeper.connect";
 /// Leaves the keys of `ZooKeeper` out, unless the node is one of several that know each other only by `ZooKeeper`.
 pub(super) fn leave_out(
     keys: &mut EnvironmentKeys<'_>,
-    file: &Properties,
+    file: &mut Properties,
     warnings: &mut Vec<StartupWarning>,
 ) {
     let connect = keys.remove(CONNECT).filter(|it| !it.value.is_empty());
@@ -27,6 +27,7 @@ pub(super) fn leave_out(
         keys.insert(CONNECT.to_owned(), connect);
         return;
     }
+    file.has_zookeeper_variable = true;
     let message = match has_controllers {
         true => "is ignored: the controllers store the metadata",
         false => {

@@ -7,7 +7,7 @@ use security::sasl::SaslMechanism;
 use types::NodeId;
 
 use super::http::HttpConfig;
-use super::listen::{self, CONTROLLER_NAMES};
+use super::listen::{self, ADVERTISED, CONTROLLER_NAMES};
 use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
 use super::memory::BrokerMemoryBudgets;
 use super::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};
@@ -19,7 +19,7 @@ use super::settings::{
     ShareGroups, Sockets, StreamsGroups, Tokens, Topics, Transactions,
 };
 use super::{ServerConfig, StartupContext};
-use super::{access, checks, node_logins};
+use super::{access, checks, leftovers, node_logins};
 use crate::otel::OtlpExportConfig;
 use crate::problem::{StartupProblem, StartupProblems, StartupWarning};
 use crate::properties::Properties;
@@ -28,7 +28,6 @@ use crate::remote::{self, BucketProvider, BucketUrl, RemoteStorageConfig};
 use crate::sasl::SaslServerConfig;
 use crate::value::items;
 
-const ADVERTISED: &str = "advertised.listeners";
 const NODE_ID: &str = "node.id";
 const BROKER_ID: &str = "broker.id";
 
@@ -39,6 +38,7 @@ pub(super) fn build(
     mut properties: Properties,
     context: &StartupContext,
 ) -> Result<ServerConfig, StartupProblems> {
+    let mut warnings = leftovers::remove(&mut properties);
     let findings = checks::check(&properties);
     if !findings.problems.is_empty() {
         return Err(StartupProblems(findings.problems));
@@ -48,14 +48,14 @@ pub(super) fn build(
     let reader = BrokerConfigReader::new(&properties);
     let roles = ProcessRoles::read(&reader)?;
     let node_id = read_node_id(&reader)?;
-    let quorum = QuorumVoters::read(&reader)?;
-    let listeners = listen::read(&reader, roles, &context.host_name)?;
+    let quorum = QuorumVoters::read(&reader, &mut warnings)?;
+    let listeners = listen::read(&reader, roles, &context.host_name, &mut warnings)?;
     check_quorum(&reader, roles, node_id, &quorum, &listeners)?;
     let log_dirs = read_log_dirs(&reader)?;
     let metadata_log_dir = reader
         .read::<Option<String>>("metadata.log.dir")
         .map_or_else(|| log_dirs[0].clone(), PathBuf::from);
-    let mut warnings = findings.warnings;
+    warnings.extend(findings.warnings);
     warnings.extend(worked_out);
     let access = access::read(&reader, &mut warnings)?;
     let is_alone = match &quorum {
@@ -149,13 +149,8 @@ fn choose_defaults(
     context: &StartupContext,
 ) -> Option<StartupWarning> {
     let mut worked_out = None;
-    let is_set = |properties: &Properties, name: &str| {
-        properties
-            .get(name)
-            .is_some_and(|text| !text.trim().is_empty())
-    };
     if !context.has_file {
-        if !is_set(properties, "listeners") {
+        if !properties.is_set("listeners") {
             if let Some(variable) = properties.variable(ADVERTISED) {
                 if let Some(everywhere) = listeners_like(properties.get(ADVERTISED)) {
                     let message = format!("not set; using {everywhere}, derived from {variable}");
@@ -171,16 +166,16 @@ fn choose_defaults(
             properties.set("log.dirs", "./data");
         }
     }
-    let says_nothing_of_quorum = !KRAFT_KEYS.iter().any(|name| is_set(properties, name));
+    let says_nothing_of_quorum = !KRAFT_KEYS.iter().any(|name| properties.is_set(name));
     if says_nothing_of_quorum {
         properties.set(ROLES, "broker,controller");
-        if !is_set(properties, NODE_ID) && !is_set(properties, BROKER_ID) {
+        if !properties.is_set(NODE_ID) && !properties.is_set(BROKER_ID) {
             properties.set(NODE_ID, LONE_NODE_ID);
         }
     }
     // As in Kafka, each of the two keys also sets the other one.
     if let Some(id) = properties.get(BROKER_ID).map(str::to_owned) {
-        if !is_set(properties, NODE_ID) {
+        if !properties.is_set(NODE_ID) {
             properties.set(NODE_ID, id);
         }
     } else if let Some(id) = properties.get(NODE_ID).map(str::to_owned) {

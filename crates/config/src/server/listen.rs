@@ -3,13 +3,14 @@
 use super::addresses::HostAndPort;
 use super::listeners::{AdvertisedListener, ListenerConfig, ListenerProtocol, NodeListeners};
 use super::roles::ProcessRoles;
-use crate::problem::StartupProblem;
+use crate::listener_prefix::protocol_entry;
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::reader::BrokerConfigReader;
 use crate::value::items;
 
-const LISTENERS: &str = "listeners";
-const ADVERTISED: &str = "advertised.listeners";
-const PROTOCOLS: &str = "listener.security.protocol.map";
+pub(super) const LISTENERS: &str = "listeners";
+pub(super) const ADVERTISED: &str = "advertised.listeners";
+pub(super) const PROTOCOLS: &str = "listener.security.protocol.map";
 pub(super) const CONTROLLER_NAMES: &str = "controller.listener.names";
 const INTER_BROKER: &str = "inter.broker.listener.name";
 const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
@@ -19,10 +20,11 @@ pub(super) fn read(
     reader: &BrokerConfigReader<'_>,
     roles: ProcessRoles,
     host_name: &str,
+    warnings: &mut Vec<StartupWarning>,
 ) -> Result<NodeListeners, StartupProblem> {
     let text: Vec<String> = reader.read(LISTENERS);
     let text = text.join(",");
-    let names = Names::read(reader)?;
+    let names = Names::read(reader, warnings)?;
     let all = read_listeners(&text, &names)?;
     check_ports(&text, &all)?;
     let (mut controller, broker): (Vec<_>, Vec<_>) = all
@@ -30,7 +32,7 @@ pub(super) fn read(
         .partition(|listener| names.is_controller(&listener.name));
     controller.sort_by_key(|listener| names.rank(&listener.name));
     check_roles(&text, roles, &names, &broker, &controller)?;
-    let advertised = read_advertised(reader, &names, &broker, &controller, host_name)?;
+    let advertised = read_advertised(reader, &names, &broker, &controller, host_name, warnings)?;
     let (mut advertised_controller, advertised): (Vec<_>, Vec<_>) = advertised
         .into_iter()
         .partition(|listener| names.is_controller(&listener.name));
@@ -55,22 +57,35 @@ struct Names {
 }
 
 impl Names {
-    fn read(reader: &BrokerConfigReader<'_>) -> Result<Self, StartupProblem> {
+    fn read(
+        reader: &BrokerConfigReader<'_>,
+        warnings: &mut Vec<StartupWarning>,
+    ) -> Result<Self, StartupProblem> {
         let controller: Vec<String> = reader.read(CONTROLLER_NAMES);
         let text: String = reader.read::<Option<String>>(PROTOCOLS).unwrap_or_default();
         let mut protocols = Vec::new();
         for item in items(&text) {
-            let pair = item.split_once(':').and_then(|(name, protocol)| {
+            let pair = protocol_entry(item).and_then(|(name, protocol)| {
                 Some((name.to_uppercase(), ListenerProtocol::parse(protocol)?))
             });
-            protocols.push(pair.ok_or_else(|| {
+            let (name, protocol) = pair.ok_or_else(|| {
                 StartupProblem::new(
                     PROTOCOLS,
                     Some(&text),
                     format!("{item:?} is not a listener name with its security protocol"),
                     "write it as NAME:PLAINTEXT, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
                 )
-            })?);
+            })?;
+            // Kafka uses the last entry. Doing so would change a listener's protocol during an upgrade of Raudal.
+            if let Some((_, first)) = protocols.iter().find(|(other, _)| *other == name) {
+                let message = format!(
+                    "{item} is ignored: listener {name} uses {first} from its first entry, whereas \
+                     Kafka uses the last; keep only one entry"
+                );
+                warnings.push(StartupWarning::new(PROTOCOLS, message));
+            } else {
+                protocols.push((name, protocol));
+            }
         }
         Ok(Self {
             controller: controller.iter().map(|name| name.to_uppercase()).collect(),
@@ -209,9 +224,12 @@ fn check_roles(
         return wrong(reason, "add one, for example PLAINTEXT://:9092");
     }
     if roles.broker && !roles.controller && !controller.is_empty() {
-        let reason = "a node without the controller role cannot have a controller listener";
+        let reason = format!(
+            "{} is a controller listener, but this node is not a controller",
+            controller[0].name
+        );
         let remedy = "remove the names in controller.listener.names from listeners";
-        return wrong(reason, remedy);
+        return wrong(&reason, remedy);
     }
     if !roles.broker && !broker.is_empty() {
         let reason = format!("listener {} is not a controller listener", broker[0].name);
@@ -233,22 +251,31 @@ fn read_advertised(
     broker: &[ListenerConfig],
     controller: &[ListenerConfig],
     host_name: &str,
+    warnings: &mut Vec<StartupWarning>,
 ) -> Result<Vec<AdvertisedListener>, StartupProblem> {
     let known = |name: &str| broker.iter().chain(controller).find(|it| it.name == name);
     let mut advertised: Vec<AdvertisedListener> = Vec::new();
     if let Some(text) = reader.text(ADVERTISED) {
         for (name, endpoint) in read_addresses(ADVERTISED, text)? {
             let Some(listener) = known(&name) else {
-                // A node that is only a broker may contain the addresses of its controllers.
-                if names.is_controller(&name) {
+                // Brokers and dedicated controllers often share a template, with the addresses of both.
+                if names.is_controller(&name) || broker.is_empty() {
+                    let message = format!("{name} is ignored: this node has no such listener");
+                    warnings.push(StartupWarning::new(ADVERTISED, message));
                     continue;
                 }
                 let reason = format!("{name} is not one of the listeners");
                 let remedy = format!("add {name} to {LISTENERS}, or remove it here");
                 return Err(StartupProblem::new(ADVERTISED, Some(text), reason, remedy));
             };
-            let endpoint = routable(ADVERTISED, text, endpoint, host_name)?;
-            advertised.push(advertise(listener, endpoint));
+            check_routable(ADVERTISED, text, &name, &endpoint, host_name)?;
+            if endpoint.is_unspecified() {
+                let message = format!(
+                    "clients cannot connect to {endpoint}, so {name} advertises {host_name}"
+                );
+                warnings.push(StartupWarning::new(ADVERTISED, message));
+            }
+            advertised.push(advertise(listener, endpoint, host_name));
         }
         check_advertised(text, broker, &advertised)?;
     }
@@ -259,14 +286,26 @@ fn read_advertised(
     let by_default = if advertised.is_empty() { broker } else { &[] };
     for listener in by_default.iter().chain(controller) {
         if advertised.iter().all(|other| other.name != listener.name) {
-            let endpoint = routable(LISTENERS, &text, listener.bind.clone(), host_name)?;
-            advertised.push(advertise(listener, endpoint));
+            // A controller may bind any address. Other nodes call it at its entry in `controller.quorum.voters`,
+            // and only without one at the address that is advertised here.
+            if !names.is_controller(&listener.name) {
+                check_routable(LISTENERS, &text, &listener.name, &listener.bind, host_name)?;
+            }
+            advertised.push(advertise(listener, listener.bind.clone(), host_name));
         }
     }
     Ok(advertised)
 }
 
-fn advertise(listener: &ListenerConfig, endpoint: HostAndPort) -> AdvertisedListener {
+/// A wildcard address is replaced with this machine's name.
+fn advertise(
+    listener: &ListenerConfig,
+    mut endpoint: HostAndPort,
+    host_name: &str,
+) -> AdvertisedListener {
+    if endpoint.is_wildcard() {
+        host_name.clone_into(&mut endpoint.host);
+    }
     AdvertisedListener {
         name: listener.name.clone(),
         protocol: listener.protocol,
@@ -289,28 +328,24 @@ fn check_advertised(
     Err(StartupProblem::new(ADVERTISED, Some(text), reason, remedy))
 }
 
-/// Checks that others can connect to the address. An empty host becomes this machine's name.
-fn routable(
+/// Rejects `0.0.0.0`, which is the only wildcard address that Kafka refuses to advertise.
+fn check_routable(
     key: &str,
     text: &str,
-    endpoint: HostAndPort,
+    name: &str,
+    endpoint: &HostAndPort,
     host_name: &str,
-) -> Result<HostAndPort, StartupProblem> {
-    if endpoint.is_unspecified() {
-        let reason = format!("clients cannot connect to {}", endpoint.host);
-        let remedy = format!(
-            "set {ADVERTISED} to an address that clients can reach, for example \
-             PLAINTEXT://{host_name}:9092"
-        );
-        return Err(StartupProblem::new(key, Some(text), reason, remedy));
+) -> Result<(), StartupProblem> {
+    let HostAndPort { host, port } = endpoint;
+    if host != "0.0.0.0" {
+        return Ok(());
     }
-    if endpoint.host.is_empty() {
-        return Ok(HostAndPort {
-            host: host_name.to_owned(),
-            port: endpoint.port,
-        });
-    }
-    Ok(endpoint)
+    let reason = format!("clients cannot connect to {host}, which listener {name} would advertise");
+    let remedy = format!(
+        "set {ADVERTISED} to an address that clients can reach, for example \
+         {name}://{host_name}:{port}"
+    );
+    Err(StartupProblem::new(key, Some(text), reason, remedy))
 }
 
 /// The listener for connections between brokers: configured by its name, or the one that is named like the protocol.

@@ -11,6 +11,7 @@ mod checks;
 mod contradictions;
 mod http;
 mod implausible;
+mod leftovers;
 mod likely_mistake;
 mod listen;
 mod listeners;
@@ -48,6 +49,7 @@ pub use checks::MIRROR_PREFIX;
 pub use http::HttpConfig;
 #[cfg(test)]
 pub(crate) use implausible::why_implausible;
+pub use leftovers::ignores_zookeeper;
 pub use likely_mistake::likely_mistake;
 pub use listeners::{AdvertisedListener, ListenerConfig, ListenerProtocol, NodeListeners};
 pub use memory::BrokerMemoryBudgets;

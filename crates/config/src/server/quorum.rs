@@ -3,7 +3,7 @@
 use types::NodeId;
 
 use super::addresses::HostAndPort;
-use crate::problem::StartupProblem;
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::reader::BrokerConfigReader;
 use crate::value::items;
 
@@ -38,8 +38,15 @@ impl QuorumVoters {
         Self::from_values(voters.trim(), bootstrap_servers.trim()).ok()
     }
 
-    pub(super) fn read(reader: &BrokerConfigReader<'_>) -> Result<Self, StartupProblem> {
+    pub(super) fn read(
+        reader: &BrokerConfigReader<'_>,
+        warnings: &mut Vec<StartupWarning>,
+    ) -> Result<Self, StartupProblem> {
         let text = |name| reader.text(name).unwrap_or_default();
+        if !text(VOTERS).is_empty() && !text(BOOTSTRAP).is_empty() {
+            let message = format!("is ignored, because {VOTERS} is set");
+            warnings.push(StartupWarning::new(BOOTSTRAP, message));
+        }
         Self::from_values(text(VOTERS), text(BOOTSTRAP))
     }
 
@@ -73,11 +80,25 @@ fn read_voters(text: &str) -> Result<Vec<ConfiguredVoter>, StartupProblem> {
 fn read_voter(item: &str) -> Option<ConfiguredVoter> {
     let (id, endpoint) = item.split_once('@')?;
     let id: i32 = id.parse().ok()?;
-    let endpoint = HostAndPort::parse(endpoint)?;
-    (id >= 0 && !endpoint.host.is_empty()).then_some(ConfiguredVoter {
+    let endpoint = read_endpoint(endpoint)?;
+    (id >= 0).then_some(ConfiguredVoter {
         node_id: NodeId(id),
         endpoint,
     })
+}
+
+/// As in Kafka, the address may begin with `NAME://`, and an empty host is the loopback address.
+fn read_endpoint(text: &str) -> Option<HostAndPort> {
+    let (name, address) = text.split_once("://").unwrap_or(("", text));
+    // Anything else before `://` may be another entry that lacks its comma.
+    let is_name = name
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || "-%._".contains(c));
+    let mut endpoint = HostAndPort::parse(address).filter(|_| is_name)?;
+    if endpoint.host.is_empty() {
+        endpoint.host.push_str("localhost");
+    }
+    Some(endpoint)
 }
 
 fn read_servers(text: &str) -> Result<Vec<HostAndPort>, StartupProblem> {
@@ -86,9 +107,6 @@ fn read_servers(text: &str) -> Result<Vec<HostAndPort>, StartupProblem> {
         let remedy = "write it as host:port,host:port";
         StartupProblem::new(BOOTSTRAP, Some(text), reason, remedy)
     };
-    let read = |item| {
-        let endpoint = HostAndPort::parse(item).filter(|endpoint| !endpoint.host.is_empty());
-        endpoint.ok_or_else(|| wrong(item))
-    };
+    let read = |item| read_endpoint(item).ok_or_else(|| wrong(item));
     items(text).map(read).collect()
 }

@@ -1,5 +1,7 @@
 //! Parses whole files into typed configurations, or reports what is wrong.
 
+mod kafka_files;
+mod kafka_oracle;
 mod node_logins;
 
 use security::Principal;
@@ -295,7 +297,7 @@ fn every_error_names_the_key_and_the_remedy() {
         ("process.roles=controller\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1".into(), "listener PLAINTEXT is not a controller listener", "controller.listener.names"),
         ("process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1".into(), "no listener is in controller.listener.names", "C://:9093"),
         ("process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@h:1".into(), "controller.listener.names is not set", "CONTROLLER"),
-        ("log.dirs=/a,/a".into(), "is listed twice", "once"),
+        ("log.dirs=/a,/a/".into(), "is listed twice", "once"),
         ("log.dirs=".into(), "log.dirs=: it is empty, so there is nowhere to keep data", "set it to a directory"),
         ("log.dirs=\nlog.dir=/d".into(), "log.dirs=: it is empty", "remove it"),
         ("log.dir=".into(), "log.dir=: it is empty", "set it to a directory"),

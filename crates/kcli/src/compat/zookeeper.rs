@@ -13,7 +13,7 @@ mod probe;
 use std::path::Path;
 use std::time::Duration;
 
-use config::server::{HostAndPort, quorum_lines};
+use config::server::{HostAndPort, ignores_zookeeper, quorum_lines};
 use config::{ConfigKeyScope, Properties};
 
 use crate::failure::{CommandFailure, Result};
@@ -129,10 +129,10 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<ZooKeeper
     Ok(translation)
 }
 
-/// Translates a broker's file, and waits until the controller at `zookeeper.connect` answers. A file without that key
-/// needs no translation.
+/// Translates a broker's file, and waits until the controller at `zookeeper.connect` answers. A file without that key,
+/// or one for KRaft, needs no translation.
 pub(super) fn connect_broker(file: &Properties) -> Result<ZooKeeperTranslation> {
-    let Some(connect) = value(file, CONNECT) else {
+    let Some(connect) = value(file, CONNECT).filter(|_| !ignores_zookeeper(file)) else {
         return Ok(ZooKeeperTranslation::default());
     };
     let (endpoint, translation) = broker(file, connect)?;
@@ -270,8 +270,8 @@ fn security_key(file: &Properties) -> Option<&'static str> {
     let protocols = value(file, "listener.security.protocol.map").unwrap_or_default();
     let is_secured = |listener: &str| {
         let name = listener.split("://").next().unwrap_or_default();
-        let mut entries = config::items(protocols).filter_map(|entry| entry.split_once(':'));
-        let entry = entries.find(|(known, _)| known.eq_ignore_ascii_case(name));
+        let mut entries = config::items(protocols).filter_map(|entry| entry.rsplit_once(':'));
+        let entry = entries.find(|(known, _)| known.trim().eq_ignore_ascii_case(name));
         let protocol = entry.map_or(name, |(_, protocol)| protocol).to_uppercase();
         protocol.contains("SSL") || protocol.contains("SASL")
     };
