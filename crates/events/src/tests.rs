@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use tempfile::TempDir;
+use testkit::{eventually_async, ok_if};
 use types::{ManualClock, NodeId, TimestampMs};
 
 use crate::testing::{BEGIN, Log, cause, config, fence, remove_topic, topic};
@@ -62,11 +63,11 @@ impl Machine {
     async fn stop(&mut self, recorder: EventRecorder) {
         recorder.stop().await;
         // An overloaded machine may need longer than a stop waits. The thread takes questions until it has ended.
-        while recorder
-            .events("ana", EventQuery::default(), Some)
-            .await
-            .is_ok()
-        {}
+        eventually_async(testkit::TIMEOUT, async || {
+            let events = recorder.events("ana", EventQuery::default(), Some).await;
+            ok_if(events.is_err(), "the thread still responds")
+        })
+        .await;
         let next = tempfile::tempdir().expect("a folder");
         for file in files(self.dir.path()) {
             let copy = next

@@ -1,8 +1,7 @@
 //! What clients that wait, or do not read, leave to the others.
 
-use std::time::Duration;
-
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
+use testkit::eventually_async;
 
 use super::*;
 use crate::coordinators::group::OFFSETS_TOPIC;
@@ -51,12 +50,13 @@ async fn a_member_that_waits_for_its_group_keeps_nothing_of_its_request() {
     };
     let frame = frame_of(&request, 3);
     // It is refused at once while the coordinator loads.
-    let reply = loop {
+    let reply = eventually_async(testkit::TIMEOUT, async || {
         match broker.dispatch(frame.clone(), None) {
-            ServiceReply::Now(_) => tokio::time::sleep(Duration::from_millis(2)).await,
-            reply => break reply,
+            ServiceReply::Now(_) => Err("rejected"),
+            reply => Ok(reply),
         }
-    };
+    })
+    .await;
     assert!(matches!(reply, ServiceReply::Waiting { .. }));
     assert!(frame.is_unique());
 }

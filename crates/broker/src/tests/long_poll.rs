@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use testkit::{eventually_async, ok_if};
 use tokio::time::{Instant, timeout};
 
 use super::*;
@@ -159,13 +160,16 @@ async fn a_client_that_goes_away_leaves_no_watch_behind() {
     let request = poll_request(&client, 0, 1, 30_000);
     let _polled = client.connection.send(&request, 17).expect("sent");
     let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
-    while partition.watcher_count() == 0 {
-        tokio::time::sleep(Duration::from_millis(1)).await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        ok_if(partition.watcher_count() > 0, "no watcher")
+    })
+    .await;
     client.connection.close();
-    while partition.watcher_count() > 0 {
-        tokio::time::sleep(Duration::from_millis(1)).await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        let watchers = partition.watcher_count();
+        ok_if(watchers == 0, watchers)
+    })
+    .await;
 }
 
 /// Many readers, many writers: every reader sees every record, in order, without waiting longer than

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use metrics::SampleSubject;
+use testkit::{eventually_async, ok_if};
 use tokio::sync::watch;
 use types::LeaderEpoch;
 
@@ -160,9 +161,11 @@ async fn a_fetch_that_waits_for_records_does_not_count_as_slow() {
     let mut request = client.fetch_request("t", 0, 0);
     request.max_wait_ms = 60_000;
     let response = client.connection.send(&request, 17).expect("sent");
-    while broker.scrape().await.count(r#"request="FetchConsumer""#) == 0 {
-        tokio::task::yield_now().await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        let count = broker.scrape().await.count(r#"request="FetchConsumer""#);
+        ok_if(count != 0, count)
+    })
+    .await;
     tokio::time::pause();
     tokio::time::advance(Duration::from_secs(11)).await;
     tokio::time::resume();

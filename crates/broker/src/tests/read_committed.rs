@@ -8,7 +8,8 @@ use protocol::messages::list_offsets::{
 };
 use protocol::records::{EndTxnMarker, Outcome, patched_prefix};
 use replication::{LeaderOffsets, SessionId};
-use tokio::time::{sleep, timeout};
+use testkit::{eventually_async, ok_if};
+use tokio::time::timeout;
 use types::{LeaderEpoch, Offset};
 
 use super::*;
@@ -70,9 +71,10 @@ async fn committed(client: &Client, offset: Offset) -> Summary {
 }
 
 async fn until_watched(partition: &Partition) {
-    while partition.watcher_count() == 0 {
-        sleep(Duration::from_millis(1)).await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        ok_if(partition.watcher_count() > 0, "no watcher")
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -10,6 +10,7 @@ use rpc::proto::quorum::v1::{
     snapshot_part::Part,
 };
 use rpc::transport::{TransportConfig, in_process, serve};
+use testkit::{eventually_async, ok_if};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 use types::{DirectoryId, NodeId};
@@ -37,10 +38,14 @@ async fn serving_on(store: &Arc<MemoryStore>) -> (QuorumNode, QuorumClient<Chann
         address: "127.0.0.1:0".to_owned(),
         directory_id: directory_id(3),
     };
-    while quorum.members().len() < 2 {
-        change::on_wish(quorum.local(), NodeId(3), observer.clone(), false).await;
-        tokio::task::yield_now().await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        let count = quorum.members().len();
+        if count < 2 {
+            change::on_wish(quorum.local(), NodeId(3), observer.clone(), false).await;
+        }
+        ok_if(count >= 2, count)
+    })
+    .await;
     let (connector, incoming) = in_process();
     let mut routes = tonic::service::Routes::builder();
     routes.add_service(quorum.service());

@@ -5,11 +5,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use testkit::{eventually, ok_if};
 
-use crate::target::{Cluster, pause};
-
-/// How long [`until`] waits for a condition.
-const WAIT_MAX: Duration = Duration::from_secs(120);
+use crate::target::Cluster;
 
 /// A call of kcli being put together.
 #[derive(Debug)]
@@ -132,49 +130,38 @@ pub(crate) fn timed<T>(what: impl FnOnce() -> T) -> (Duration, T) {
 
 /// Waits until the condition holds.
 #[track_caller]
-pub(crate) fn until(what: &str, holds: impl FnMut() -> bool) {
-    assert!(wait_for(holds), "timed out waiting until {what}");
+pub(crate) fn until(what: &str, mut holds: impl FnMut() -> bool) {
+    eventually(testkit::TIMEOUT, || {
+        ok_if(holds(), format!("not yet: {what}"))
+    });
 }
 
 /// Repeats a command until its JSON output meets the condition. A broker applies a metadata change only after the
 /// controller has acknowledged it.
 #[track_caller]
 pub(crate) fn until_json(cluster: &Cluster, line: &str, holds: impl Fn(&Value) -> bool) {
-    let mut last = Value::Null;
-    let has_held = wait_for(|| {
-        last = run(cluster, line).json();
-        holds(&last)
+    eventually(testkit::TIMEOUT, || {
+        let json = run(cluster, line).json();
+        ok_if(holds(&json), format!("{line}: {json}"))
     });
-    assert!(has_held, "timed out repeating `{line}`: {last}");
 }
 
 /// Runs a `consume` that ends by a short `--timeout`, and returns its output. On a busy machine the timeout can expire
 /// before the broker responds, so the command is repeated in that case.
 #[track_caller]
 pub(crate) fn consume_until_idle(cluster: &Cluster, line: &str) -> String {
-    let mut last = None;
-    wait_for(|| {
-        let outcome = last.insert(run(cluster, line));
+    let outcome = eventually(testkit::TIMEOUT, || {
+        let outcome = run(cluster, line);
         let is_too_early = match outcome.status {
             0 => outcome.stdout.is_empty(),
             status => status == 3,
         };
-        !is_too_early
-    });
-    last.expect("it ran at least once").ok()
-}
-
-/// Whether the condition holds within [`WAIT_MAX`].
-fn wait_for(mut holds: impl FnMut() -> bool) -> bool {
-    let mut waited = Duration::ZERO;
-    while waited < WAIT_MAX {
-        let (took, has_held) = timed(&mut holds);
-        if has_held {
-            return true;
+        if is_too_early {
+            return Err(outcome.stderr);
         }
-        waited += took + timed(pause).0;
-    }
-    false
+        Ok(outcome)
+    });
+    outcome.ok()
 }
 
 /// Writes lines to a topic.

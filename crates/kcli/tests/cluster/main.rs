@@ -123,7 +123,10 @@ fn trial(
     run: impl FnOnce() -> Result<(), Failed> + Send + 'static,
 ) -> Trial {
     let trial = Trial::test(format!("{}::{name}", target.kind().name()), run);
-    match target.missing() {
+    let needs_dynamic_quorum = target.kind() == ServerSoftware::ApacheKafka
+        && name == "a_vote_is_not_taken_if_the_majority_goes_with_it";
+    let obstacle = needs_dynamic_quorum.then_some("not applicable: Kafka's quorum is static here");
+    match obstacle.or(target.missing()) {
         Some(reason) => trial.with_kind(reason).with_ignored_flag(true),
         None => trial,
     }

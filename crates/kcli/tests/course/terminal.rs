@@ -6,13 +6,14 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
+use testkit::eventually;
+
 use crate::screen::{Lines, Screen};
 
 /// How long a command may take, and how long what it shall print may be waited for.
 const TIMEOUT: Duration = Duration::from_secs(90);
 /// How long the streams of a command that has ended may stay open.
 const STREAMS_TIMEOUT: Duration = Duration::from_secs(10);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// A command that was started.
 #[derive(Debug)]
@@ -101,16 +102,10 @@ impl Running {
     }
 
     fn wait(&mut self) -> ExitStatus {
-        let mut looks = TIMEOUT.as_millis() / LOOK_EVERY.as_millis();
-        loop {
-            if let Some(status) = self.child.try_wait().expect("it can be waited for") {
-                return status;
-            }
-            looks = looks.saturating_sub(1);
-            let lines = self.screen.lines();
-            assert!(looks > 0, "$ {}\ndoes not end: {lines:#?}", self.text);
-            pause();
-        }
+        eventually(TIMEOUT, || {
+            let status = self.child.try_wait().expect("it can be waited for");
+            status.ok_or_else(|| format!("`{}` does not end: {:?}", self.text, self.screen.lines()))
+        })
     }
 
     fn complaint(&self, expected: &[String], lines: &Lines) -> String {
@@ -126,9 +121,4 @@ pub(crate) fn signal_group(signal: &str, group: u32) {
     let mut kill = Command::new("kill");
     kill.args([signal, "--", &group]).stderr(Stdio::null());
     drop(kill.status());
-}
-
-#[expect(clippy::disallowed_methods, reason = "another process is waited for")]
-fn pause() {
-    std::thread::sleep(LOOK_EVERY);
 }

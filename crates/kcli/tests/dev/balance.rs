@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::json;
+use testkit::{eventually, ok_if};
 
 use crate::cluster::Cluster;
 use crate::fields;
@@ -221,8 +222,10 @@ pub(crate) fn a_reassignment_file_moves_a_replica_between_log_dirs(binary: &Path
         ))
     };
     let wait_for = |dir: &str, state: &str| {
-        let mut outputs = (0..500).map(|_| tool(dir, "--verify").ok().stdout);
-        assert!(outputs.any(|output| output.contains(state)), "{state}");
+        eventually(testkit::TIMEOUT, || {
+            let output = tool(dir, "--verify").ok().stdout;
+            ok_if(output.contains(state), output)
+        });
     };
     let rejected = tool(&missing, "--execute").exits(1).stdout;
     assert!(

@@ -26,6 +26,7 @@ pub(crate) struct Cluster {
 }
 
 /// What a call of kcli came to.
+#[derive(Debug)]
 pub(crate) struct Outcome {
     pub(crate) status: i32,
     pub(crate) stdout: String,

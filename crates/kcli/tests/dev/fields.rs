@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 
 use serde_json::Value;
+use testkit::{eventually, ok_if};
 
 use crate::cluster::Cluster;
 use crate::promises::{self, Promises};
@@ -100,9 +101,13 @@ pub(crate) fn stay(binary: &Path) {
     let line = "topic create t --replica-assignment 1:2:3,2:3:1,3:1:2 -c segment.bytes=1048576";
     cluster.kcli(line).ok();
     // A producer gives all that it sends at once to one partition, and a partition without events has no log to dump.
-    while cluster.kcli(LOG_OF_FIRST).status != 0 {
-        cluster.kcli("perf produce t -n 300 --size 100").ok();
-    }
+    eventually(testkit::TIMEOUT, || {
+        let dump = cluster.kcli(LOG_OF_FIRST);
+        if dump.status != 0 {
+            cluster.kcli("perf produce t -n 300 --size 100").ok();
+        }
+        ok_if(dump.status == 0, dump)
+    });
     cluster
         .kcli("consume t -g idle --from-beginning -n 300")
         .ok();
@@ -159,11 +164,11 @@ fn member(cluster: &Cluster) -> Child {
     let line = "consume t -g g --from-beginning --timeout 600s";
     let member = cluster.command(line).stdout(Stdio::null()).spawn();
     let member = member.expect("kcli runs");
-    let is_reading = || {
+    eventually(testkit::TIMEOUT, || {
         let lag = cluster.kcli("group lag g -o json");
-        lag.status == 0 && lag.json()[0]["partitions"][0]["memberId"].is_string()
-    };
-    while !is_reading() {}
+        let is_reading = lag.status == 0 && lag.json()[0]["partitions"][0]["memberId"].is_string();
+        ok_if(is_reading, lag)
+    });
     member
 }
 

@@ -11,13 +11,13 @@ use protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, Subtopology, Topology,
 };
 use serde_json::{Value, json};
+use testkit::{eventually, ok_if};
 use tokio::runtime::Runtime;
 
 use crate::cluster::Cluster;
 use crate::fields::of_lines_stay;
 
-const TRIES_MAX: usize = 600;
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
 fn json_of(cluster: &Cluster, line: &str) -> Value {
     cluster.kcli(&format!("{line} -o json")).ok().json()
@@ -32,14 +32,11 @@ fn fields(list: &Value, names: &[&str]) -> Value {
 }
 
 #[track_caller]
-fn eventually(expected: &Value, mut actual: impl FnMut() -> Value) {
-    for _ in 0..TRIES_MAX {
-        if actual() == *expected {
-            return;
-        }
-        std::thread::park_timeout(RETRY_PAUSE);
-    }
-    assert_eq!(actual(), *expected);
+fn wait_for_value(expected: &Value, mut actual: impl FnMut() -> Value) {
+    eventually(testkit::TIMEOUT, || {
+        let actual = actual();
+        ok_if(actual == *expected, format!("{actual}, not {expected}"))
+    });
 }
 
 fn produce(cluster: &Cluster, topic: &str, records: &[Value]) {
@@ -97,8 +94,8 @@ pub(crate) fn share_group_is_reset_inspected_and_deleted(binary: &Path) {
         member.expect("connects")
     });
     let mut acquired = Vec::new();
-    eventually(&json!(3), || {
-        let polled = runtime.block_on(member.poll(RETRY_PAUSE));
+    wait_for_value(&json!(3), || {
+        let polled = runtime.block_on(member.poll(POLL_TIMEOUT));
         acquired.extend(polled.expect("polls").records);
         json!(acquired.len())
     });
@@ -138,7 +135,7 @@ pub(crate) fn share_group_is_reset_inspected_and_deleted(binary: &Path) {
     member.acknowledge(&acquired[2], AcknowledgeType::Accept);
     runtime.block_on(member.commit());
     runtime.block_on(member.close());
-    eventually(&json!([[null, 1, 2]]), progress);
+    wait_for_value(&json!([[null, 1, 2]]), progress);
     cluster.kcli("group reset workers --to current --yes").ok();
     assert_eq!(progress(), json!([[null, 1, 3]]));
 
@@ -194,7 +191,7 @@ pub(crate) fn dead_letters_are_redriven_once(binary: &Path) {
             .ok();
         let line = format!("consume jobs --share-group workers -n {count} --acknowledge reject");
         cluster.kcli(&line).ok();
-        eventually(&json!(total), || {
+        wait_for_value(&json!(total), || {
             json!(records(&cluster, "dlq.jobs").as_array().map(Vec::len))
         });
     };
@@ -289,7 +286,7 @@ pub(crate) fn streams_group_shows_its_tasks(binary: &Path) {
         ..member.clone()
     });
     let describe = || json_of(&cluster, "group describe app")[0].clone();
-    eventually(&json!([["process-1", ["0_0", "0_1"]]]), || {
+    wait_for_value(&json!([["process-1", ["0_0", "0_1"]]]), || {
         member_epoch = heartbeat(&StreamsGroupHeartbeatRequest {
             member_epoch,
             ..member.clone()

@@ -3,14 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
 use serde_json::Value;
+use testkit::eventually;
 
 use crate::cluster::{Cluster, Outcome};
 
-const POLLS_MAX: usize = 1200;
-const POLL_EVERY: Duration = Duration::from_millis(100);
 /// Without ACLs on a resource, everything is allowed. So a test restricts itself by creating one for another principal.
 const SERVER: &str = "-c group.initial.rebalance.delay.ms=0 -c transaction.state.log.num.partitions=1 \
                       -c allow.everyone.if.no.acl.found=true -c log.cleaner.backoff.ms=100 \
@@ -55,7 +53,7 @@ impl MigrationClusters {
     /// Waits until the plan fails with each of these texts, because brokers learn of a change a moment after it is made.
     #[track_caller]
     fn await_obstacles(&self, options: &str, texts: &[&str]) {
-        eventually(|| {
+        eventually(testkit::TIMEOUT, || {
             let plan = self.plan(options);
             let has_all = texts.iter().all(|text| plan.stderr.contains(text));
             (plan.status == 1 && has_all)
@@ -93,7 +91,7 @@ impl BackgroundKcli {
 
     #[track_caller]
     fn await_line(&self, text: &str) {
-        eventually(|| {
+        eventually(testkit::TIMEOUT, || {
             self.log()
                 .contains(text)
                 .then_some(())
@@ -105,7 +103,7 @@ impl BackgroundKcli {
     #[track_caller]
     fn exits(mut self, expected: i32) -> String {
         let mut code = None;
-        eventually(|| {
+        eventually(testkit::TIMEOUT, || {
             code = self
                 .child
                 .try_wait()
@@ -134,18 +132,6 @@ impl Drop for BackgroundKcli {
     }
 }
 
-/// Polls for two minutes at least. The error of the check is the message of the failure.
-#[track_caller]
-fn eventually(mut check: impl FnMut() -> Result<(), String>) {
-    for _ in 0..POLLS_MAX {
-        if check().is_ok() {
-            return;
-        }
-        std::thread::park_timeout(POLL_EVERY);
-    }
-    check().expect("the condition is met in time");
-}
-
 fn run_all(cluster: &Cluster, lines: &[&str]) {
     for line in lines {
         cluster.kcli(&format!("{line} --yes")).ok();
@@ -168,7 +154,7 @@ fn values(cluster: &Cluster, topic: &str) -> String {
 
 #[track_caller]
 fn await_values(cluster: &Cluster, topic: &str, expected: &str) {
-    eventually(|| {
+    eventually(testkit::TIMEOUT, || {
         let found = values(cluster, topic);
         (found == expected).then_some(()).ok_or(found)
     });
@@ -240,12 +226,12 @@ pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
     await_values(target, "t", "a b c d");
     copying.interrupt();
     let member = BackgroundKcli::start(target, "member", "consume t -g g1 --from-beginning");
-    eventually(|| {
+    eventually(testkit::TIMEOUT, || {
         (offset(target, "g1") == Some(4))
             .then_some(())
             .ok_or_else(|| member.log())
     });
-    eventually(|| {
+    eventually(testkit::TIMEOUT, || {
         let plan = clusters.plan("");
         let is_named = plan.stderr.contains("group g1 has members in the target");
         (plan.status == 0 && is_named)
@@ -335,7 +321,7 @@ pub(crate) fn missing_permissions(binary: &Path) {
     fs::write(target.path("flow"), flow).expect("written");
     let mirror = BackgroundKcli::start(target, "mirror", "mirror run flow");
     let await_sync = || {
-        eventually(|| {
+        eventually(testkit::TIMEOUT, || {
             (offset(target, "g") == Some(1))
                 .then_some(())
                 .ok_or_else(|| mirror.log())
@@ -412,7 +398,7 @@ pub(crate) fn deletions_in_the_source(binary: &Path) {
     );
     write(source, "fewer", "new");
     write(source, "keys -K : -Z", "deleted:");
-    eventually(|| {
+    eventually(testkit::TIMEOUT, || {
         write(source, "keys -K :", "alive:y");
         let keys = source
             .kcli("consume keys --from-beginning -e --print-key")

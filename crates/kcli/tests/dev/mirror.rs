@@ -5,14 +5,13 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 use std::process::Child;
-use std::time::Duration;
 
 use serde_json::{Value, json};
+use testkit::{eventually, ok_if};
 
 use crate::cluster::{Cluster, Outcome};
 use crate::fields;
 
-const TRIES_MAX: usize = 600;
 const QUICK: &str = "-c group.initial.rebalance.delay.ms=0 -c offsets.topic.num.partitions=1 \
                      -c transaction.state.log.num.partitions=1 -c super.users=User:ANONYMOUS \
                      -c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -88,13 +87,9 @@ fn read_on(cluster: &Cluster, topic: &str, until: &str) -> Vec<u32> {
 
 #[track_caller]
 pub(crate) fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
-    for _ in 0..TRIES_MAX {
-        if is_there() {
-            return;
-        }
-        std::thread::park_timeout(Duration::from_millis(100));
-    }
-    panic!("waited a minute for {what}");
+    eventually(testkit::TIMEOUT, || {
+        ok_if(is_there(), format!("waiting for {what}"))
+    });
 }
 
 /// Waits until the copy has exactly the committed records, also for a consumer that would see aborted ones.

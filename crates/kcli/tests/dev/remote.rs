@@ -2,16 +2,17 @@
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "the tests wait for processes and change their files"
+    reason = "the tests change the files of servers"
 )]
 
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
+use testkit::{eventually, ok_if};
 
 use crate::cluster::{Cluster, Outcome};
 use crate::fields;
@@ -33,15 +34,10 @@ pub(crate) fn start(binary: &Path, count: u16) -> Cluster {
 
 #[track_caller]
 pub(crate) fn until(cluster: &Cluster, line: &str, is_done: impl Fn(&Value) -> bool) -> Outcome {
-    let deadline = Instant::now() + Duration::from_mins(1);
-    loop {
+    eventually(Duration::from_mins(1), || {
         let outcome = cluster.kcli(&format!("{line} -o json"));
-        if is_done(&outcome.json()) {
-            return outcome;
-        }
-        assert!(Instant::now() < deadline, "{line}: {}", outcome.stdout);
-        std::thread::sleep(Duration::from_millis(100));
-    }
+        ok_if(is_done(&outcome.json()), outcome)
+    })
 }
 
 #[track_caller]

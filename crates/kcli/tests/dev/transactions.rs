@@ -4,12 +4,12 @@ use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 use std::process::{Child, Stdio};
-use std::time::Duration;
+
+use testkit::eventually;
 
 use crate::cluster::Cluster;
 
 const ADMIN: &str = "--command-config dev/admin.properties";
-const TRIES_MAX: usize = 600;
 
 /// Starts kcli, and types a line.
 fn typing(cluster: &Cluster, line: &str, typed: &str) -> Child {
@@ -21,16 +21,15 @@ fn typing(cluster: &Cluster, line: &str, typed: &str) -> Child {
 
 /// What this user is told of the transaction in the topic, once there is an answer.
 fn verdict(cluster: &Cluster, user: &str) -> String {
-    for _ in 0..TRIES_MAX {
+    eventually(testkit::TIMEOUT, || {
         let said = cluster.kcli(&format!("{user} txn producers t --open -o json"));
         if said.status == 0
             && let Some(verdict) = said.json()[0]["transaction"].as_str()
         {
-            return verdict.to_owned();
+            return Ok(verdict.to_owned());
         }
-        std::thread::park_timeout(Duration::from_millis(100));
-    }
-    panic!("no transaction is shown");
+        Err(said)
+    })
 }
 
 pub(crate) fn unseen_coordinator(binary: &Path) {

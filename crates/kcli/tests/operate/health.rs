@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
+use testkit::{eventually, ok_if};
 
 use crate::Scenario;
 use crate::cluster::Cluster;
@@ -85,12 +86,10 @@ fn removed_voter(binary: &Path) {
 
     cluster.kcli("dev stop 3").ok();
     // The broker that responds may not have replayed the controller's decision yet.
-    let health = loop {
-        let health = cluster.kcli("cluster health");
-        if health.stderr.contains("broker 3 is fenced") {
-            break health.stderr;
-        }
-    };
+    let health = eventually(testkit::TIMEOUT, || {
+        let health = cluster.kcli("cluster health").stderr;
+        ok_if(health.contains("broker 3 is fenced"), health)
+    });
     let lines = health.lines();
     let topics = lines.filter_map(|line| line.strip_prefix("error: topic ")?.split(':').next());
     assert!(topics.eq(["cities", "__consumer_offsets"]), "{health}");
@@ -101,7 +100,10 @@ fn removed_voter(binary: &Path) {
         text.matches("__consumer_offsets").count()
     };
     // Brokers record events asynchronously.
-    while rows("-o jsonl") < OFFSETS_PARTITIONS {}
+    eventually(testkit::TIMEOUT, || {
+        let count = rows("-o jsonl");
+        ok_if(count >= OFFSETS_PARTITIONS, count)
+    });
     let folded = rows("");
     assert!(
         (1..OFFSETS_PARTITIONS / 2).contains(&folded),

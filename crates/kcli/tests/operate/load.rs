@@ -5,6 +5,7 @@ use lab::check::check;
 use lab::history::HistoryRecorder;
 use lab::load::scan::scan;
 use lab::load::{LoadSpec, RunningLoad};
+use testkit::{eventually, ok_if};
 use tokio::runtime::Runtime;
 
 use crate::cluster::Cluster;
@@ -47,13 +48,10 @@ impl Traffic {
     pub(crate) fn goes_on(&self) {
         let since = self.recorder.now_ns();
         for tp in self.load.spec().tps() {
-            while self
-                .recorder
-                .last_acked_ns(&tp)
-                .is_none_or(|at| at <= since)
-            {
-                std::thread::yield_now();
-            }
+            eventually(testkit::TIMEOUT, || {
+                let last_acked_ns = self.recorder.last_acked_ns(&tp);
+                ok_if(last_acked_ns > Some(since), (&tp, last_acked_ns))
+            });
         }
     }
 

@@ -2,8 +2,8 @@
 
 use std::fs;
 use std::path::Path;
-use std::thread::park_timeout;
-use std::time::Duration;
+
+use testkit::{eventually, ok_if};
 
 use crate::Scenario;
 use crate::cluster::Cluster;
@@ -55,12 +55,9 @@ fn start_until_blocked(cluster: &Cluster, binary: &Path) {
     // The nodes keep running when the wait for `plain` times out.
     let started = cluster.kcli(&cluster.start_line(binary).replace("120s", "1s"));
     assert!(started.stderr.contains("not ready"), "{}", started.stderr);
-    for attempt in 1.. {
+    eventually(testkit::TIMEOUT, || {
         let health = cluster.kcli("cluster health").stderr;
-        if health.contains("cannot recover plain-0: all in-sync") && !health.contains("durable") {
-            break;
-        }
-        assert!(attempt < 500, "{health}");
-        park_timeout(Duration::from_millis(200));
-    }
+        let names_plain = health.contains("cannot recover plain-0: all in-sync");
+        ok_if(names_plain && !health.contains("durable"), health)
+    });
 }

@@ -210,6 +210,8 @@ fn facts(pid: i32) -> Option<Facts> {
 
 #[cfg(test)]
 mod tests {
+    use testkit::{eventually_async, ok_if};
+
     use super::*;
 
     #[test]
@@ -256,9 +258,11 @@ mod tests {
         let process = ProcessIdentity::identify(child.id()).expect("it runs");
         let stat = format!("/proc/{}/stat", child.id());
         let read_stat = || std::fs::read_to_string(&stat).expect("it is not reaped");
-        while !read_stat().contains(") Z ") {
-            tokio::time::sleep(LOOK_EVERY).await;
-        }
+        eventually_async(testkit::TIMEOUT, async || {
+            let stat = read_stat();
+            ok_if(stat.contains(") Z "), stat)
+        })
+        .await;
         assert!(TcpListener::bind(port.address()).is_err());
         assert_eq!(process.life(&program), ProcessState::Up);
         assert!(process.is_exiting());

@@ -363,6 +363,8 @@ fn random_cluster_id() -> String {
 
 #[cfg(test)]
 mod tests {
+    use testkit::eventually;
+
     use super::super::LabNodeRole;
     use super::*;
 
@@ -409,8 +411,6 @@ mod tests {
         assert!(refused.starts_with("another `kcli dev start` is running in"));
         drop(first);
         // A process that another test is starting right now holds a copy of the lock's descriptor until its `exec`.
-        let mut again = std::iter::repeat_with(|| SavedCluster::lock(&dir))
-            .inspect(|_| std::thread::yield_now());
-        assert!(again.by_ref().take(100_000).any(|locked| locked.is_ok()));
+        drop(eventually(testkit::TIMEOUT, || SavedCluster::lock(&dir)));
     }
 }

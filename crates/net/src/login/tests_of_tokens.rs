@@ -10,10 +10,12 @@ use security::sasl::SaslError;
 use security::sasl::bearer::{ExpectedClaims, OAuthEndpoint};
 use serde_json::json;
 use tempfile::TempDir;
+use testkit::{eventually_async, ok_if};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::time::{advance, sleep};
+use types::{Clock as _, SystemClock};
 
 use super::*;
 use crate::tls::ReloadingTlsAcceptor;
@@ -128,7 +130,11 @@ fn provider(address: &str) -> Arc<IdentityProvider> {
 
 /// Waits until that key is known.
 async fn until_known(provider: &IdentityProvider, seed: u8) {
+    // A caller pauses tokio's clock while real sockets are in use, so the deadline is in real time.
+    let clock = SystemClock::new();
+    let deadline = clock.monotonic() + testkit::TIMEOUT;
     loop {
+        assert!(clock.monotonic() < deadline, "key {seed} is still unknown");
         match provider.check(&token(seed), 0) {
             Ok(identity) => return assert_eq!(identity.user, "ana"),
             Err(SaslError::NotYet(_)) => sleep(Duration::from_millis(1)).await,
@@ -145,9 +151,11 @@ async fn clients_are_sent_away_without_an_answer_until_the_keys_are_there() {
         provider.check(&token(1), 0),
         Err(SaslError::NotYet(_))
     ));
-    while site.asked.lock().len() < 2 {
-        sleep(Duration::from_millis(1)).await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        let requests = site.asked.lock().len();
+        ok_if(requests >= 2, requests)
+    })
+    .await;
     *site.answer.lock() = (200, keys(&[1]));
     until_known(&provider, 1).await;
     assert!(site.asked.lock()[0].starts_with("GET /keys?a=b HTTP/1.1\r\n"));

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use protocol::wire::Segments;
+use testkit::{eventually_async, ok_if};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
@@ -54,9 +55,11 @@ impl TestService {
     }
 
     async fn wait_for_dispatched(&self, count: usize) {
-        while self.dispatched.lock().len() < count {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+        eventually_async(testkit::TIMEOUT, async || {
+            let dispatched = self.dispatched.lock().len();
+            ok_if(dispatched >= count, dispatched)
+        })
+        .await;
     }
 }
 

@@ -228,8 +228,8 @@ mod tests {
     use std::sync::Arc;
     use std::sync::mpsc::sync_channel;
 
+    use testkit::{eventually, eventually_async, ok_if};
     use tokio::sync::Semaphore;
-    use tokio::task::yield_now;
 
     use super::*;
 
@@ -246,13 +246,11 @@ mod tests {
         let looks: Vec<bool> = (0..4).map(|_| part.look(SECOND)).collect();
         assert_eq!(looks, [false, false, false, true]);
         signs.add_permits(1);
-        while part
-            .asked
-            .as_ref()
-            .is_some_and(|asked| !asked.is_finished())
-        {
-            yield_now().await;
-        }
+        eventually_async(testkit::TIMEOUT, async || {
+            let has_finished = part.asked.as_ref().is_none_or(|asked| asked.is_finished());
+            ok_if(has_finished, "the probe still runs")
+        })
+        .await;
         assert!(!part.look(SECOND));
     }
 
@@ -265,9 +263,9 @@ mod tests {
         let mut watchdog = SystemdWatchdog::new(Vec::new(), [runtime.handle().clone()]);
         let long = THREAD_SILENCE_MAX + SECOND;
         // Until the threads have begun, and found no work.
-        while watchdog.stuck(long).is_some() {
-            thread::yield_now();
-        }
+        eventually(testkit::TIMEOUT, || {
+            watchdog.stuck(long).map_or(Ok(()), Err)
+        });
         assert!((0..5).all(|_| watchdog.stuck(long).is_none()));
         let (begun, has_begun) = sync_channel(0);
         let (end, may_end) = sync_channel::<()>(0);
@@ -281,9 +279,9 @@ mod tests {
         end.send(()).expect("the task waits");
         runtime.block_on(keeping).expect("the task ends");
         // It finds no more work a moment later.
-        while watchdog.stuck(long).is_some() {
-            thread::yield_now();
-        }
+        eventually(testkit::TIMEOUT, || {
+            watchdog.stuck(long).map_or(Ok(()), Err)
+        });
     }
 
     #[tokio::test]

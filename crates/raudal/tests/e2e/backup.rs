@@ -4,11 +4,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Output;
-use std::thread::park_timeout;
-use std::time::Duration;
 
 use storage::disk::{Disk as _, RealDisk};
 use tempfile::TempDir;
+use testkit::eventually;
 
 use crate::support::{Client, Server, run, write};
 
@@ -97,12 +96,7 @@ fn records_set_aside_after_an_older_backup_are_back_with_the_newer_one() {
     let server = restored("newer.backup");
     let client = Client::connect(server.port());
     // It has a leader once the broker has told what it has.
-    let next = loop {
-        if let Ok(offset) = client.produce("later", &["next"]) {
-            break offset;
-        }
-        park_timeout(Duration::from_millis(50));
-    };
+    let next = eventually(testkit::TIMEOUT, || client.produce("later", &["next"]));
     assert_eq!(next, 1);
     assert_eq!(server.stop(), 0);
 }

@@ -8,6 +8,7 @@ use client::{
     Address, Client, Config, Consumer, ConsumerConfig, Producer, ProducerConfig, Security,
 };
 use tempfile::TempDir;
+use testkit::{eventually_async, ok_if};
 use types::{Offset, TopicPartition};
 
 use crate::locked::{APPLIED, set_on_broker};
@@ -76,13 +77,12 @@ async fn clients_produce_and_consume_over_tls_while_the_certificate_changes() {
     let mut consumer = Consumer::new(former, ConsumerConfig::default());
     consumer.assign(TopicPartition::new("colores", 0), 0);
     let mut read = Vec::new();
-    while read.len() < 2 {
-        let polled = consumer.poll(Duration::from_secs(1));
-        let records = tokio::time::timeout(TIMEOUT, polled)
-            .await
-            .expect("in time");
+    eventually_async(TIMEOUT, async || {
+        let records = consumer.poll(Duration::from_secs(1)).await;
         read.extend(records.expect("read").into_iter().filter_map(|it| it.value));
-    }
+        ok_if(read.len() >= 2, read.len())
+    })
+    .await;
     assert_eq!(read, ["verde", "azul"]);
 }
 

@@ -9,8 +9,9 @@ use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
 use tempfile::TempDir;
+use testkit::{eventually, ok_if};
 
-use crate::support::{Client, Server};
+use crate::support::{Client, Server, TIMEOUT};
 
 const ANY_PORT: [&str; 4] = [
     "--override",
@@ -19,9 +20,6 @@ const ANY_PORT: [&str; 4] = [
     "offsets.topic.num.partitions=5",
 ];
 
-/// Far more requests than the server needs to become ready.
-const TRIES: usize = 100_000;
-
 impl Client {
     /// Repeats the request until it names the group's coordinator, and returns the error codes on the way.
     fn find_coordinator(&self) -> Vec<i16> {
@@ -29,12 +27,11 @@ impl Client {
             coordinator_keys: vec!["diarios".into()],
             ..FindCoordinatorRequest::default()
         };
-        let ask = || self.ask(&request, 6).coordinators[0].error_code;
-        let codes: Vec<i16> = (0..TRIES)
-            .map(|_| ask())
-            .take_while(|it| *it != 0)
-            .collect();
-        assert!(codes.len() < TRIES, "never found");
+        let mut codes = Vec::new();
+        eventually(TIMEOUT, || {
+            let code = self.ask(&request, 6).coordinators[0].error_code;
+            ok_if(code == 0, code).inspect_err(|code| codes.push(*code))
+        });
         codes
     }
 
@@ -52,9 +49,10 @@ impl Client {
             ..OffsetCommitRequest::default()
         };
         // COORDINATOR_LOAD_IN_PROGRESS (14) is the answer while groups are loaded.
-        let ask = || self.ask(&request, 9).topics[0].partitions[0].error_code;
-        let mut codes = (0..TRIES).map(|_| ask());
-        codes.find(|code| *code != 14).expect("loaded")
+        eventually(TIMEOUT, || {
+            let code = self.ask(&request, 9).topics[0].partitions[0].error_code;
+            ok_if(code != 14, code)
+        })
     }
 
     fn committed(&self) -> i64 {
@@ -70,9 +68,10 @@ impl Client {
             }],
             ..OffsetFetchRequest::default()
         };
-        let mut answers = (0..TRIES).map(|_| self.ask(&request, 9).groups.remove(0));
-        let group = answers.find(|group| group.error_code != 14);
-        let group = group.expect("loaded");
+        let group = eventually(TIMEOUT, || {
+            let group = self.ask(&request, 9).groups.remove(0);
+            ok_if(group.error_code != 14, group)
+        });
         assert_eq!(group.error_code, 0);
         group.topics[0].partitions[0].committed_offset
     }

@@ -3,7 +3,6 @@
 use std::io::{IoSlice, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
-use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::frame::{RequestHeader, encode_request};
@@ -18,6 +17,7 @@ use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicPro
 use protocol::records::{BatchBuilder, Compression, split_batches};
 use protocol::{ApiKey, Str};
 use storage::disk::{Disk as _, RealDisk, write_all_at};
+use testkit::{eventually, ok_if};
 use types::{Clock as _, ProducerEpoch, ProducerId, SystemClock};
 
 use crate::http::support::lone;
@@ -27,18 +27,6 @@ const TOPIC: &str = "t";
 const TRANSACTIONAL_ID: &str = "x";
 const READ_UNCOMMITTED: i8 = 0;
 const READ_COMMITTED: i8 = 1;
-
-/// Polls until `attempt` has a result.
-fn retry<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
-    let clock = SystemClock::new();
-    loop {
-        if let Some(result) = attempt() {
-            return result;
-        }
-        assert!(clock.monotonic() < TIMEOUT, "timed out");
-        std::thread::park_timeout(Duration::from_millis(10));
-    }
-}
 
 fn fetch_request(fetch_offset: i64, max_bytes: i32, isolation_level: i8) -> FetchRequest {
     FetchRequest {
@@ -77,9 +65,10 @@ fn produce_aborted(client: &Client, values: &[String]) {
         transaction_timeout_ms: 600_000,
         ..InitProducerIdRequest::default()
     };
-    let producer = retry(|| {
+    let producer = eventually(TIMEOUT, || {
         client.ask(&find, 4);
-        Some(client.ask(&init, 4)).filter(|response| response.error_code == 0)
+        let response = client.ask(&init, 4);
+        ok_if(response.error_code == 0, response)
     });
     let (producer_id, producer_epoch) = (producer.producer_id, producer.producer_epoch);
     let add = AddPartitionsToTxnRequest {
@@ -133,9 +122,10 @@ fn produce_aborted(client: &Client, values: &[String]) {
         committed: false,
     };
     assert_eq!(client.ask(&abort, 3).error_code, 0);
-    retry(|| {
+    eventually(TIMEOUT, || {
         let partition = fetch(client, 0, READ_COMMITTED);
-        (partition.last_stable_offset == partition.high_watermark).then_some(())
+        let (stable, end) = (partition.last_stable_offset, partition.high_watermark);
+        ok_if(stable == end, (stable, end))
     });
 }
 

@@ -5,7 +5,6 @@ mod lost_disks;
 mod split;
 
 use std::process::Stdio;
-use std::time::Duration;
 
 use lab::ports::ReservedPort;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
@@ -16,6 +15,7 @@ use protocol::messages::describe_quorum::{
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use protocol::{ApiKey, Str};
 use tempfile::TempDir;
+use testkit::{eventually, ok_if};
 use types::Uuid;
 
 use crate::support::{Client, Server, TIMEOUT, raudal, run, write};
@@ -121,19 +121,11 @@ fn ids(replicas: &[ReplicaState]) -> Vec<i32> {
 
 /// Describes the quorum until it is as wanted.
 fn until(client: &Client, is_so: impl Fn(&ResponsePartitionData) -> bool) -> ResponsePartitionData {
-    let mut quorum = describe(client);
-    let mut looks = TIMEOUT.as_millis() / LOOK_PAUSE.as_millis();
-    while !is_so(&quorum) {
-        looks -= 1;
-        assert!(looks > 0, "not in time: {quorum:?}");
-        std::thread::park_timeout(LOOK_PAUSE);
-        quorum = describe(client);
-    }
-    quorum
+    eventually(TIMEOUT, || {
+        let quorum = describe(client);
+        ok_if(is_so(&quorum), quorum)
+    })
 }
-
-/// Between two looks at the quorum.
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
 #[test]
 fn three_nodes_need_no_formatting_survive_losses_and_replace_a_wiped_disk() {

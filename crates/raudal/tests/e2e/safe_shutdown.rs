@@ -2,7 +2,6 @@
 
 use std::os::unix::net::UnixDatagram;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
 use lab::ports::ReservedPort;
 use protocol::Str;
@@ -14,6 +13,7 @@ use protocol::messages::incremental_alter_configs::{
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use testkit::eventually;
 use types::ErrorCode;
 
 use crate::http::support::Http;
@@ -120,14 +120,10 @@ fn create_topic(client: &Client, replicas: &[i32]) {
 
 /// Retries `NOT_LEADER_OR_FOLLOWER` as a client would, but fails on `NOT_ENOUGH_REPLICAS` and all other errors.
 fn produce(client: &Client, value: &str) {
-    for _ in 0..TIMEOUT.as_secs() {
-        let Err(code) = client.produce("orders", &[value]) else {
-            return;
-        };
-        assert_eq!(code, ErrorCode::NotLeaderOrFollower.to_wire());
-        std::thread::park_timeout(Duration::from_secs(1));
-    }
-    panic!("the broker is no longer the leader");
+    eventually(TIMEOUT, || {
+        let produced = client.produce("orders", &[value]);
+        produced.inspect_err(|code| assert_eq!(*code, ErrorCode::NotLeaderOrFollower.to_wire()))
+    });
 }
 
 fn set_config(client: &Client, resource_type: i8, name: &str, key: &str, value: &str) {

@@ -11,6 +11,7 @@ use client::admin::NewTopic;
 use client::{Address, Admin, Client, Config, Error, Security};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use testkit::eventually_async;
 
 use crate::support::{Server, run, write};
 
@@ -116,12 +117,14 @@ async fn a_token_names_the_user_whether_the_keys_are_in_a_file_or_on_a_web_serve
     let write_token = |text: String| std::fs::write(&token, text).expect("written");
     for listener in ["FILE", "WEB"] {
         write_token(provider.token("ana", "kafka"));
-        let mut created = create(&server, listener, &token, listener).await;
         // Until the server has fetched the keys, it sends clients away.
-        while matches!(created, Err(Error::BootstrapUnreachable { .. })) {
-            tokio::time::sleep(std::time::Duration::from_millis(50)).await;
-            created = create(&server, listener, &token, listener).await;
-        }
+        let created = eventually_async(testkit::TIMEOUT, async || {
+            match create(&server, listener, &token, listener).await {
+                Err(error @ Error::BootstrapUnreachable { .. }) => Err(error),
+                created => Ok(created),
+            }
+        })
+        .await;
         created.expect("ana may do everything");
 
         write_token(provider.token("eva", "kafka"));

@@ -3,6 +3,7 @@
 use std::sync::mpsc;
 
 use storage::disk::fault::{DiskFault, DiskOperation};
+use testkit::eventually;
 
 use super::*;
 use crate::partition::{PartitionAccessError, PartitionAppendError};
@@ -98,9 +99,9 @@ fn a_replica_that_is_elected_while_its_log_is_cut_leads_with_what_is_left() {
     });
     let cut = partition.truncate(SessionId(1), LeaderEpoch(0), 1);
     assert_eq!(cut.expect("cut").log_end_offset, 1);
-    while partition.elected_epoch().is_none() {
-        std::thread::yield_now();
-    }
+    eventually(testkit::TIMEOUT, || {
+        partition.elected_epoch().ok_or("not elected")
+    });
     let appended = partition.append(None, &batch(10), false, true, NOW_MS);
     assert_eq!(appended.expect("leads").base_offset, 1);
 }

@@ -4,6 +4,7 @@ use metrics::SampleSubject;
 use rpc::lag::{LagPosition, PartitionEndSource as _};
 use rpc::replication::IncarnationToken;
 use storage::disk::fault::DiskOperation;
+use testkit::{eventually_async, ok_if};
 
 use super::*;
 use crate::broker_metrics::lag::THREADS_MAX;
@@ -166,9 +167,11 @@ async fn a_disk_that_hangs_keeps_few_threads_and_costs_the_lag_in_seconds_alone(
         });
         let end = ask(1).expect("its own token").await[0];
         assert_eq!((end.high_watermark, end.timestamp_ms), (Some(2), None));
-        while hanging.get() < asked.min(threads_max) {
-            sleep(Duration::from_millis(2)).await;
-        }
+        eventually_async(testkit::TIMEOUT, async || {
+            let count = hanging.get();
+            ok_if(count >= asked.min(threads_max), count)
+        })
+        .await;
     }
     assert_eq!(hanging.get(), threads_max);
 }

@@ -5,6 +5,7 @@ use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use serde_json::json;
+use testkit::{eventually, ok_if};
 
 use crate::kcli::{Kcli, consume, run, timed};
 use crate::target::{Cluster, ServerSoftware, pause};
@@ -20,12 +21,11 @@ pub(crate) fn a_killed_broker_shows_until_it_is_back(cluster: &mut Cluster) {
     )
     .ok();
     cluster.kill(3);
-    let fenced = wait_for(|| {
+    let (status, health) = eventually(Duration::from_secs(30), || {
         let health = run(cluster, "cluster health -o json");
         let json: serde_json::Value = serde_json::from_str(&health.stdout).unwrap_or_default();
-        (json["brokersFenced"] == json!([3])).then_some((health.status, json))
+        ok_if(json["brokersFenced"] == json!([3]), (health.status, json))
     });
-    let (status, health) = fenced.expect("the broker is fenced in time");
     assert_eq!(status, 10);
     let reasons = health["reasons"].as_array().expect("reasons");
     let has = |code: &str| reasons.iter().any(|reason| reason["code"] == code);
@@ -154,15 +154,4 @@ fn finish(writer: Child) -> String {
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(0), "{stderr}");
     stderr
-}
-
-/// Looks for half a minute.
-fn wait_for<T>(snapshot: impl Fn() -> Option<T>) -> Option<T> {
-    (0..60).find_map(|_| {
-        let found = snapshot();
-        if found.is_none() {
-            pause();
-        }
-        found
-    })
 }

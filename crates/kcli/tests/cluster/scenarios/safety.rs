@@ -5,8 +5,8 @@ use std::process::Child;
 
 use serde_json::json;
 
-use crate::kcli::{Kcli, produce, run};
-use crate::target::{Cluster, ServerSoftware, pause};
+use crate::kcli::{Kcli, produce, run, until_json};
+use crate::target::{Cluster, ServerSoftware};
 
 /// Runs kcli on, with these words.
 fn start(cluster: &Cluster, line: &str) -> Child {
@@ -75,12 +75,9 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
         &format!("{}\n", "x".repeat(1000)).repeat(20_000),
     );
     let command = start(cluster, "partition move stays/0 1,3 --throttle 100k");
-    let is_moving = || run(cluster, "partition status -o json").json() != json!([]);
-    let has_begun = (0..100).any(|_| {
-        pause();
-        is_moving()
+    until_json(cluster, "partition status -o json", |moves| {
+        moves != &json!([])
     });
-    assert!(has_begun, "it moves");
     // Another order of its replicas would make the old and the new ones stay.
     let refused = run(cluster, "partition transfer stays/0 --to 2").fails(1);
     assert!(refused.contains("being reassigned to 1,3"), "{refused}");
@@ -98,10 +95,6 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
 }
 
 pub(crate) fn a_vote_is_not_taken_if_the_majority_goes_with_it(cluster: &mut Cluster) {
-    if cluster.kind == ServerSoftware::ApacheKafka {
-        // Its voters are fixed in the configuration here.
-        return;
-    }
     cluster.kill(3);
     let refused = run(cluster, "quorum remove-voter 2 -y").fails(1);
     assert!(refused.contains("no majority"), "{refused}");

@@ -1,5 +1,7 @@
 //! Listeners with TLS, and clients that come with and without it.
 
+use testkit::{eventually_async, ok_if};
+
 use super::*;
 use crate::client::{self, ClientConnection, ClientConnectionOptions};
 use crate::tls::testing::{Authority, settings};
@@ -175,13 +177,14 @@ async fn only_clients_with_a_certificate_are_served_where_one_is_required() {
         .expect("sent");
     drop(hasty);
     let count = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
-    while (
-        count(&server.counters.accepted),
-        count(&server.counters.open),
-    ) != (4, 1)
-    {
-        tokio::task::yield_now().await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        let counts = (
+            count(&server.counters.accepted),
+            count(&server.counters.open),
+        );
+        ok_if(counts == (4, 1), counts)
+    })
+    .await;
     assert_eq!(count(&server.counters.failed_logins), 2);
     assert_eq!(server.orders.dispatched.lock().len(), 1);
 }
@@ -247,8 +250,9 @@ async fn an_encrypted_connection_keeps_its_task_until_it_is_idle_for_too_long() 
     tokio::time::sleep(Duration::from_millis(100)).await;
     assert_eq!(server.counters.resting.load(Ordering::Relaxed), 0);
     ask(&connection, b"again").await.expect("a response");
-    while connection.closed().is_none() {
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        ok_if(connection.closed().is_some(), "still open")
+    })
+    .await;
     assert!(matches!(connection.closed(), Some(client::Error::Closed)));
 }

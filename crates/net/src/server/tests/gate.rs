@@ -9,6 +9,7 @@ use protocol::{ApiKey, Request};
 use security::sasl::bearer::BearerIdentity;
 use security::sasl::scram::{ITERATIONS_MIN, StoredScramCredential};
 use security::sasl::{CredentialProvider, Hash, SaslClient, SaslError, SaslMechanism};
+use testkit::{eventually_async, ok_if};
 use types::{Clock as _, SystemClock};
 
 use super::handed_over::TestHandler;
@@ -203,9 +204,11 @@ async fn a_client_stays_who_it_is_when_it_rests_and_when_it_logs_in_again() {
     let server = start_guarded(limits, gate());
     let mut peer = Peer::connect(&server).await;
     assert_eq!(peer.log_in(SaslMechanism::Plain, "ana", "ana").await, 0);
-    while server.counters.resting.load(Ordering::Relaxed) == 0 {
-        tokio::time::sleep(Duration::from_millis(1)).await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        let resting = server.counters.resting.load(Ordering::Relaxed);
+        ok_if(resting > 0, resting)
+    })
+    .await;
     peer.send(&[b"hello"]).await;
     assert_eq!(peer.receive().await.expect("a reply"), b"hello");
     assert_eq!(peer.log_in(SaslMechanism::Plain, "ana", "ana").await, 0);

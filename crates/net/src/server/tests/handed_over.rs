@@ -1,5 +1,7 @@
 //! Connections that turn out to be HTTP/2 and are handed over to a `PrefaceHandler`.
 
+use testkit::{eventually_async, ok_if};
+
 use super::*;
 
 type HandedOver = (PrefixedStream<ServerSocket>, ConnectionPermit);
@@ -63,9 +65,11 @@ async fn a_connection_that_was_handed_over_counts_until_it_ends() {
     let mut refused = Peer::connect(&server).await;
     assert!(refused.is_closed().await);
     drop((socket, permit));
-    while server.counters.open.load(Ordering::Relaxed) > 0 {
-        tokio::task::yield_now().await;
-    }
+    eventually_async(testkit::TIMEOUT, async || {
+        let open = server.counters.open.load(Ordering::Relaxed);
+        ok_if(open == 0, open)
+    })
+    .await;
     let mut served = Peer::connect(&server).await;
     served.send(&[b"a"]).await;
     assert_eq!(served.receive().await.expect("a reply"), b"a");

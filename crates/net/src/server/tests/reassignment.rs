@@ -1,5 +1,7 @@
 //! Connections that move to another request thread.
 
+use testkit::{eventually_async, ok_if};
+
 use super::encrypted::{TestStream, start_and_connect};
 use super::regions::body;
 use super::resting::resting_early;
@@ -12,10 +14,15 @@ async fn move_to_second_thread(server: &Running, peer: &mut Peer<Box<dyn TestStr
     let _busy = occupy_first_thread();
     let thread = &server.orders.last_thread;
     thread.store(0, Ordering::Relaxed);
-    while thread.load(Ordering::Relaxed) == 0 {
-        peer.send(&[b"0"]).await;
-        tokio::time::sleep(Duration::from_millis(1)).await;
-    }
+    let sending = async {
+        while thread.load(Ordering::Relaxed) == 0 {
+            peer.send(&[b"0"]).await;
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    timeout(testkit::TIMEOUT, sending)
+        .await
+        .expect("the connection moves");
 }
 
 #[test]
@@ -71,9 +78,11 @@ fn a_connection_that_has_moved_is_drained_when_the_server_stops() {
             move_to_second_thread(&server, &mut peer).await;
             // Unread requests would turn the close into a reset.
             peer.send(&[b"l2"]).await;
-            while !server.orders.waiting.lock().contains_key(&b'2') {
-                tokio::time::sleep(Duration::from_millis(1)).await;
-            }
+            eventually_async(testkit::TIMEOUT, async || {
+                let is_waiting = server.orders.waiting.lock().contains_key(&b'2');
+                ok_if(is_waiting, "not dispatched")
+            })
+            .await;
             server.stop.cancel();
             for key in *b"12" {
                 server.orders.complete(key);

@@ -1,5 +1,7 @@
 //! Connections that become idle and active again.
 
+use testkit::{eventually_async, ok_if};
+
 use super::handed_over::TestHandler;
 use super::*;
 
@@ -13,15 +15,19 @@ pub(super) fn resting_early() -> ListenerLimits {
 
 impl Running {
     pub(super) async fn wait_for_resting(&self, count: u64) {
-        while self.counters.resting.load(Ordering::Relaxed) != count {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+        eventually_async(testkit::TIMEOUT, async || {
+            let resting = self.counters.resting.load(Ordering::Relaxed);
+            ok_if(resting == count, resting)
+        })
+        .await;
     }
 
     pub(super) async fn wait_for_open(&self, count: u64) {
-        while self.counters.open.load(Ordering::Relaxed) != count {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+        eventually_async(testkit::TIMEOUT, async || {
+            let open = self.counters.open.load(Ordering::Relaxed);
+            ok_if(open == count, open)
+        })
+        .await;
     }
 }
 

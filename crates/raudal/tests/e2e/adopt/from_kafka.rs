@@ -10,6 +10,7 @@ use std::time::Duration;
 use client::{Address, Client, Config, Consumer, ConsumerConfig};
 use lab::cluster::{ServerInstallation, ServerSoftware, java_libs};
 use lab::ports::ReservedPort;
+use testkit::eventually;
 use types::TopicPartition;
 
 use super::{CLUSTER_ID, adopt, assert_says, files};
@@ -58,13 +59,12 @@ impl Java {
         Self(started.expect("java starts"))
     }
 
-    /// The exit code, if the process ends by itself within two minutes.
+    /// Waits for the process to end by itself, and returns its exit code.
     fn exit_code(mut self) -> Option<i32> {
-        let status = (0..2400).find_map(|_| {
-            std::thread::park_timeout(Duration::from_millis(50));
-            self.0.try_wait().expect("a child")
+        let status = eventually(testkit::TIMEOUT, || {
+            self.0.try_wait().expect("a child").ok_or("still running")
         });
-        status?.code()
+        status.code()
     }
 
     fn stop(mut self) {

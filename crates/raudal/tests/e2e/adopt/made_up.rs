@@ -12,6 +12,7 @@ use protocol::data::kraft_topic::{PartitionRecord, TopicRecord};
 use protocol::records::{BatchBuilder, Compression};
 use storage::disk::{Disk as _, RealDisk};
 use tempfile::TempDir;
+use testkit::eventually;
 use types::{LeaderEpoch, Uuid};
 
 use super::{CLUSTER_ID, adopt, assert_says, files};
@@ -375,11 +376,7 @@ fn logs_that_kafka_has_set_aside_after_the_adoption_are_served() {
     let server = Server::start(dir, &["server.properties"]);
     let client = support::Client::connect(server.port());
     for name in ["t", "early"] {
-        let has_leader = (0..1200).any(|_| {
-            std::thread::park_timeout(Duration::from_millis(50));
-            client.produce(name, &["next"]).is_ok()
-        });
-        assert!(has_leader, "{name}");
+        eventually(TIMEOUT, || client.produce(name, &["next"]));
         assert_eq!(client.fetch(name)[0], (0, format!("of {name}")));
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use client::group::Selection;
 use client::{Admin, ConsumerConfig, GroupConfig, GroupConsumer};
 use serde_json::{Value, json};
+use testkit::{eventually_async, ok_if};
 use types::TopicPartition;
 
 use super::data::column;
@@ -113,12 +114,15 @@ async fn lag_is_told_and_a_reset_shows_before_and_after() {
         topics,
     );
     let mut member = member.expect("valid");
-    while member.assignment().len() < 2 {
+    eventually_async(testkit::TIMEOUT, async || {
         member
             .poll(Duration::from_millis(50))
             .await
             .expect("polled");
-    }
+        let assigned = member.assignment().len();
+        ok_if(assigned >= 2, assigned)
+    })
+    .await;
     let group = http.told("/groups/g", |it| it["state"] == "Stable").await;
     assert_eq!(
         column(&group["members"][0]["partitions"], "partition"),

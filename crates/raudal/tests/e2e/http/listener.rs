@@ -6,6 +6,7 @@ use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use lab::ports::ReservedPort;
 use serde_json::json;
 use tempfile::TempDir;
+use testkit::eventually_async;
 use tokio::io::AsyncReadExt as _;
 
 use super::support::{Http, lone};
@@ -179,17 +180,10 @@ async fn a_node_that_waits_for_the_others_is_alive_and_says_why_it_is_not_ready(
         .kill_on_drop(true)
         .spawn()
         .expect("started");
-    let listening = async {
-        while tokio::net::TcpStream::connect(http.address())
-            .await
-            .is_err()
-        {
-            tokio::time::sleep(TIMEOUT / 1000).await;
-        }
-    };
-    tokio::time::timeout(TIMEOUT, listening)
-        .await
-        .expect("it listens");
+    eventually_async(TIMEOUT, async || {
+        tokio::net::TcpStream::connect(http.address()).await
+    })
+    .await;
     let http = Http::at(http.address());
     let ready = http
         .until("/healthz/ready", |it| {

@@ -12,7 +12,8 @@ use futures_util::future::join_all;
 use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use security::acl::{Acl, Operation, ResourceKind};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use testkit::eventually_async;
+use tokio::time::Instant;
 use types::{Clock as _, SystemClock, TopicPartition};
 
 use super::logins::{basic, furnish, grant};
@@ -31,20 +32,15 @@ impl Pages {
 
     /// Scrapes until the sums over the nodes are these.
     async fn until<N: Copy + Debug + Into<f64>>(nodes: &[Http], expected: &[(&str, N)]) -> Self {
-        let deadline = Instant::now() + TIMEOUT;
-        loop {
+        eventually_async(TIMEOUT, async || {
             let pages = Self::of(nodes).await;
             let differs = |(part, sum): &&(&str, N)| pages.sum(part) != Some((*sum).into());
             let Some((part, sum)) = expected.iter().find(differs) else {
-                return pages;
+                return Ok(pages);
             };
-            assert!(
-                Instant::now() < deadline,
-                "{part} is {:?}, not {sum:?}",
-                pages.sum(part)
-            );
-            sleep(Duration::from_millis(100)).await;
-        }
+            Err(format!("{part} is {:?}, not {sum:?}", pages.sum(part)))
+        })
+        .await
     }
 
     fn lines(&self) -> impl Iterator<Item = &str> {

@@ -6,6 +6,7 @@ use client::admin::TieredOffsetSpec;
 use client::producer::{Compression, Record, RecordHeader};
 use client::{Address, Client, Config, Producer, ProducerConfig};
 use serde_json::{Value, json};
+use testkit::{eventually_async, ok_if};
 
 use super::support::lone;
 use crate::support::{Server, TIMEOUT};
@@ -283,24 +284,17 @@ async fn a_page_includes_partitions_that_are_still_being_downloaded() {
     fill(&server, "t", 70).await;
     let admin = client::Admin::new(client(&server).await);
     let partitions = [0, 1, 2].map(|index| types::TopicPartition::new("t", index));
-    let trimmed = async {
-        loop {
-            let starts = admin
-                .list_tiered_offsets(&partitions, TieredOffsetSpec::EarliestLocal)
-                .await;
-            let starts = starts.expect("listed").expect("supported").into_iter();
-            if starts
-                .filter_map(|(_, start)| Some(start.ok()?.offset))
-                .sum::<i64>()
-                == 70
-            {
-                break;
-            }
-        }
-    };
-    tokio::time::timeout(TIMEOUT, trimmed)
-        .await
-        .expect("in time");
+    eventually_async(TIMEOUT, async || {
+        let starts = admin
+            .list_tiered_offsets(&partitions, TieredOffsetSpec::EarliestLocal)
+            .await;
+        let starts = starts.expect("listed").expect("supported").into_iter();
+        let trimmed: i64 = starts
+            .filter_map(|(_, start)| Some(start.ok()?.offset))
+            .sum();
+        ok_if(trimmed == 70, trimmed)
+    })
+    .await;
     // Only this partition is cached when the search begins.
     assert_eq!(http.get("/api/v1/topics/t/records/1/0").await.status, 200);
     assert_eq!(

@@ -5,6 +5,7 @@ use std::time::Duration;
 use client::group::Selection;
 use client::{Admin, ConsumerConfig, GroupConfig, GroupConsumer};
 use serde_json::{Value, json};
+use testkit::{eventually_async, ok_if};
 use types::TopicPartition;
 
 use super::data::column;
@@ -159,12 +160,15 @@ async fn a_group_links_to_its_consumers_assignments_and_lag() {
         Selection::topics(["t"]),
     );
     let mut member = member.expect("valid");
-    while member.assignment().len() < 2 {
+    eventually_async(testkit::TIMEOUT, async || {
         member
             .poll(Duration::from_millis(50))
             .await
             .expect("polled");
-    }
+        let assigned = member.assignment().len();
+        ok_if(assigned >= 2, assigned)
+    })
+    .await;
     v3.until("/consumer-groups/a%2Fb", |group| group["state"] == "STABLE")
         .await;
     let consumer = &v3.follow(&group["consumers"]["related"]).await["data"][0];

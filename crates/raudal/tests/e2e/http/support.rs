@@ -1,7 +1,6 @@
 //! An HTTP client for tests, and nodes that have a listener for it.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
@@ -11,9 +10,10 @@ use hyper_util::rt::TokioIo;
 use net::tls::ReloadingTlsConnector;
 use serde_json::Value;
 use tempfile::TempDir;
+use testkit::{eventually_async, ok_if};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::support::{Server, TIMEOUT, write};
 
@@ -107,19 +107,11 @@ impl Http {
 
     /// Asks again and again, until the answer is as wanted.
     pub(crate) async fn until(&self, path: &str, is_wanted: impl Fn(&Answer) -> bool) -> Answer {
-        let mut last = None;
-        let asking = async {
-            loop {
-                let answer = self.get(path).await;
-                if is_wanted(&answer) {
-                    return answer;
-                }
-                last = Some(answer);
-                sleep(Duration::from_millis(100)).await;
-            }
-        };
-        let answer = timeout(TIMEOUT, asking).await;
-        answer.unwrap_or_else(|_| panic!("{path} stays {last:?}"))
+        eventually_async(TIMEOUT, async || {
+            let answer = self.get(path).await;
+            ok_if(is_wanted(&answer), answer).map_err(|answer| (path.to_owned(), answer))
+        })
+        .await
     }
 
     pub(crate) async fn send(&self, method: &str, path: &str, body: Option<Value>) -> Answer {

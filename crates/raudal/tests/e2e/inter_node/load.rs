@@ -8,7 +8,8 @@ use std::time::Duration;
 use client::admin::NewTopic;
 use client::producer::Record;
 use client::{Address, Admin, Client, Config, Consumer, ConsumerConfig, Producer, ProducerConfig};
-use tokio::time::{sleep, timeout};
+use testkit::{eventually_async, ok_if};
+use tokio::time::sleep;
 use types::TopicPartition;
 
 use super::node::Node;
@@ -17,7 +18,6 @@ use crate::support::TIMEOUT;
 const TOPIC: &str = "colores";
 /// The last record.
 const END: &str = "end";
-pub(super) const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
 pub(super) async fn connect(nodes: &[Node]) -> Client {
     let addresses = nodes.iter().map(|node| {
@@ -74,18 +74,16 @@ pub(super) async fn write_on(client: Client, stop: Arc<AtomicBool>) -> Vec<Strin
 
 /// Waits until every partition has all its replicas in sync.
 pub(super) async fn until_in_sync(admin: &Admin) {
-    let waiting = async {
-        loop {
-            if let Ok(cluster) = admin.client().all_topics().await
-                && let Some(topic) = cluster.topics.get(TOPIC)
-                && topic.partitions.iter().all(|it| it.isr.len() == 3)
-            {
-                return;
-            }
-            sleep(LOOK_PAUSE).await;
-        }
-    };
-    timeout(TIMEOUT, waiting).await.expect("in sync in time");
+    eventually_async(TIMEOUT, async || {
+        let cluster = admin.client().all_topics().await.ok();
+        let topic = cluster
+            .as_ref()
+            .and_then(|cluster| cluster.topics.get(TOPIC));
+        let partitions = topic.into_iter().flat_map(|topic| topic.partitions.iter());
+        let smallest_isr = partitions.map(|partition| partition.isr.len()).min();
+        ok_if(smallest_isr == Some(3), smallest_isr)
+    })
+    .await;
 }
 
 /// Reads everything up to [`END`].
@@ -93,11 +91,12 @@ pub(super) async fn read_all(client: Client) -> HashSet<String> {
     let mut consumer = Consumer::new(client, ConsumerConfig::default());
     consumer.assign(TopicPartition::new(TOPIC, 0), 0);
     let mut read = HashSet::new();
-    while !read.contains(END) {
-        let polled = timeout(TIMEOUT, consumer.poll(Duration::from_secs(1))).await;
-        let records = polled.expect("in time").expect("read");
+    eventually_async(testkit::TIMEOUT, async || {
+        let records = consumer.poll(Duration::from_secs(1)).await.expect("read");
         let values = records.into_iter().filter_map(|record| record.value);
         read.extend(values.map(|value| String::from_utf8_lossy(&value).into_owned()));
-    }
+        ok_if(read.contains(END), read.len())
+    })
+    .await;
     read
 }

@@ -16,6 +16,7 @@ use rpc::ControllerClient;
 use rpc::client::{ClientConfig, ControllerEndpoint};
 use rpc::transport::{HandshakeFuture, NodeDialler, NodeHandshake, RpcConnection, address};
 use security::sasl::SaslMechanism;
+use testkit::{eventually, ok_if};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
@@ -23,7 +24,7 @@ use tokio::time::timeout;
 use types::{ErrorCode, NodeId};
 
 use crate::support::{Issuer, Server, TIMEOUT};
-use load::{LOOK_PAUSE, connect, create_topic, read_all, until_in_sync, write_on};
+use load::{connect, create_topic, read_all, until_in_sync, write_on};
 use node::{Node, PASSWORD, Shown, Step, USER};
 
 /// Starts all nodes at once.
@@ -167,12 +168,10 @@ fn brokers_log_in_as_a_user_that_the_cluster_was_formatted_with() {
     Caller::PLAIN.describe_quorum(node).expect_err("no login");
 
     let forgotten = node.dir.path().join("data/quorum.users");
-    let mut looks = TIMEOUT.as_millis() / LOOK_PAUSE.as_millis();
-    while forgotten.try_exists().expect("can be looked for") {
-        looks -= 1;
-        assert!(looks > 0, "the users are in the metadata by now");
-        std::thread::park_timeout(LOOK_PAUSE);
-    }
+    eventually(TIMEOUT, || {
+        let exists = forgotten.try_exists().expect("can be looked for");
+        ok_if(!exists, "quorum.users still exists")
+    });
 }
 
 /// Waits until the controllers' listener has refused a caller for this reason. Others were refused while the cluster

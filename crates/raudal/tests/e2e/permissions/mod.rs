@@ -17,7 +17,7 @@ use client::{Address, Admin, Client, Config, Security};
 use security::Principal;
 use security::acl::{Acl, Host, Operation, PatternKind, Permission, ResourceKind};
 use tempfile::TempDir;
-use tokio::time::{Duration, sleep};
+use testkit::{eventually_async, ok_if};
 
 use crate::support::{Server, write};
 use visitor::Visitor;
@@ -179,14 +179,17 @@ async fn prepare(port: u16) -> Admin {
     let acls: Vec<Acl> = rules().collect();
     let created = admin.create_acls(&acls).await;
     assert!(created.expect("answered").iter().all(Result::is_ok));
-    loop {
+    eventually_async(testkit::TIMEOUT, async || {
         let known = admin.describe_acls(&AclFilter::default()).await;
         let listed = client.all_topics().await.expect("listed");
-        if known.expect("listed").acls.len() == acls.len() && listed.topics.len() >= topics.len() {
-            return admin;
-        }
-        sleep(Duration::from_millis(50)).await;
-    }
+        let (acl_count, topic_count) = (known.expect("listed").acls.len(), listed.topics.len());
+        ok_if(
+            acl_count == acls.len() && topic_count >= topics.len(),
+            (acl_count, topic_count),
+        )
+    })
+    .await;
+    admin
 }
 
 fn rules() -> impl Iterator<Item = Acl> {

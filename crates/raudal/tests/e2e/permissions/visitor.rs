@@ -1,12 +1,10 @@
 //! A user who asks, and keeps the answers.
 
-use std::time::Duration;
-
 use net::client::{ClientConnection, ClientConnectionOptions};
 use net::login::SaslAccount;
 use protocol::Request;
 use security::sasl::SaslMechanism;
-use tokio::time::{sleep, timeout};
+use testkit::eventually_async;
 use types::ErrorCode;
 
 use crate::support::TIMEOUT;
@@ -91,16 +89,17 @@ impl Visitor {
         request: R,
         codes: impl Fn(&R::Response) -> Codes,
     ) -> R::Response {
-        let (response, codes) = loop {
-            let asked = timeout(TIMEOUT, self.connection.request(&request, version));
-            let response = asked.await.expect("in time").expect("answered");
+        let (response, codes) = eventually_async(TIMEOUT, async || {
+            let response = self.connection.request(&request, version).await;
+            let response = response.expect("answered");
             let codes = codes(&response);
             let is_busy = |code: i32| BUSY.iter().any(|busy| i32::from(busy.to_wire()) == code);
-            if !codes.iter().any(|(_of, code)| is_busy(*code)) {
-                break (response, codes);
+            if codes.iter().any(|(_of, code)| is_busy(*code)) {
+                return Err(codes);
             }
-            sleep(Duration::from_millis(50)).await;
-        };
+            Ok((response, codes))
+        })
+        .await;
         self.asked += 1;
         let row = |of: String| {
             (

@@ -14,7 +14,7 @@ use protocol::messages::share_acknowledge::{
 use protocol::messages::share_fetch::{self, ShareFetchRequest, ShareFetchResponse};
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use protocol::records::{BatchBuilder, Record, split_batches};
-use types::{Clock as _, SystemClock, Uuid};
+use types::Uuid;
 
 use crate::support::Client;
 
@@ -29,17 +29,8 @@ pub(crate) type Acquired = Vec<(i64, i64, i16)>;
 
 /// Repeats `attempt` until it has a result.
 #[track_caller]
-#[expect(clippy::disallowed_methods, reason = "the tests are synchronous")]
 pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
-    let clock = SystemClock::new();
-    let deadline = clock.monotonic() + Duration::from_secs(40);
-    loop {
-        if let Some(result) = attempt() {
-            return result;
-        }
-        assert!(clock.monotonic() < deadline, "timed out");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    testkit::eventually(Duration::from_secs(40), || attempt().ok_or("no result"))
 }
 
 pub(crate) fn configure(client: &Client, resource_type: i8, name: &str, configs: &[(&str, &str)]) {
