@@ -25,6 +25,9 @@ const ALLOWED_BINARIES: &[&str] = &[
     "docs/console-failover.png",
 ];
 
+/// `make test` runs the tests that are ignored for this reason if the variable is set. It finds them by their module.
+const NEEDS_KAFKA: &str = "#[ignore = \"needs KAFKA_LIBS\"]";
+
 pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
     let mut complaints = Vec::new();
     for file in &repo.files {
@@ -68,6 +71,7 @@ fn of_rust(file: &str, text: &str) -> Vec<String> {
     if file.starts_with("xtask/") {
         return complaints;
     }
+    let is_oracle = file.contains("/kafka_oracle") || text.contains("mod kafka_oracle {");
     for (number, line) in text.lines().enumerate() {
         let left = line.contains("TODO") || line.contains("FIXME") || line.contains("XXX");
         if left && !line.contains("issue ") {
@@ -76,9 +80,9 @@ fn of_rust(file: &str, text: &str) -> Vec<String> {
                 number + 1
             ));
         }
-        if line.trim_start().starts_with("#[ignore") {
+        if line.trim_start().starts_with("#[ignore") && !(is_oracle && line.trim() == NEEDS_KAFKA) {
             complaints.push(format!(
-                "line {}: a test is not skipped; assert what holds today",
+                "line {}: only a module kafka_oracle may ignore a test, with {NEEDS_KAFKA}",
                 number + 1
             ));
         }

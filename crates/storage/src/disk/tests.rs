@@ -58,7 +58,7 @@ fn reserving_blocks_does_not_change_size_or_contents() {
         let file = disk.create(&dir.join("a")).unwrap();
         write_all_at(&*file, &mut [IoSlice::new(b"hello")], 0).unwrap();
         match file.reserve(5, 1 << 20) {
-            Err(error) if error.kind() == ErrorKind::Unsupported => return,
+            Err(error) if error.kind() == ErrorKind::Unsupported => {}
             result => result.unwrap(),
         }
         assert_eq!(file.len().unwrap(), 5);

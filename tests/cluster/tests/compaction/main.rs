@@ -2,7 +2,7 @@
 //! same records at the same offsets.
 //!
 //! Needs a JVM, the jars of Kafka 4.4 in the folder `KAFKA_LIBS`, and the `raudal` binary (`RAUDAL_BIN`, or beside
-//! this program). Without them, the tests print that and pass.
+//! this program).
 //!
 //! There is no compaction while a history is written (`min.cleanable.dirty.ratio=1`), so that both servers compact it
 //! in one pass, up to the record that closes the segment before it.
@@ -18,17 +18,17 @@ use anyhow::Result;
 use history::{History, Row};
 use server::Server;
 
-/// Both servers, or `None` if one cannot be started here.
-async fn both() -> Option<[Server; 2]> {
-    let (raudal, kafka) = tokio::join!(Server::raudal(), Server::kafka());
-    Some([raudal?, kafka?])
-}
+mod kafka_oracle {
+    use super::{Server, compare};
 
-#[tokio::test]
-async fn both_servers_leave_the_same_records_at_the_same_offsets() {
-    let Some(servers) = both().await else { return };
-    let result = compare(&servers).await;
-    result.unwrap_or_else(|error| panic!("{error:#}"));
+    #[tokio::test]
+    #[ignore = "needs KAFKA_LIBS"]
+    async fn both_servers_leave_the_same_records_at_the_same_offsets() {
+        let (raudal, kafka) = tokio::join!(Server::raudal(), Server::kafka());
+        let servers = [raudal, kafka];
+        let result = compare(&servers).await;
+        result.unwrap_or_else(|error| panic!("{error:#}"));
+    }
 }
 
 async fn compare(servers: &[Server; 2]) -> Result<()> {

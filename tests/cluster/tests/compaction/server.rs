@@ -53,23 +53,16 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub(crate) async fn raudal() -> Option<Self> {
+    pub(crate) async fn raudal() -> Self {
         Self::start(ServerSoftware::Raudal).await
     }
 
-    pub(crate) async fn kafka() -> Option<Self> {
+    pub(crate) async fn kafka() -> Self {
         Self::start(ServerSoftware::ApacheKafka).await
     }
 
-    #[expect(clippy::print_stderr, reason = "tells why the tests do nothing")]
-    async fn start(kind: ServerSoftware) -> Option<Self> {
-        let target = match ServerInstallation::find(kind) {
-            Ok(target) => target,
-            Err(missing) => {
-                eprintln!("skipped: {missing}");
-                return None;
-            }
-        };
+    async fn start(kind: ServerSoftware) -> Self {
+        let target = ServerInstallation::find(kind).unwrap();
         let layout = ClusterLayout {
             broker_count: 1,
             ..ClusterLayout::default()
@@ -86,7 +79,7 @@ impl Server {
             ..Config::new(cluster.bootstrap())
         };
         let admin = Admin::new(Client::connect(config).await.unwrap());
-        Some(Self { cluster, admin })
+        Self { cluster, admin }
     }
 
     pub(crate) async fn create(&self, topic: &str, configs: &[(&str, &str)]) -> Result<()> {

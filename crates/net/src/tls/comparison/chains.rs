@@ -277,22 +277,25 @@ async fn each_chain_gets_the_verdict_of_the_table() {
     assert!(mismatches.is_empty(), "{mismatches:#?}");
 }
 
-#[tokio::test]
-async fn kafka_gives_the_verdicts_of_the_table() {
-    let Some(mut kafka) = KafkaPeer::start() else {
-        return;
-    };
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let mut mismatches = Vec::new();
-    for trial in trials() {
-        let mut keys = trial.judge.clone();
-        keys.push(("port", listener.local_addr().unwrap().port().to_string()));
-        keys.extend(trial.host.map(|host| ("host", host.to_owned())));
-        kafka.send(&keys);
-        Box::pin(trial.present(listener.accept().await.unwrap().0)).await;
-        mismatches.extend(trial.mismatch(&kafka.verdict()));
+mod kafka_oracle {
+    use super::*;
+
+    #[tokio::test]
+    #[ignore = "needs KAFKA_LIBS"]
+    async fn kafka_gives_the_verdicts_of_the_table() {
+        let mut kafka = KafkaPeer::start();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut mismatches = Vec::new();
+        for trial in trials() {
+            let mut keys = trial.judge.clone();
+            keys.push(("port", listener.local_addr().unwrap().port().to_string()));
+            keys.extend(trial.host.map(|host| ("host", host.to_owned())));
+            kafka.send(&keys);
+            Box::pin(trial.present(listener.accept().await.unwrap().0)).await;
+            mismatches.extend(trial.mismatch(&kafka.verdict()));
+        }
+        assert!(mismatches.is_empty(), "{mismatches:#?}");
     }
-    assert!(mismatches.is_empty(), "{mismatches:#?}");
 }
 
 #[tokio::test]

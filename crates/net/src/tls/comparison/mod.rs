@@ -1,6 +1,6 @@
 //! Compares the verdicts on certificate chains, and the stores that open, with those of Apache Kafka.
 //!
-//! The tests that ask Kafka need a JDK, OpenSSL and its jars in `KAFKA_LIBS`. Without that variable they say so and pass.
+//! The tests that ask Kafka need a JDK, OpenSSL and its jars in `KAFKA_LIBS`.
 
 mod certificates;
 mod chains;
@@ -23,11 +23,8 @@ struct KafkaPeer {
 }
 
 impl KafkaPeer {
-    fn start() -> Option<Self> {
-        let Ok(libs) = std::env::var("KAFKA_LIBS") else {
-            eprintln!("skipped: needs KAFKA_LIBS");
-            return None;
-        };
+    fn start() -> Self {
+        let libs = std::env::var("KAFKA_LIBS").expect("needs KAFKA_LIBS");
         let source = concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/src/tls/comparison/KafkaPeer.java"
@@ -45,7 +42,7 @@ impl KafkaPeer {
             .spawn()
             .expect("a JVM");
         let output = BufReader::new(process.stdout.take().expect("piped"));
-        Some(Self { process, output })
+        Self { process, output }
     }
 
     fn send(&mut self, keys: &Keys) {

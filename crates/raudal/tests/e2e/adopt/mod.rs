@@ -1,6 +1,6 @@
 //! `raudal adopt`.
 
-mod from_kafka;
+mod kafka_oracle;
 mod made_up;
 
 use std::collections::BTreeMap;

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::fields;
-use crate::remote::{fails, start, upload};
+use super::fields;
+use super::remote::{fails, start, upload};
 
 pub(crate) fn undoes_the_chosen_deletion(binary: &Path) {
     let cluster = start(binary, 1);

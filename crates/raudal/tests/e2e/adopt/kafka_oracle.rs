@@ -1,6 +1,6 @@
 //! Apache Kafka writes a directory and is killed. Raudal adopts it, and Kafka's clients, which have run on, see the same.
 //!
-//! Needs a JDK and Kafka's jars in the folder `KAFKA_LIBS`. Without it the test prints that, and passes.
+//! Needs a JDK and Kafka's jars in the folder `KAFKA_LIBS`.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -150,14 +150,10 @@ fn after_adoption(kafkas: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs KAFKA_LIBS"]
 fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
-    let (Ok(target), Some(libs)) = (
-        ServerInstallation::find(ServerSoftware::ApacheKafka),
-        java_libs(),
-    ) else {
-        eprintln!("SKIPPED: set KAFKA_LIBS to the folder with the jars of Apache Kafka 4.4");
-        return;
-    };
+    let libs = java_libs().expect("needs KAFKA_LIBS");
+    let target = ServerInstallation::find(ServerSoftware::ApacheKafka).expect("the jars");
     let dir = tempfile::tempdir().expect("a folder");
     let dir = dir.path();
     let ports = [(); 3].map(|()| ReservedPort::reserve());

@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use super::person::Person;
 use crate::Scenario;
 use crate::cluster::Cluster;
-use crate::person::Person;
 
 /// All of them.
 pub(crate) const ALL: &[(&str, Scenario)] = &[(
@@ -15,11 +15,11 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[(
 
 /// The order matters: all pages run against one cluster.
 const PAGES: [&str; 5] = [
-    include_str!("../../../../docs/deploy.md"),
-    include_str!("../../../../docs/operate.md"),
-    include_str!("../../../../docs/disaster-recovery.md"),
-    include_str!("../../../../docs/troubleshooting.md"),
-    include_str!("../../../../docs/upgrade.md"),
+    include_str!("../../../../../docs/deploy.md"),
+    include_str!("../../../../../docs/operate.md"),
+    include_str!("../../../../../docs/disaster-recovery.md"),
+    include_str!("../../../../../docs/troubleshooting.md"),
+    include_str!("../../../../../docs/upgrade.md"),
 ];
 
 /// What the page presumes: the heading or the beginning of the paragraph before the commands, the machines that they are

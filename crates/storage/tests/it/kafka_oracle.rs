@@ -1,7 +1,6 @@
 //! Apache Kafka's own `DumpLogSegments` reads the files of Raudal and finds no error.
 //!
-//! Needs a JVM and the jars of Kafka 4.3: `KAFKA_LIBS` names the folder with the jars. Without it the test prints that,
-//! and does nothing.
+//! Needs a JVM and the jars of Kafka 4.3: `KAFKA_LIBS` names the folder with the jars.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -127,11 +126,9 @@ fn check_everything(libs: &Path, dir: &Path, records: usize) {
 }
 
 #[test]
+#[ignore = "needs KAFKA_LIBS"]
 fn kafka_reads_what_we_leave_after_a_clean_close_and_after_recovery() {
-    let Some(libs) = std::env::var_os("KAFKA_LIBS").map(PathBuf::from) else {
-        eprintln!("SKIPPED: set KAFKA_LIBS to the folder with the jars of Apache Kafka 4.3");
-        return;
-    };
+    let libs = PathBuf::from(std::env::var_os("KAFKA_LIBS").expect("needs KAFKA_LIBS"));
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("t-0");
     let mut log = open(&dir, 0, LastShutdown::Clean);
@@ -183,11 +180,9 @@ fn tear(dir: &Path) {
 }
 
 #[test]
+#[ignore = "needs KAFKA_LIBS"]
 fn kafka_reads_what_compaction_leaves() {
-    let Some(libs) = std::env::var_os("KAFKA_LIBS").map(PathBuf::from) else {
-        eprintln!("SKIPPED: set KAFKA_LIBS to the folder with the jars of Apache Kafka 4.3");
-        return;
-    };
+    let libs = PathBuf::from(std::env::var_os("KAFKA_LIBS").expect("needs KAFKA_LIBS"));
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("t-0");
     let log = Mutex::new(open(&dir, 0, LastShutdown::Clean));
@@ -232,11 +227,9 @@ fn kafka_reads_what_compaction_leaves() {
 }
 
 #[test]
+#[ignore = "needs KAFKA_LIBS"]
 fn kafka_reads_the_index_of_aborted_transactions() {
-    let Some(libs) = std::env::var_os("KAFKA_LIBS").map(PathBuf::from) else {
-        eprintln!("SKIPPED: set KAFKA_LIBS to the folder with the jars of Apache Kafka 4.3");
-        return;
-    };
+    let libs = PathBuf::from(std::env::var_os("KAFKA_LIBS").expect("needs KAFKA_LIBS"));
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("t-0");
     let mut log = open(&dir, 0, LastShutdown::Clean);

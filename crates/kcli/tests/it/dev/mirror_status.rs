@@ -7,8 +7,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use super::mirror::{Running, produce, start, wait_for, write_file};
 use crate::cluster::Cluster;
-use crate::mirror::{Running, produce, start, wait_for, write_file};
 
 /// Where `kcli dev` puts the first node's listeners, above its base port.
 const METRICS_PORT_OFFSET: u16 = 300;

@@ -1,19 +1,19 @@
 //! The bodies of the fuzz targets for files, run on valid files that were damaged.
 
 #[expect(unreachable_pub, reason = "public in the crate of the fuzz targets")]
-#[path = "../../../fuzz/src/checkpoint.rs"]
+#[path = "../../../../fuzz/src/checkpoint.rs"]
 mod checkpoint;
 #[expect(unreachable_pub, reason = "public in the crate of the fuzz targets")]
-#[path = "../../../fuzz/src/index.rs"]
+#[path = "../../../../fuzz/src/index.rs"]
 mod index;
 #[expect(unreachable_pub, reason = "public in the crate of the fuzz targets")]
-#[path = "../../../fuzz/src/log_recovery.rs"]
+#[path = "../../../../fuzz/src/log_recovery.rs"]
 mod log_recovery;
 #[expect(unreachable_pub, reason = "public in the crate of the fuzz targets")]
-#[path = "../../../fuzz/src/producer_snapshot.rs"]
+#[path = "../../../../fuzz/src/producer_snapshot.rs"]
 mod producer_snapshot;
 #[expect(unreachable_pub, reason = "public in the crate of the fuzz targets")]
-#[path = "../../../fuzz/src/storage_bench.rs"]
+#[path = "../../../../fuzz/src/storage_bench.rs"]
 mod storage_bench;
 
 use proptest::prelude::*;
@@ -84,9 +84,9 @@ fn log_file() -> Vec<u8> {
     GOLDEN_LOG.to_vec()
 }
 
-const GOLDEN_LOG: &[u8] = include_bytes!("golden/kafka-4.3.1/golden-0/00000000000000000000.log");
+const GOLDEN_LOG: &[u8] = include_bytes!("../golden/kafka-4.3.1/golden-0/00000000000000000000.log");
 const GOLDEN_SNAPSHOT: &[u8] =
-    include_bytes!("golden/kafka-4.3.1/golden-0/00000000000000000025.snapshot");
+    include_bytes!("../golden/kafka-4.3.1/golden-0/00000000000000000025.snapshot");
 
 proptest! {
     #![proptest_config(ProptestConfig {

@@ -9,8 +9,8 @@ use std::process::Child;
 use serde_json::{Value, json};
 use testkit::{eventually, ok_if};
 
+use super::fields;
 use crate::cluster::{Cluster, Outcome};
-use crate::fields;
 
 const QUICK: &str = "-c group.initial.rebalance.delay.ms=0 -c offsets.topic.num.partitions=1 \
                      -c transaction.state.log.num.partitions=1 -c super.users=User:ANONYMOUS \

@@ -3,19 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use lab::cluster::{ServerInstallation, ServerSoftware};
 use lab::ports::ReservedPort;
 use serde_json::Value;
 use tempfile::TempDir;
 
 /// `kcli dev` puts each kind of listener at a multiple of this above the base port, up to the registries at 350.
 const ROWS_APART: u16 = 50;
-
-/// The server's binary, if there is one.
-pub(crate) fn binary() -> Option<PathBuf> {
-    let raudal = ServerInstallation::find(ServerSoftware::Raudal).ok()?;
-    Some(raudal.program().to_owned())
-}
 
 /// A place for a cluster, and kcli that knows it.
 pub(crate) struct Cluster {

@@ -1,7 +1,7 @@
 //! Damaged messages of logins, and damaged lines of configuration. Nothing may panic, and no one gets in without the password.
 
 #[expect(unreachable_pub, reason = "public in the crate of the fuzz targets")]
-#[path = "../../../fuzz/src/login.rs"]
+#[path = "../../../../fuzz/src/login.rs"]
 mod login;
 
 use proptest::prelude::*;

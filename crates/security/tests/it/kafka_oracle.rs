@@ -1,8 +1,8 @@
 //! Compares the rules of access control with those of Kafka's own authorizer: random rules and questions go to both,
 //! and the answers must be the same.
 //!
-//! Needs a JDK and Kafka's jars: `KAFKA_LIBS` names the folder with the jars. Without it the test prints that, and
-//! passes. `tests/authorizer` has the program that asks Kafka.
+//! Needs a JDK and Kafka's jars: `KAFKA_LIBS` names the folder with the jars.
+//! `tests/authorizer` has the program that asks Kafka.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -235,11 +235,9 @@ fn ask_kafka(libs: &Path, questions: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs KAFKA_LIBS"]
 fn kafkas_authorizer_gives_the_same_answers() {
-    let Some(libs) = std::env::var_os("KAFKA_LIBS").map(PathBuf::from) else {
-        eprintln!("SKIPPED: set KAFKA_LIBS to the folder with the jars of Apache Kafka 4.4");
-        return;
-    };
+    let libs = PathBuf::from(std::env::var_os("KAFKA_LIBS").expect("needs KAFKA_LIBS"));
     let mut text = String::new();
     let asked = ask_ours(&mut Random(1), &mut text);
     let answers = ask_kafka(&libs, &text);

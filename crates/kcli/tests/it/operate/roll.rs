@@ -5,10 +5,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use super::load::Traffic;
+use super::running::Running;
 use crate::Scenario;
 use crate::cluster::Cluster;
-use crate::load::Traffic;
-use crate::running::Running;
 
 /// All of them.
 pub(crate) const ALL: &[(&str, Scenario)] = &[

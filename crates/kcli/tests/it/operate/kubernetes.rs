@@ -5,9 +5,9 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
+use super::repair::directory;
 use crate::Scenario;
 use crate::cluster::{Cluster, Outcome};
-use crate::repair::directory;
 
 pub(crate) const ALL: &[(&str, Scenario)] = &[
     (

@@ -8,21 +8,19 @@ use std::process::Command;
 use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
-use crate::{
+use super::{
     balance, events, fields, group_types, load, migrate, mirror, mirror_status, options,
     share_consume, transactions,
 };
-
-/// A test, given the server's binary.
-type Scenario = fn(&Path);
+use crate::Scenario;
+use crate::cluster::Cluster;
 
 /// All of them.
 pub(crate) const ALL: &[(&str, Scenario)] = &[
     ("columns_and_json_fields_stay", fields::stay),
     (
         "whatif_forecasts_a_real_failover",
-        crate::whatif::forecasts_a_real_failover,
+        super::whatif::forecasts_a_real_failover,
     ),
     (
         "balance_only_manual_assignments_stay_pinned",
@@ -58,19 +56,19 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     ),
     (
         "remote_audit_finds_removed_and_changed_objects",
-        crate::remote::audit_finds_removed_and_changed_objects,
+        super::remote::audit_finds_removed_and_changed_objects,
     ),
     (
         "remote_status_and_health_report_an_unwritable_bucket",
-        crate::remote::an_unwritable_bucket_is_reported_until_it_recovers,
+        super::remote::an_unwritable_bucket_is_reported_until_it_recovers,
     ),
     (
         "remote_check_finds_brokers_that_do_not_share_the_bucket",
-        crate::remote::check_finds_brokers_that_do_not_share_the_bucket,
+        super::remote::check_finds_brokers_that_do_not_share_the_bucket,
     ),
     (
         "remote_commands_require_their_acls",
-        crate::remote::commands_require_their_acls,
+        super::remote::commands_require_their_acls,
     ),
     (
         "dead_letters_are_redriven_once",
@@ -90,7 +88,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     ),
     (
         "topic_restore_undoes_the_chosen_deletion",
-        crate::topic_restore::undoes_the_chosen_deletion,
+        super::topic_restore::undoes_the_chosen_deletion,
     ),
     ("nodes_die_and_come_back_one_by_one", lifecycle),
     (

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use testkit::{eventually, ok_if};
 use tokio::runtime::Runtime;
 
+use super::fields::of_lines_stay;
 use crate::cluster::Cluster;
-use crate::fields::of_lines_stay;
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 

@@ -1,5 +1,7 @@
 //! A log on a disk in memory, and batches for it.
 
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -2,13 +2,12 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
-mod support;
-
 use proptest::prelude::*;
 use protocol::records::split_batches;
 use storage::{AppendError, LastShutdown, Log, LogConfig, ReadError};
-use support::{Bench, NOW_MS, after_failure, batch, producer_batch};
 use types::{LeaderEpoch, Offset};
+
+use crate::support::{Bench, NOW_MS, after_failure, batch, producer_batch};
 
 const HOUR_MS: i64 = 3_600_000;
 

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use serde_json::Value;
 
+use super::load::Traffic;
+use super::running::Running;
 use crate::Scenario;
 use crate::cluster::Cluster;
-use crate::load::Traffic;
-use crate::running::Running;
 
 /// All of them.
 pub(crate) const ALL: &[(&str, Scenario)] = &[(

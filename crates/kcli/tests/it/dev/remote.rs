@@ -14,8 +14,8 @@ use std::time::Duration;
 use serde_json::Value;
 use testkit::{eventually, ok_if};
 
+use super::fields;
 use crate::cluster::{Cluster, Outcome};
-use crate::fields;
 
 const SETTINGS: &str = "-c remote.log.manager.task.interval.ms=50 -c raudal.remote.roll.ms=100 \
     -c raudal.remote.delete.delay.ms=0 -c raudal.remote.backup.interval.ms=100 \

@@ -7,9 +7,9 @@ use std::process::Stdio;
 use serde_json::json;
 use testkit::{eventually, ok_if};
 
+use super::fields;
+use super::remote::until;
 use crate::cluster::Cluster;
-use crate::fields;
-use crate::remote::until;
 
 /// Three brokers whose balancer reacts quickly, and does not depend on how full the host's disk is.
 fn start(binary: &Path) -> Cluster {

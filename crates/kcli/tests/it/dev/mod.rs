@@ -1,0 +1,19 @@
+//! `kcli dev`, `drill`, `audit`, `mirror` and `migrate` on clusters of processes, which the tests start and wipe.
+
+mod balance;
+mod events;
+mod fields;
+mod group_types;
+mod load;
+mod migrate;
+mod mirror;
+mod mirror_status;
+mod options;
+mod remote;
+mod scenarios;
+mod share_consume;
+mod topic_restore;
+mod transactions;
+mod whatif;
+
+pub(crate) use scenarios::ALL;

@@ -1,0 +1,25 @@
+//! `kcli cluster health`, `roll`, `grow` and `replace` on clusters of processes, which the tests start and wipe.
+
+mod health;
+mod kubernetes;
+mod load;
+mod pages;
+mod person;
+mod recovery;
+mod repair;
+mod roll;
+mod running;
+
+use crate::Scenario;
+
+pub(crate) fn all() -> Vec<(&'static str, Scenario)> {
+    [
+        roll::ALL,
+        repair::ALL,
+        recovery::ALL,
+        health::ALL,
+        kubernetes::ALL,
+        pages::ALL,
+    ]
+    .concat()
+}
