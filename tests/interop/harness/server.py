@@ -93,6 +93,8 @@ def raudal(options, root, properties):
     binary = pathlib.Path(options.binary or root / "target" / "release" / "raudal").resolve()
     if not binary.is_file():
         raise SystemExit(f"{binary} is missing: run `make build`, or name one with --binary")
+    if not options.binary and subprocess.call([root / "tests/fresh", "build", binary]):
+        raise SystemExit(1)
     return [str(binary), str(properties)]
 
 

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::freshness::newer_source;
+
 /// The server software that a node runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ServerSoftware {
@@ -57,12 +59,15 @@ impl ServerInstallation {
     ///
     /// # Errors
     /// Describes what is missing.
+    ///
+    /// # Panics
+    /// If cargo runs this program, and the server beside it is older than its sources. An error would only skip tests.
     pub fn find(kind: ServerSoftware) -> Result<Self, &'static str> {
         let from_environment = |name| std::env::var_os(name).map(PathBuf::from);
         let (program, missing) = match kind {
             ServerSoftware::ApacheKafka => (from_environment("KAFKA_LIBS"), "needs KAFKA_LIBS"),
             ServerSoftware::Raudal => (
-                from_environment("RAUDAL_BIN").or_else(|| beside_us("raudal")),
+                from_environment("RAUDAL_BIN").or_else(built_server),
                 "needs cargo build -p raudal",
             ),
         };
@@ -143,6 +148,22 @@ impl ServerInstallation {
         command.arg("-cp").arg(self.program.join("*")).arg(class);
         command
     }
+}
+
+/// The server beside this program. Under cargo or nextest, it must be up to date.
+fn built_server() -> Option<PathBuf> {
+    let server = beside_us("raudal")?;
+    if let Some(package) = std::env::var_os("CARGO_MANIFEST_DIR")
+        && let Some(workspace) = Path::new(&package).ancestors().nth(2)
+        && let Some(source) = newer_source(workspace, &server)
+    {
+        panic!(
+            "{} is older than {}: use `make test FILTER=…`, which builds the server, or set RAUDAL_BIN",
+            server.display(),
+            source.display()
+        );
+    }
+    Some(server)
 }
 
 /// The folder with Apache Kafka's jars, if `KAFKA_LIBS` names one. Its clients need it.

@@ -10,6 +10,7 @@
 mod disk;
 mod error;
 mod folder;
+mod freshness;
 mod installation;
 mod lab_cluster;
 mod layout;
