@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::kcli::{run, until_json};
-use crate::target::{Cluster, ServerSoftware};
+use crate::target::Cluster;
 
 /// The value that holds for a limit, and whose quota it is: user and client id.
 fn held(explained: &Value, limit: &str) -> Value {
@@ -14,9 +14,6 @@ fn held(explained: &Value, limit: &str) -> Value {
 }
 
 pub(crate) fn a_limit_is_set_changed_and_lifted(cluster: &Cluster) {
-    if cluster.kind == ServerSoftware::Raudal {
-        return;
-    }
     let create = |more: &str| {
         let line = format!("quota create user quentin -o json {more}");
         run(cluster, &line).json()[0].clone()
@@ -48,9 +45,6 @@ pub(crate) fn a_limit_is_set_changed_and_lifted(cluster: &Cluster) {
 }
 
 pub(crate) fn the_quota_that_holds_is_named(cluster: &Cluster) {
-    if cluster.kind == ServerSoftware::Raudal {
-        return;
-    }
     for line in [
         "user rita produce=3MB/s consume=3MB/s",
         "user rita --client quotas-1 produce=1MB/s",

@@ -1,7 +1,7 @@
 //! Delegation tokens.
 
 use crate::kcli::{Outcome, run, until_json};
-use crate::target::{Cluster, ServerSoftware};
+use crate::target::Cluster;
 
 /// A user of the listener that asks for a login.
 fn user(name: &str, port: u16) -> String {
@@ -12,9 +12,6 @@ fn user(name: &str, port: u16) -> String {
 }
 
 pub(crate) fn a_token_is_made_renewed_and_ended(mut cluster: Cluster) {
-    if cluster.kind == ServerSoftware::Raudal {
-        return;
-    }
     let port = cluster.ask_for_logins(&["alice", "bob"]);
     let call = |who: &str, line: &str| -> Outcome {
         run(&cluster, &format!("token {line} {}", user(who, port)))
