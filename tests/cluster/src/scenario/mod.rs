@@ -22,6 +22,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use lab::check::AnomalyKind;
 use lab::cluster::ServerInstallation;
 use tokio::time::timeout;
 
@@ -58,8 +59,8 @@ pub struct Scenario {
     pub needs_former: bool,
     /// Whether it needs the S3 server and the network namespace of `tests/buckets/run`.
     pub needs_s3: bool,
-    /// Whether it must have findings, because it tests the checks and not the cluster.
-    pub is_sabotage: bool,
+    /// The anomaly that must be found, if it tests the checks and not the cluster.
+    pub expected_anomaly: Option<AnomalyKind>,
     play: Play,
 }
 
@@ -84,7 +85,7 @@ macro_rules! scenario {
             needs_librdkafka: false,
             needs_former: false,
             needs_s3: false,
-            is_sabotage: false,
+            expected_anomaly: None,
             play: |run, target| Box::pin($module::$name(run, target)),
         };
         $(scenario.$flag = true;)*
@@ -281,21 +282,22 @@ pub fn all() -> Vec<Scenario> {
         ),
         scenario!(
             sabotage::records_cut_off_every_replica_are_found_missing,
-            is_quick,
-            is_sabotage
-        ),
-        scenario!(
-            sabotage::a_batch_altered_in_one_replica_is_found,
-            is_sabotage
-        ),
-        scenario!(
-            sabotage::commits_that_one_partition_takes_for_aborts_are_found,
-            is_sabotage
-        ),
+            is_quick
+        )
+        .expecting(AnomalyKind::Lost),
+        scenario!(sabotage::a_batch_altered_in_one_replica_is_found)
+            .expecting(AnomalyKind::ReplicasDiffer),
+        scenario!(sabotage::commits_that_one_partition_takes_for_aborts_are_found)
+            .expecting(AnomalyKind::TransactionLost),
     ]
 }
 
 impl Scenario {
+    fn expecting(mut self, anomaly: AnomalyKind) -> Self {
+        self.expected_anomaly = Some(anomaly);
+        self
+    }
+
     /// Runs the scenario.
     ///
     /// # Errors
@@ -333,8 +335,13 @@ impl Scenario {
             bail!("the scenario has no run");
         };
         let verdict = run.finish().await?;
-        let is_right = verdict.findings.is_empty() != self.is_sabotage;
-        ensure!(is_right, "{verdict}");
+        match self.expected_anomaly {
+            Some(anomaly) => ensure!(
+                verdict.count(&[anomaly]) > 0,
+                "the checks did not find {anomaly:?}: {verdict}"
+            ),
+            None => ensure!(verdict.findings.is_empty(), "{verdict}"),
+        }
         Ok(verdict)
     }
 }
