@@ -54,7 +54,7 @@ fn reason_to_leave_out(
         return Some(missing);
     }
     if scenario.is_beyond_kafka && kind == ServerSoftware::ApacheKafka {
-        return Some("asks for more than Apache Kafka promises");
+        return Some("not applicable: asks for more than Apache Kafka promises");
     }
     if scenario.needs_root && !lab::cluster::can_mount() {
         return Some("needs root to mount a small disk");
@@ -70,7 +70,9 @@ fn reason_to_leave_out(
     }
     if scenario.needs_former {
         match (kind, ServerInstallation::former()) {
-            (ServerSoftware::ApacheKafka, _) => return Some("is about versions of Raudal"),
+            (ServerSoftware::ApacheKafka, _) => {
+                return Some("not applicable: is about versions of Raudal");
+            }
             (ServerSoftware::Raudal, Err(missing)) => return Some(missing),
             (ServerSoftware::Raudal, Ok(_)) => {}
         }
