@@ -1,4 +1,4 @@
-//! This version opens the data directories that the released versions wrote, and serves everything in them.
+//! This version opens the data directories and buckets that the released versions wrote, and serves everything in them.
 //!
 //! The script `record` beside this file makes the archives, and so defines what is expected here.
 
@@ -9,13 +9,20 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use client::admin::AclFilter;
-use client::{Address, Admin, Config, Consumer, ConsumerConfig, IsolationLevel, OffsetSpec};
+use client::admin::{AclFilter, TieredOffsetSpec};
+use client::{
+    Address, Admin, Config, Consumer, ConsumerConfig, IsolationLevel, OffsetSpec, ShareConfig,
+    ShareConsumer,
+};
 use tempfile::TempDir;
 use tokio::time::timeout;
 use types::{Offset, TopicPartition};
 
-use crate::support::{Server, TIMEOUT};
+use crate::support::{Server, TIMEOUT, run, write};
+
+/// The topics that each version's archive adds to those of the previous one.
+const TOPICS_SINCE_0_2_0: &[&str] = &["__transaction_state", "_schemas", "balances", "payments"];
+const TOPICS_SINCE_0_3_0: &[&str] = &["__share_group_state", "archive", "jobs"];
 
 fn unpack(version: &str) -> TempDir {
     let dir = TempDir::new().expect("a folder");
@@ -26,6 +33,14 @@ fn unpack(version: &str) -> TempDir {
     let status = tar.current_dir(dir.path()).status().expect("tar runs");
     assert!(status.success());
     dir
+}
+
+/// Adds the URL of the unpacked bucket to `server.properties`, and returns it.
+fn configure_bucket(dir: &TempDir) -> String {
+    let url = format!("file://{}/bucket", dir.path().display());
+    let stored = std::fs::read_to_string(dir.path().join("server.properties")).expect("a file");
+    write(dir.path(), &format!("{stored}raudal.remote.url={url}\n"));
+    url
 }
 
 async fn start(dir: &TempDir) -> (Server, Admin) {
@@ -115,27 +130,13 @@ fn get_from_registry(server: &Server, path: &str) -> String {
     response
 }
 
-/// The first start converts the controller's store, and the second one opens the result.
-#[tokio::test]
-async fn the_data_of_version_0_1_0_is_served() {
-    let dir = unpack("0.1.0");
-    for _start in 0..2 {
-        let (server, admin) = start(&dir).await;
-        check_topics_and_group(&admin, &[]).await;
-        assert_eq!(server.stop(), 0);
-    }
+async fn check_transactions(admin: &Admin) {
+    let payments = read(admin, "payments", 0).await;
+    assert_eq!(payments, ["0 =committed-1", "4 =committed-2"]);
 }
 
-#[tokio::test]
-async fn the_data_of_version_0_2_0_is_served() {
-    let dir = unpack("0.2.0");
-    let (server, admin) = start(&dir).await;
-    let more_topics = ["__transaction_state", "_schemas", "balances", "payments"];
-    check_topics_and_group(&admin, &more_topics).await;
-
-    let payments = read(&admin, "payments", 0).await;
-    assert_eq!(payments, ["0 =committed-1", "4 =committed-2"]);
-    let balances = read(&admin, "balances", 0).await;
+async fn check_compaction_access_and_schema(server: &Server, admin: &Admin) {
+    let balances = read(admin, "balances", 0).await;
     assert_eq!(balances, ["2 a=2", "3 b=2", "4 c=1"]);
 
     let users = admin.describe_users(None).await.expect("a response");
@@ -153,7 +154,92 @@ async fn the_data_of_version_0_2_0_is_served() {
     );
     assert_eq!(Vec::from_iter(acls), [expected]);
 
-    let schema = get_from_registry(&server, "/subjects/colours-value/versions/1/schema");
+    let schema = get_from_registry(server, "/subjects/colours-value/versions/1/schema");
     assert!(schema.contains(r#""symbols":["GREEN"]"#), "{schema}");
+}
+
+/// The records of `archive`, which include an aborted transaction, are only in the bucket.
+async fn check_tiered_records(admin: &Admin) {
+    let mut entries = Vec::from_iter((0..100).map(|offset| format!("{offset} =entry-{offset}")));
+    entries.push("102 =committed".to_owned());
+    assert_eq!(read(admin, "archive", 0).await, entries);
+
+    let partitions = [TopicPartition::new("archive", 0)];
+    let listed = admin.list_tiered_offsets(&partitions, TieredOffsetSpec::EarliestLocal);
+    let offsets = listed.await.expect("a response").expect("is supported");
+    let local_start = offsets[&partitions[0]].as_ref().expect("an offset");
+    assert_eq!(local_start.offset, 104);
+}
+
+/// Of the ten records of `jobs`, the group has released offset 3, rejected 6, and accepted the others below 7.
+async fn check_share_group(admin: &Admin) {
+    let jobs = (0..10).map(|offset| format!("{offset} =job-{offset}"));
+    assert_eq!(read(admin, "jobs", 0).await, Vec::from_iter(jobs));
+
+    let share = ShareConfig::new("workers", ["jobs"]);
+    let connecting = ShareConsumer::connect(admin.client(), ConsumerConfig::default(), &share);
+    let mut consumer = connecting.await.expect("connects");
+    let expected = [(3, 2), (7, 1), (8, 1), (9, 1)];
+    let mut deliveries: Vec<(Offset, i16)> = Vec::new();
+    while deliveries.len() < expected.len() {
+        let records = consumer.poll(TIMEOUT).await.expect("records").records;
+        assert!(!records.is_empty(), "got only {deliveries:?}");
+        for acquired in records {
+            deliveries.push((acquired.record.offset, acquired.delivery_count));
+        }
+    }
+    assert_eq!(deliveries, expected);
+    assert!(consumer.close().await.is_empty());
+}
+
+/// The first start converts the controller's store, and the second one opens the result.
+#[tokio::test]
+async fn the_data_of_version_0_1_0_is_served() {
+    let dir = unpack("0.1.0");
+    for _start in 0..2 {
+        let (server, admin) = start(&dir).await;
+        check_topics_and_group(&admin, &[]).await;
+        assert_eq!(server.stop(), 0);
+    }
+}
+
+#[tokio::test]
+async fn the_data_of_version_0_2_0_is_served() {
+    let dir = unpack("0.2.0");
+    let (server, admin) = start(&dir).await;
+    check_topics_and_group(&admin, TOPICS_SINCE_0_2_0).await;
+    check_transactions(&admin).await;
+    check_compaction_access_and_schema(&server, &admin).await;
+    assert_eq!(server.stop(), 0);
+}
+
+#[tokio::test]
+async fn the_data_of_version_0_3_0_is_served() {
+    let dir = unpack("0.3.0");
+    configure_bucket(&dir);
+    let (server, admin) = start(&dir).await;
+    check_topics_and_group(&admin, &[TOPICS_SINCE_0_2_0, TOPICS_SINCE_0_3_0].concat()).await;
+    check_transactions(&admin).await;
+    check_tiered_records(&admin).await;
+    check_share_group(&admin).await;
+    check_compaction_access_and_schema(&server, &admin).await;
+    assert_eq!(server.stop(), 0);
+}
+
+#[tokio::test]
+async fn a_node_is_restored_from_the_bucket_of_version_0_3_0() {
+    let dir = unpack("0.3.0");
+    let url = configure_bucket(&dir);
+    std::fs::remove_dir_all(dir.path().join("data")).expect("is removed");
+    let output = run(
+        dir.path(),
+        &["format", "-c", "server.properties", "--restore", &url],
+    );
+    assert!(output.status.success(), "{output:?}");
+
+    let (server, admin) = start(&dir).await;
+    check_tiered_records(&admin).await;
+    check_share_group(&admin).await;
+    check_compaction_access_and_schema(&server, &admin).await;
     assert_eq!(server.stop(), 0);
 }
