@@ -8,11 +8,13 @@ use client::admin::{AlterOp, Resource, ResourceKind};
 use client::producer::Record;
 use client::share::AcknowledgeType;
 use client::transaction::{TransactionConfig, TransactionalProducer};
-use client::{Client, Config, ConsumerConfig, ProducerConfig, ShareConfig, ShareConsumer};
+use client::{
+    Client, Config, ConsumerConfig, Producer, ProducerConfig, ShareConfig, ShareConsumer,
+};
 use lab::cluster::ServerInstallation;
 use lab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
-use types::ErrorCode;
+use types::{ErrorCode, Offset};
 
 use super::groups::{begin, until_committed};
 use super::kills::kill_and_restart;
@@ -35,6 +37,8 @@ const TRANSACTIONS_SINCE: i16 = 7;
 const SHARE_GROUPS_SINCE: i16 = 9;
 /// The topic that is written in a transaction after the upgrade, and then read by a share group.
 const TRANSACTED: &str = "transacted";
+/// The topic of the share group that is carried through all stages, if the former version has share groups.
+const QUEUED: &str = "queued";
 const WITHIN: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -45,6 +49,7 @@ type FeatureLevels = BTreeMap<String, i16>;
 /// version than the others is killed, so that it is not the active controller.
 ///
 /// What the former version can do is read from its `raudal.version`, so the scenario fits every released version.
+/// The new version may have the same level or a higher one.
 pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     run: &mut Option<Run>,
     target: &ServerInstallation,
@@ -60,6 +65,8 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     if former_level >= TRANSACTIONS_SINCE {
         run.add_transactions(Protocol::Consumer).await?;
     }
+    let mut queue = SharedQueue::create(run, former_level).await?;
+    queue.advance(run).await?;
     // With frequent snapshots, each version has to load metadata snapshots that the other one wrote.
     run.cluster
         .reconfigure("metadata.log.max.record.bytes.between.snapshots", "2048")?;
@@ -71,13 +78,16 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     install(run, 2, target).await?;
     kill_mixed_version_node(run, 3).await?;
     administrate(run, "decided-by-the-new").await?;
+    queue.advance(run).await?;
 
     install(run, 3, target).await?;
     check_idle_groups(run, 0).await?;
     commit_idle_groups(run, 100).await?;
+    queue.advance(run).await?;
     if former_level >= ROLLBACK_SINCE {
         roll_back(run, &former).await?;
         check_idle_groups(run, 100).await?;
+        queue.advance(run).await?;
         for id in run.cluster.brokers() {
             install(run, id, target).await?;
         }
@@ -91,42 +101,114 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
         );
     }
     if former_level < SHARE_GROUPS_SINCE {
-        let refusal = share_consumer(run).await?.poll(WITHIN).await.err();
+        let mut consumer = share_consumer(run, TRANSACTED).await?;
+        let refusal = consumer.poll(WITHIN).await.err();
         ensure!(
             refusal.as_ref().and_then(client::Error::code) == Some(ErrorCode::UnsupportedVersion),
             "below the level that has share groups, a member got {refusal:?}"
         );
     }
-    if raise_levels(run, &levels).await? {
-        restart_on_new_levels(run).await?;
-    } else {
-        check_idle_groups(run, 100).await?;
-    }
+    raise_levels(run, &levels).await?;
+    restart_on_new_levels(run).await?;
+    queue.advance(run).await?;
+    start_at_earliest(run, TRANSACTED).await?;
     transact(run).await?;
-    consume_in_share_group(run).await
+    consume_in_share_group(run, TRANSACTED, &[0], None).await
 }
 
-async fn share_consumer(run: &Run) -> Result<ShareConsumer> {
+/// A share group whose state each version has to take over from the other one.
+struct SharedQueue {
+    /// The end offset of [`QUEUED`], or `None` if the former version has no share groups.
+    end_offset: Option<Offset>,
+}
+
+impl SharedQueue {
+    async fn create(run: &Run, former_level: i16) -> Result<Self> {
+        if former_level < SHARE_GROUPS_SINCE {
+            return Ok(Self { end_offset: None });
+        }
+        start_at_earliest(run, QUEUED).await?;
+        create_topic(&run.admin().await?, QUEUED, 1).await?;
+        Ok(Self {
+            end_offset: Some(0),
+        })
+    }
+
+    /// Appends two records, releases the first and accepts the second. The group must get these two and the record that
+    /// the previous call has released, but none that it has accepted.
+    async fn advance(&mut self, run: &Run) -> Result<()> {
+        let Some(first) = self.end_offset else {
+            return Ok(());
+        };
+        enqueue(run, 2).await?;
+        self.end_offset = Some(first + 2);
+        let mut expected = vec![first - 2, first, first + 1];
+        expected.retain(|offset| *offset >= 0);
+        consume_in_share_group(run, QUEUED, &expected, Some(first)).await
+    }
+}
+
+async fn enqueue(run: &Run, count: usize) -> Result<()> {
     let client = Client::connect(Config::new(run.cluster.bootstrap())).await?;
-    let share = ShareConfig::new(TRANSACTED, [TRANSACTED]);
+    let producer = Producer::new(client, ProducerConfig::default())?;
+    let record = Record {
+        topic: QUEUED.into(),
+        ..Record::default()
+    };
+    for _ in 0..count {
+        producer.send(&record).await?.wait().await?;
+    }
+    Ok(())
+}
+
+/// A member of the share group that is named after `topic`.
+async fn share_consumer(run: &Run, topic: &str) -> Result<ShareConsumer> {
+    let client = Client::connect(Config::new(run.cluster.bootstrap())).await?;
+    let share = ShareConfig::new(topic, [topic]);
     Ok(ShareConsumer::connect(&client, ConsumerConfig::default(), &share).await?)
 }
 
-/// A share group gets the record that [`transact`] has written, and its acknowledgement is committed.
-async fn consume_in_share_group(run: &Run) -> Result<()> {
+async fn start_at_earliest(run: &Run, share_group: &str) -> Result<()> {
     let group = Resource {
         kind: ResourceKind::Group,
-        name: TRANSACTED.to_owned(),
+        name: share_group.to_owned(),
     };
     let earliest = AlterOp::Set("earliest".to_owned());
     let changes = [("share.auto.offset.reset".to_owned(), earliest)];
     let admin = run.admin().await?;
-    admin.alter_configs(&group, &changes, false).await?;
-    let mut consumer = share_consumer(run).await?;
-    let records = consumer.poll(WITHIN).await?.records;
-    let offsets = Vec::from_iter(records.iter().map(|it| it.record.offset));
-    ensure!(offsets == [0], "the share group got {offsets:?}");
-    consumer.acknowledge(&records[0], AcknowledgeType::Accept);
+    Ok(admin.alter_configs(&group, &changes, false).await?)
+}
+
+/// The share group of `topic` gets exactly the `expected` offsets. It accepts all except `released`, and its
+/// acknowledgements are committed.
+async fn consume_in_share_group(
+    run: &Run,
+    topic: &str,
+    expected: &[Offset],
+    released: Option<Offset>,
+) -> Result<()> {
+    let mut consumer = share_consumer(run, topic).await?;
+    let mut records = Vec::new();
+    while records.len() < expected.len() {
+        let polled = consumer.poll(WITHIN).await?.records;
+        if polled.is_empty() {
+            break;
+        }
+        records.extend(polled);
+    }
+    let offsets = Vec::from_iter(records.iter().map(|acquired| acquired.record.offset));
+    ensure!(
+        offsets == expected,
+        "share group {topic} got {offsets:?} instead of {expected:?}"
+    );
+    for acquired in &records {
+        let decision = if released == Some(acquired.record.offset) {
+            AcknowledgeType::Release
+        } else {
+            AcknowledgeType::Accept
+        };
+        consumer.acknowledge(acquired, decision);
+    }
     let results = consumer.close().await;
     ensure!(
         matches!(&results[..], [only] if only.result.is_ok()),
@@ -202,8 +284,8 @@ async fn check_idle_groups(run: &Run, base: i64) -> Result<()> {
     Ok(())
 }
 
-/// Does what `kcli cluster upgrade` does. Returns whether the new version has a higher level of any feature.
-async fn raise_levels(run: &Run, former_levels: &FeatureLevels) -> Result<bool> {
+/// Does what `kcli cluster upgrade` does, which is nothing if both versions have the same levels.
+async fn raise_levels(run: &Run, former_levels: &FeatureLevels) -> Result<()> {
     let admin = run.admin().await?;
     let versions = admin.api_versions(None).await?;
     let levels = versions.finalized_features;
@@ -211,18 +293,16 @@ async fn raise_levels(run: &Run, former_levels: &FeatureLevels) -> Result<bool> 
         levels == *former_levels,
         "the feature levels changed from {former_levels:?} to {levels:?} without a request"
     );
-    let mut is_raised = false;
     for feature in RAISED_FEATURES {
         let (_, highest) = versions.supported_features.get(feature).context(feature)?;
         if levels.get(feature) < Some(highest) {
             finalize(&admin, feature, *highest).await?;
-            is_raised = true;
         }
     }
-    Ok(is_raised)
+    Ok(())
 }
 
-/// Kills two brokers while the new levels take effect, which may move groups, and the third one afterwards.
+/// Kills two brokers while any new levels take effect, which may move groups, and the third one afterwards.
 async fn restart_on_new_levels(run: &mut Run) -> Result<()> {
     for id in [2, 3] {
         kill_and_restart(run, id).await?;
