@@ -54,10 +54,12 @@ impl TestService {
             .expect("the connection is there");
     }
 
-    async fn wait_for_dispatched(&self, count: usize) {
-        eventually_async(testkit::TIMEOUT, async || {
-            let dispatched = self.dispatched.lock().len();
-            ok_if(dispatched >= count, dispatched)
+    async fn wait_for_dispatched(self: &Arc<Self>, count: usize) {
+        // The compiler cannot prove that the future is `Send` if the closure borrows.
+        let service = Arc::clone(self);
+        eventually_async(testkit::TIMEOUT, move || {
+            let dispatched = service.dispatched.lock().len();
+            std::future::ready(ok_if(dispatched >= count, dispatched))
         })
         .await;
     }

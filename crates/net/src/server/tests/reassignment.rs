@@ -78,9 +78,10 @@ fn a_connection_that_has_moved_is_drained_when_the_server_stops() {
             move_to_second_thread(&server, &mut peer).await;
             // Unread requests would turn the close into a reset.
             peer.send(&[b"l2"]).await;
-            eventually_async(testkit::TIMEOUT, async || {
-                let is_waiting = server.orders.waiting.lock().contains_key(&b'2');
-                ok_if(is_waiting, "not dispatched")
+            let orders = Arc::clone(&server.orders);
+            eventually_async(testkit::TIMEOUT, move || {
+                let is_waiting = orders.waiting.lock().contains_key(&b'2');
+                std::future::ready(ok_if(is_waiting, ()))
             })
             .await;
             server.stop.cancel();

@@ -15,17 +15,19 @@ pub(super) fn resting_early() -> ListenerLimits {
 
 impl Running {
     pub(super) async fn wait_for_resting(&self, count: u64) {
-        eventually_async(testkit::TIMEOUT, async || {
-            let resting = self.counters.resting.load(Ordering::Relaxed);
-            ok_if(resting == count, resting)
+        let counters = Arc::clone(&self.counters);
+        eventually_async(testkit::TIMEOUT, move || {
+            let resting = counters.resting.load(Ordering::Relaxed);
+            std::future::ready(ok_if(resting == count, resting))
         })
         .await;
     }
 
     pub(super) async fn wait_for_open(&self, count: u64) {
-        eventually_async(testkit::TIMEOUT, async || {
-            let open = self.counters.open.load(Ordering::Relaxed);
-            ok_if(open == count, open)
+        let counters = Arc::clone(&self.counters);
+        eventually_async(testkit::TIMEOUT, move || {
+            let open = counters.open.load(Ordering::Relaxed);
+            std::future::ready(ok_if(open == count, open))
         })
         .await;
     }
