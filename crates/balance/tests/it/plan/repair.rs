@@ -1,0 +1,287 @@
+//! Goals 1 to 4, ongoing moves and move slots.
+
+use balance::model::PartitionMobility;
+use balance::model::PlacementRole::{Away, Dead, Full, Leaving};
+use balance::steps::BalanceGoal::{DiskSpace, DiskUsage, Evacuation, LeaderRacks, RackSpread};
+use balance::steps::{PlanRules, StepAction};
+use types::NodeId;
+
+use super::cluster::{MB, TestCluster, assert_blocked, rules, targets};
+
+#[test]
+fn evacuation_keeps_the_position_and_prefers_an_unused_rack() {
+    let cluster = TestCluster::new("abba").with(0, &[&[1, 2], &[2, 3], &[3, 4]]);
+    assert_eq!(
+        targets(&cluster.role(2, Leaving).plan(Evacuation)),
+        [[1, 3], [1, 3]]
+    );
+    let cluster = TestCluster::new("abba")
+        .with(0, &[&[1, 2]])
+        .role(1, Leaving);
+    assert_eq!(targets(&cluster.role(2, Away).plan(Evacuation)), [[4, 2]]);
+}
+
+#[test]
+fn evacuation_gives_up_a_rack_only_if_it_has_no_room() {
+    for (capacity, target) in [(25, 4), (24, 3)] {
+        let cluster = TestCluster::new("abab")
+            .disks(&[100, 100, 100, capacity])
+            .with(20, &[&[1, 2]]);
+        assert_eq!(
+            targets(&cluster.role(2, Leaving).plan(Evacuation)),
+            [[1, target]]
+        );
+    }
+}
+
+#[test]
+fn evacuation_replaces_unlisted_brokers_and_summarizes_what_does_not_fit() {
+    let cluster = TestCluster::new("--")
+        .with(0, &[&[1, 9]])
+        .with(0, &[&[1, 2, 9][..]; 50]);
+    let plan = cluster.plan(Evacuation);
+    assert_eq!(targets(&plan), [[1, 2]]);
+    assert_eq!((plan.unmet.len(), plan.unmet[0].broker), (1, Some(9)));
+    assert_eq!(
+        plan.unmet[0].reason,
+        "t00000/1 and 49 more cannot have 3 replicas: the number of available brokers is 2"
+    );
+}
+
+#[test]
+fn evacuation_replaces_all_dead_replicas_at_once_and_starts_with_the_smallest_isr() {
+    let mut cluster = TestCluster::new("-----")
+        .with(1, &[&[1, 2, 4]])
+        .with(9, &[&[1, 2, 3]])
+        .down(2, Dead)
+        .down(3, Dead);
+    cluster.partition(1).replicas[2].is_eligible = true;
+    assert_eq!(
+        targets(&cluster.start(&rules(Evacuation, Some(1)))),
+        [[1, 5, 4]]
+    );
+    assert!(cluster.partition(1).is_reassigning());
+}
+
+#[test]
+fn evacuation_starts_no_move_that_cannot_complete() {
+    let cluster = TestCluster::new("----")
+        .with(1, &[&[1, 2, 3]])
+        .down(2, Dead);
+    assert_blocked(
+        &cluster.clone().down(3, Away).plan(Evacuation),
+        "out of sync",
+    );
+    assert_blocked(
+        &cluster.clone().down(3, Dead).plan(Evacuation),
+        "cannot have 3 replicas",
+    );
+    assert_blocked(
+        &cluster.clone().down(1, Away).down(3, Away).plan(Evacuation),
+        "no leader",
+    );
+    assert_eq!(
+        targets(&cluster.role(1, Leaving).plan(Evacuation)),
+        [[1, 4, 3]]
+    );
+}
+
+#[test]
+fn plan_cancels_its_own_move_to_a_failed_target() {
+    let moving = || {
+        TestCluster::new("----")
+            .with(1, &[&[1, 2]])
+            .moving(0, &[1, 3])
+    };
+    for mut cluster in [
+        moving().down(3, Away),
+        moving().role(3, Leaving),
+        moving().role(3, Full),
+    ] {
+        let plan = cluster.plan(Evacuation);
+        assert_eq!(targets(&plan), [[1, 2]]);
+        assert_eq!(plan.steps[0].action, StepAction::Cancel);
+        let mut by_operator = cluster.clone();
+        by_operator.partition(0).is_moved_by_balancer = false;
+        assert_eq!(by_operator.plan(DiskUsage).steps, []);
+        cluster.partition(0).replicas[1].is_eligible = true;
+        assert_eq!(cluster.plan(DiskUsage).steps, []);
+    }
+    assert_eq!(moving().role(3, Away).plan(DiskUsage).steps, []);
+}
+
+#[test]
+fn plan_retargets_a_move_that_has_an_in_sync_target_or_a_dead_remaining_replica() {
+    let cluster = TestCluster::new("-----")
+        .with(1, &[&[1, 2]])
+        .role(1, Leaving);
+    let mut both = cluster
+        .clone()
+        .role(2, Leaving)
+        .moving(0, &[3, 4])
+        .down(4, Away);
+    both.partition(0).replicas[0].is_in_sync = true;
+    assert_eq!(targets(&both.plan(Evacuation)), [[3, 5]]);
+    assert_eq!(
+        targets(&cluster.moving(0, &[3, 2]).down(2, Dead).plan(Evacuation)),
+        [[3, 4]]
+    );
+}
+
+#[test]
+fn a_move_that_a_dead_replica_blocks_keeps_its_source_if_no_broker_has_room() {
+    let mut cluster = TestCluster::new("---")
+        .disks(&[100])
+        .with(90, &[&[1, 2]])
+        .moving(0, &[3, 2])
+        .down(2, Dead);
+    cluster.partition(0).replicas[0].is_in_sync = true;
+    assert_eq!(targets(&cluster.plan(Evacuation)), [[3, 1]]);
+}
+
+#[test]
+fn move_slots_count_neither_empty_partitions_nor_blocked_moves() {
+    let limited = rules(Evacuation, Some(2));
+    let mut cluster = TestCluster::new("---")
+        .with(1, &[&[1][..]; 5])
+        .role(1, Leaving)
+        .moving(0, &[3])
+        .down(3, Away);
+    cluster.partition(0).is_moved_by_balancer = false;
+    assert_eq!(cluster.start(&limited).steps.len(), 2);
+    assert_eq!(cluster.start(&limited).steps, []);
+    cluster.add(0, 65_535, &[1]);
+    assert_eq!(cluster.start(&limited).steps.len(), 1);
+    let one = PlanRules {
+        steps_max: 1,
+        ..rules(Evacuation, None)
+    };
+    assert_eq!(cluster.start(&one).steps.len(), 1);
+}
+
+#[test]
+fn internal_topics_change_one_leader_at_a_time_without_delaying_healing() {
+    let limited = rules(Evacuation, Some(5));
+    let mut cluster = TestCluster::new("---")
+        .with(0, &[&[1, 2][..]; 3])
+        .role(1, Leaving);
+    cluster.0.topics[0].is_internal = true;
+    assert_eq!(
+        targets(&cluster.clone().down(1, Dead).start(&limited)),
+        [[3, 2], [2, 3], [2, 3]]
+    );
+    assert_eq!(cluster.start(&limited).steps.len(), 1);
+    assert_eq!(cluster.start(&limited).steps, []);
+}
+
+#[test]
+fn a_pinned_partition_moves_only_for_evacuation() {
+    let mut cluster = TestCluster::new("aab")
+        .disks(&[100, 900, 900])
+        .with(90, &[&[1, 2]]);
+    cluster.partition(0).mobility = PartitionMobility::Pinned;
+    let plan = cluster.plan(RackSpread);
+    assert_blocked(&plan, "t00000/0 cannot move: pinned");
+    assert_eq!(
+        plan.unmet
+            .iter()
+            .map(|unmet| unmet.goal)
+            .collect::<Vec<_>>(),
+        [DiskSpace, RackSpread]
+    );
+    assert_eq!(targets(&cluster.role(1, Leaving).plan(DiskUsage)), [[3, 2]]);
+}
+
+#[test]
+fn disk_relief_starts_above_80_percent_and_stops_at_70() {
+    let cluster = TestCluster::new("--")
+        .disks(&[100, 100])
+        .with(5, &[&[1][..]; 16]);
+    let plan = cluster.plan(DiskSpace);
+    assert_eq!(plan.steps, []);
+    assert!(!plan.imbalances[0].is_above_start);
+    let active = PlanRules {
+        active_imbalances: Some([plan.imbalances[0].key].into()),
+        ..rules(DiskSpace, None)
+    };
+    assert_eq!(cluster.clone().settle(&active), 10 * MB);
+    let steps = cluster.with(4, &[&[1]]).plan(DiskSpace).steps;
+    assert_eq!(
+        steps.iter().map(|step| step.bytes / MB).collect::<Vec<_>>(),
+        [5, 5, 4]
+    );
+    assert_eq!(steps[0].reason, "/data/0 of broker 1 is at 84 %");
+}
+
+#[test]
+fn disk_relief_prefers_another_file_system_of_the_same_broker() {
+    let mut cluster = TestCluster::new("--")
+        .disks(&[100, 100])
+        .disks(&[100])
+        .with(30, &[&[1][..]; 3]);
+    assert_eq!(
+        cluster.plan(DiskSpace).steps[0].action,
+        StepAction::MoveToDirectory {
+            broker: NodeId(1),
+            directory: 1
+        }
+    );
+    let remote = PlanRules {
+        moves_between_directories: false,
+        ..rules(DiskSpace, None)
+    };
+    assert_eq!(targets(&cluster.clone().start(&remote)), [[2]]);
+    for directory in &mut cluster.broker(1).directories {
+        directory.file_system = Some(7);
+    }
+    assert_eq!(targets(&cluster.plan(DiskSpace)), [[2]]);
+}
+
+#[test]
+fn disk_relief_reaches_fenced_brokers_but_gives_up_no_rack() {
+    let cluster = TestCluster::new("-----")
+        .disks(&[100, 100, 900, 900, 900])
+        .with(99, &[&[1, 2, 3]])
+        .down(1, Full);
+    assert_blocked(
+        &cluster.clone().down(2, Away).plan(DiskSpace),
+        "out of sync",
+    );
+    assert_eq!(targets(&cluster.down(2, Full).plan(DiskSpace)), [[4, 5, 3]]);
+    let cluster = TestCluster::new("abb")
+        .disks(&[100, 900, 900])
+        .with(99, &[&[1, 2]]);
+    assert_blocked(&cluster.plan(DiskUsage), "fewer racks");
+}
+
+#[test]
+fn a_move_needs_room_for_growth_and_cannot_use_space_that_is_not_yet_released() {
+    let cluster = TestCluster::new("---")
+        .disks(&[100; 3])
+        .with(50, &[&[1]])
+        .role(1, Leaving)
+        .role(3, Away);
+    let mut growing = cluster.clone();
+    growing.partition(0).bytes_in = 31 * MB;
+    assert_blocked(&growing.plan(Evacuation), "no room");
+    let mut cluster = cluster.with(50, &[&[2]]).moving(1, &[3]);
+    assert_blocked(&cluster.plan(Evacuation), "release disk space");
+    cluster.finish(1);
+    assert_eq!(targets(&cluster.plan(Evacuation)), [[2]]);
+}
+
+#[test]
+fn rack_repair_moves_a_follower() {
+    let cluster = TestCluster::new("aab").with(0, &[&[1, 2]]);
+    assert_eq!(targets(&cluster.plan(DiskUsage)), [[1, 3]]);
+}
+
+#[test]
+fn leader_racks_reorder_if_possible_and_win_over_leader_counts() {
+    let mut cluster = TestCluster::new("abc").with(1, &[&[1, 3], &[1, 2]]);
+    cluster.0.topics[0].leader_racks = vec!["d".into()];
+    assert_blocked(&cluster.plan(LeaderRacks), "raudal.leader.racks");
+    cluster.0.topics[0].leader_racks = vec!["c".into()];
+    assert_eq!(cluster.settle(&rules(DiskUsage, None)), MB);
+    assert_eq!(cluster.sums(|_, is_leader| is_leader.into()), [0, 0, 2]);
+}

@@ -1,0 +1,11 @@
+//! Tests of the client against scripted brokers.
+
+mod deposed_leader;
+mod fake;
+mod fake_brokers;
+mod hung_broker;
+mod logins;
+mod lost_answers;
+mod members;
+mod reassignments;
+mod silent_connection;
