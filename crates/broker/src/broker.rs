@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use rpc::transport::{Routes, TransportConfig, serve};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -310,6 +311,15 @@ impl Broker {
         &mut self,
         name: &'static str,
         task: impl Future<Output = Result<(), BrokerError>> + Send + 'static,
+    ) {
+        self.spawn_boxed(name, Box::pin(task));
+    }
+
+    /// Not generic, so that tokio's task is compiled once instead of once for each caller.
+    fn spawn_boxed(
+        &mut self,
+        name: &'static str,
+        task: BoxFuture<'static, Result<(), BrokerError>>,
     ) {
         let failure = Arc::clone(&self.failure);
         self.tasks.spawn(async move {

@@ -1,4 +1,7 @@
 //! The shared core of all roles: connections by broker, cluster metadata, and bootstrap.
+//!
+//! The futures that connect and refresh metadata are boxed. Nearly every call awaits them, so the compiler would otherwise
+//! prove `Send` for all of TLS and SASL at each call, and generate their code again in each crate.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -6,6 +9,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use futures_util::StreamExt as _;
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use net::login::log_in;
 use parking_lot::{Mutex, RwLock};
@@ -174,25 +178,30 @@ impl Client {
         Ok(stream)
     }
 
-    pub(crate) async fn over(config: Config, access: ConnectionSecurity) -> Result<Self> {
-        let bootstrap = open_bootstrap(&config, &access).await?;
-        let client = Self {
-            inner: Arc::new(Inner {
-                config,
-                access,
-                connections: Mutex::default(),
-                coordinators: Mutex::default(),
-                transaction_coordinators: Mutex::default(),
-                bootstrap: Mutex::new(Arc::new(bootstrap)),
-                cluster: RwLock::default(),
-                refreshed: Mutex::default(),
-                refreshing: Semaphore::new(1),
-                doubts: SuspectBrokers::default(),
-            }),
-        };
-        let refreshed = client.refresh(&[], false).await;
-        refreshed.map_err(|error| client.inner.access.explain(error))?;
-        Ok(client)
+    pub(crate) fn over(
+        config: Config,
+        access: ConnectionSecurity,
+    ) -> BoxFuture<'static, Result<Self>> {
+        Box::pin(async move {
+            let bootstrap = open_bootstrap(&config, &access).await?;
+            let client = Self {
+                inner: Arc::new(Inner {
+                    config,
+                    access,
+                    connections: Mutex::default(),
+                    coordinators: Mutex::default(),
+                    transaction_coordinators: Mutex::default(),
+                    bootstrap: Mutex::new(Arc::new(bootstrap)),
+                    cluster: RwLock::default(),
+                    refreshed: Mutex::default(),
+                    refreshing: Semaphore::new(1),
+                    doubts: SuspectBrokers::default(),
+                }),
+            };
+            let refreshed = client.refresh(&[], false).await;
+            refreshed.map_err(|error| client.inner.access.explain(error))?;
+            Ok(client)
+        })
     }
 
     /// The client's settings.
@@ -254,12 +263,17 @@ impl Client {
         Ok(start.elapsed())
     }
 
-    async fn open(
-        &self,
-        address: &Address,
-        expected: Option<ExpectedBroker<'_>>,
-    ) -> Result<BrokerConnection, ConnectFailure> {
-        BrokerConnection::open(address, expected, &self.inner.config, &self.inner.access).await
+    fn open<'a>(
+        &'a self,
+        address: &'a Address,
+        expected: Option<ExpectedBroker<'a>>,
+    ) -> BoxFuture<'a, Result<BrokerConnection, ConnectFailure>> {
+        Box::pin(BrokerConnection::open(
+            address,
+            expected,
+            &self.inner.config,
+            &self.inner.access,
+        ))
     }
 
     /// Marks the topic's metadata as outdated.
@@ -370,10 +384,12 @@ impl Client {
     }
 
     /// Connects to a bootstrap address again.
-    pub(crate) async fn bootstrap_again(&self) -> Result<Arc<BrokerConnection>> {
-        let found = Arc::new(open_bootstrap(&self.inner.config, &self.inner.access).await?);
-        *self.inner.bootstrap.lock() = Arc::clone(&found);
-        Ok(found)
+    pub(crate) fn bootstrap_again(&self) -> BoxFuture<'_, Result<Arc<BrokerConnection>>> {
+        Box::pin(async move {
+            let found = Arc::new(open_bootstrap(&self.inner.config, &self.inner.access).await?);
+            *self.inner.bootstrap.lock() = Arc::clone(&found);
+            Ok(found)
+        })
     }
 
     pub(crate) fn doubts(&self) -> &SuspectBrokers {

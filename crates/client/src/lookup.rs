@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use futures_util::StreamExt as _;
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use protocol::Str;
 use protocol::messages::metadata::{
@@ -94,25 +95,27 @@ impl Client {
     }
 
     /// Requests the list of brokers and these topics, and stores the response. Returns the topics with an error code.
-    pub(crate) async fn refresh(
-        &self,
-        topics: &[&str],
+    pub(crate) fn refresh<'a>(
+        &'a self,
+        topics: &'a [&'a str],
         may_create: bool,
-    ) -> Result<Vec<(String, i16)>> {
-        let permit = self.refreshing().acquire().await;
-        let _permit = permit.map_err(|_closed| Error::Closed)?;
-        if self.is_to_controllers() && topics.is_empty() {
-            return self.refresh_controllers().await.map(|()| Vec::new());
-        }
-        let lookup_result = self.request_metadata(Some(topics), may_create).await?;
-        let unknown = ErrorCode::UnknownTopicOrPartition.to_wire();
-        let gone = lookup_result
-            .refused
-            .iter()
-            .filter(|(_, code)| *code == unknown);
-        let gone: Vec<String> = gone.map(|(name, _)| name.clone()).collect();
-        self.store(lookup_result.cluster, &gone);
-        Ok(lookup_result.refused)
+    ) -> BoxFuture<'a, Result<Vec<(String, i16)>>> {
+        Box::pin(async move {
+            let permit = self.refreshing().acquire().await;
+            let _permit = permit.map_err(|_closed| Error::Closed)?;
+            if self.is_to_controllers() && topics.is_empty() {
+                return self.refresh_controllers().await.map(|()| Vec::new());
+            }
+            let lookup_result = self.request_metadata(Some(topics), may_create).await?;
+            let unknown = ErrorCode::UnknownTopicOrPartition.to_wire();
+            let gone = lookup_result
+                .refused
+                .iter()
+                .filter(|(_, code)| *code == unknown);
+            let gone: Vec<String> = gone.map(|(name, _)| name.clone()).collect();
+            self.store(lookup_result.cluster, &gone);
+            Ok(lookup_result.refused)
+        })
     }
 
     /// Requests topics by id, and stores the response. Unknown ids are left out.

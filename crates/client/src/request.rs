@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use protocol::Request;
 use tokio::time::{Instant, Sleep, timeout_at};
 use types::ErrorCode;
@@ -159,26 +160,29 @@ impl Client {
         Ok((version, response))
     }
 
-    pub(crate) async fn connection(
-        &self,
-        target: RequestTarget<'_>,
-    ) -> Result<Arc<BrokerConnection>> {
-        match target {
-            // Kafka's controllers do not forward requests to the active one.
-            RequestTarget::Any if self.is_to_controllers() => self.controller().await,
-            RequestTarget::Any => self.any_broker().await,
-            RequestTarget::Controller => self.controller().await,
-            RequestTarget::Node(id) => self.broker(id).await,
-            RequestTarget::Coordinator(group) => self.coordinator(group).await,
-            RequestTarget::Transaction(id) => {
-                self.coordinator_for_transactions(CoordinatorKeyType::Transaction, id)
-                    .await
+    /// The connection to the target, opened if there is none.
+    pub(crate) fn connection<'a>(
+        &'a self,
+        target: RequestTarget<'a>,
+    ) -> BoxFuture<'a, Result<Arc<BrokerConnection>>> {
+        Box::pin(async move {
+            match target {
+                // Kafka's controllers do not forward requests to the active one.
+                RequestTarget::Any if self.is_to_controllers() => self.controller().await,
+                RequestTarget::Any => self.any_broker().await,
+                RequestTarget::Controller => self.controller().await,
+                RequestTarget::Node(id) => self.broker(id).await,
+                RequestTarget::Coordinator(group) => self.coordinator(group).await,
+                RequestTarget::Transaction(id) => {
+                    self.coordinator_for_transactions(CoordinatorKeyType::Transaction, id)
+                        .await
+                }
+                RequestTarget::PendingOffsets(group) => {
+                    self.coordinator_for_transactions(CoordinatorKeyType::Group, group)
+                        .await
+                }
             }
-            RequestTarget::PendingOffsets(group) => {
-                self.coordinator_for_transactions(CoordinatorKeyType::Group, group)
-                    .await
-            }
-        }
+        })
     }
 }
 

@@ -33,6 +33,7 @@ mod reference;
 mod registry_site;
 mod request_user;
 mod rest;
+mod routing;
 mod scrape;
 mod server;
 mod service;

@@ -15,10 +15,10 @@ use serde::Serialize;
 use tokio::time::timeout;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::config::{AlterConfigsBody, Config, alter_configs, with_hidden_keys};
 use super::unreached_broker::UnreachedBroker;
+use crate::routing::routes;
 use crate::user_session::SnapshotFreshness;
 use crate::{ApiError, AppState, RequestUser, Result};
 

@@ -30,8 +30,8 @@ mod unreached_broker;
 use serde_json::{Value, json};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::routing::routes;
 use crate::{AppState, ErrorBody};
 
 pub use config::Config;

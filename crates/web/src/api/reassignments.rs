@@ -17,11 +17,11 @@ use serde::{Deserialize, Serialize};
 use types::TopicPartition;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::UnreachedBroker;
 use crate::changes::{carry_out, refuse_if_all_failed};
 use crate::json_body::{BODY_BYTES_MAX, at_most, read_json};
+use crate::routing::routes;
 use crate::{ApiError, AppState, RequestUser, Result};
 
 /// The most partitions in one plan, so that the plan fits into the body of the request that starts it.

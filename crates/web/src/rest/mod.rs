@@ -31,10 +31,10 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::body_budget::BodyBudget;
 use crate::records::ParsedSchemaCache;
+use crate::routing::routes;
 use crate::service::{self, RestError};
 use crate::{AppState, browser_security, reference};
 

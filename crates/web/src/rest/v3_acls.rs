@@ -17,12 +17,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::v3::{RestCluster, read_body};
 use crate::AppState;
 use crate::changes::carry_out;
 use crate::json_body::at_most;
+use crate::routing::routes;
 use crate::service::{RestError, Result};
 
 /// Of one `CreateAcls` or `DeleteAcls` request. A larger one would delay the controller's other work.

@@ -10,12 +10,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::v3::{RestCluster, TopicPathParams, read_body};
 use crate::AppState;
 use crate::changes::carry_out;
 use crate::json_body::{CONFIG_COUNT_MAX, at_most};
+use crate::routing::routes;
 use crate::service::{RestError, Result};
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {

@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 use types::{ErrorCode, TopicPartition};
 use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::v3::RestCluster;
 use crate::AppState;
 use crate::api::find_group;
+use crate::routing::routes;
 use crate::service::{RestError, Result};
 
 const GROUPS: &str = "consumer-groups";

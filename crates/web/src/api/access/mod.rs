@@ -8,8 +8,8 @@ mod users;
 use inspect::access::AccessInputError;
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::routing::routes;
 use crate::{ApiError, AppState, RequestUser, Result};
 
 /// The limit of a body that describes one principal, user or quota entity.

@@ -9,10 +9,10 @@ mod search;
 
 use axum::Extension;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::AppState;
 use crate::records::ParsedSchemaCache;
+use crate::routing::routes;
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()

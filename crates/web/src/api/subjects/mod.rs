@@ -8,8 +8,8 @@ use axum::http::StatusCode;
 use registry::RegistryRequest;
 use serde::de::DeserializeOwned;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::routing::routes;
 use crate::{ApiError, AppState, RequestUser, Result};
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
