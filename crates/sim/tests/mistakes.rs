@@ -1,18 +1,37 @@
-//! Deliberate mistakes are found, within what CI can spend; `sim --mutants --runs …` spends more.
+//! The simulator detects each deliberate mistake.
 //!
-//! `cargo xtask mutants` runs this with the mistakes in the product. Otherwise only those are there that are in what the
-//! simulator itself models.
+//! `cargo xtask mutants` runs this with the mutants of the product. Other builds have only those of the simulator's models.
+//! Any change to the code can change what a seed does, so a known seed is only the first one that the search tries.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use sim::mutant::Mutant;
 use sim::run::{RunOptions, run};
 
-/// Seeds that are tried for a mistake that its known seed no longer shows: another version of the code is
-/// another world.
-const MUTANT_SEEDS: u64 = 150;
+/// The last seed of the search for a mutant that at least one seed in a hundred detects. At that rate, the search misses
+/// with a probability of less than one in a million.
+const FREQUENT_SEEDS: u64 = 1_500;
+/// The same for one seed in three thousand.
+#[cfg(mutants)]
+const INFREQUENT_SEEDS: u64 = 45_000;
 
-/// A seed that showed the mistake.
+/// Mutants of the models that have needed more than a hundred seeds, so that a search can take too long for `make test`.
+const INFREQUENT: &[&str] = &[
+    "glue::AnswerBeforeImage",
+    "glue::BootIdStoredTooEarly",
+    "glue::FailedSyncForgotten",
+    "glue::LateLoadKept",
+    "glue::LateOffsetsOfFirstProtocol",
+    "glue::LateRecordOfFirstProtocol",
+    "glue::LogByName",
+    "glue::MarkerDeletionNotSynced",
+    "glue::NewBootIsProcessCrash",
+    "glue::ProducersNotRolledBack",
+    "glue::TopicNameTakenOver",
+    "glue::TopicNewsForgotten",
+];
+
+/// A seed that has detected the mutant.
 const KILLERS: &[(&str, u64)] = &[
     ("replication::NoMaximalIsr", 3),
     ("replication::HighWatermarkIgnoresMinIsr", 27),
@@ -161,36 +180,50 @@ const RARE: &[&str] = &[
     "transactions::LateMarkerEndsNext",
 ];
 
-/// Whether this build can make the mistake.
-fn is_built(name: &str) -> bool {
-    cfg!(mutants) || name.starts_with("glue::")
+fn is_frequent(name: &str) -> bool {
+    name.starts_with("glue::") && !INFREQUENT.contains(&name)
 }
 
-/// The seed that finds the mistake, and the promise that was broken: the known one, or another.
-fn hunt(name: &str, known: u64) -> Option<(u64, &'static str)> {
+/// A seed that violates an invariant with the mutant and none without it, and that invariant.
+fn search(name: &str, known: u64, last_seed: u64) -> Option<(u64, &'static str)> {
     let mutant = Mutant::named(name).expect("a mutant of that name");
-    let mut seeds = std::iter::once(known).chain(1..=MUTANT_SEEDS);
-    seeds.find_map(|seed| {
-        let options = RunOptions {
-            seed,
-            mutant: Some(mutant),
-            scene: mutant.scene(),
-            ..RunOptions::default()
-        };
-        Some((seed, run(&options).violation?.invariant))
-    })
+    std::iter::once(known)
+        .chain(1..=last_seed)
+        .find_map(|seed| {
+            let violation = |active| {
+                let options = RunOptions {
+                    seed,
+                    mutant: active,
+                    scene: mutant.scene(),
+                    ..RunOptions::default()
+                };
+                run(&options).violation
+            };
+            let invariant = violation(Some(mutant))?.invariant;
+            violation(None).is_none().then_some((seed, invariant))
+        })
 }
 
 #[test]
-fn mistakes_are_found() {
+fn frequent_mutants_are_detected() {
+    assert_detected(is_frequent, FREQUENT_SEEDS);
+}
+
+#[cfg(mutants)]
+#[test]
+fn infrequent_mutants_and_those_of_the_product_are_detected() {
+    assert_detected(|name| !is_frequent(name), INFREQUENT_SEEDS);
+}
+
+fn assert_detected(is_selected: fn(&str) -> bool, last_seed: u64) {
     let next = AtomicUsize::new(0);
     let work = || {
         let mut survivors = Vec::new();
         while let Some((name, known)) = KILLERS.get(next.fetch_add(1, Ordering::Relaxed)) {
-            if !is_built(name) {
+            if !is_selected(name) {
                 continue;
             }
-            match hunt(name, *known) {
+            match search(name, *known, last_seed) {
                 Some((seed, invariant)) => println!("{name}: seed {seed}: {invariant}"),
                 None => survivors.push(*name),
             }

@@ -45,7 +45,15 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
     );
     match arguments {
         // With the features of all crates together, as `make test` builds them: the dependencies are there.
-        [] => cargo.args(["test", "--locked", "--workspace", "--test", "mistakes"]),
+        [] => cargo.args([
+            "test",
+            "--locked",
+            "--workspace",
+            "--test",
+            "mistakes",
+            "--",
+            "--nocapture",
+        ]),
         _ => cargo
             .args(["run", "--locked", "--package", "sim", "--"])
             .args(arguments),
