@@ -5,6 +5,7 @@
 mod arrows;
 mod cycles;
 mod files;
+mod hidden_tests;
 mod links;
 mod log_lines;
 mod repo;
@@ -25,6 +26,7 @@ pub(crate) fn run() -> Result<()> {
         cycles::check(&repo)?,
         seams::check(&repo)?,
         files::check(&repo)?,
+        hidden_tests::check(&repo)?,
         links::check(&repo)?,
         log_lines::check(&repo)?,
         mutants::check(&repo.root),
