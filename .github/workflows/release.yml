@@ -23,7 +23,7 @@ jobs:
       - run: sudo apt-get install -y -qq rpm
       - run: make packages
       - name: Run real clients against the release build
-        run: tests/interop/run --binary target/x86_64-unknown-linux-gnu/release/raudal
+        run: tests/interop/run --binary target/x86_64-unknown-linux-gnu/dist/raudal
       - uses: actions/upload-artifact@v4
         with:
           name: packages
@@ -40,7 +40,7 @@ jobs:
       - name: Build the image
         run: |
           version=${GITHUB_REF_NAME#v}
-          docker build --tag "raudal:$version" --file deploy/container/Containerfile .
+          docker build --build-arg PROFILE=dist --tag "raudal:$version" --file deploy/container/Containerfile .
           docker save --output "raudal-$version-image.tar" "raudal:$version"
       - uses: actions/upload-artifact@v4
         with:
