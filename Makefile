@@ -19,14 +19,17 @@ PACKAGES ?=
 SEED ?= 1
 FROM ?=
 FILTER ?=
-# For tests: two for each processor, see .config/nextest.toml.
-PLACES ?= $(shell expr 2 '*' $$(getconf _NPROCESSORS_ONLN))
+# Eight test slots for each processor; .config/nextest.toml says how many a test takes.
+SLOTS ?= $(shell expr 8 '*' $$(getconf _NPROCESSORS_ONLN))
 
 # `cargo xtask` with the features of the whole workspace, which --examples selects, so that it shares the tests' dependencies.
 XTASK = $(CARGO) build --quiet --locked --workspace --bin xtask --examples && "$${CARGO_TARGET_DIR:-target}/debug/xtask"
 
-# Incremental caches take more disk space than everything else in target/, and slow the first build down.
-export CARGO_INCREMENTAL ?= 0
+# nextest builds the whole workspace first, so the server is up to date. Naming it lets you edit its source during a run.
+NEXTEST = RAUDAL_BIN="$${RAUDAL_BIN:-$$(realpath -m "$${CARGO_TARGET_DIR:-target}/debug/raudal")}" \
+	PATH="$$(tests/tools cargo-nextest):$$PATH" $(CARGO) nextest
+# KAFKA_LIBS enables the tests that have `#[ignore]`. A test that lacks something else has the reason in brackets before its name.
+TESTS = --locked --workspace $(if $(KAFKA_LIBS),--run-ignored all -E 'not test(/^\[/)')
 
 .PHONY: help
 help: ## list the targets
@@ -53,7 +56,7 @@ quick: setup ## build raudal and kcli in minutes, to try them out: target/quick
 	$(CARGO) build --profile quick --locked -p raudal -p kcli
 
 .PHONY: build
-build: setup ## build raudal and kcli as fast as they get, which takes three times as long: target/release
+build: setup ## build raudal and kcli for production, which takes twice as long as `make quick`: target/release
 	$(CARGO) build --release --locked -p raudal -p kcli
 
 .PHONY: packages
@@ -61,14 +64,27 @@ packages: setup ## tarballs, .deb, .rpm and debug files in target/packages (PACK
 	deploy/packages/build $(PACKAGES)
 
 .PHONY: test
-test: setup ## all tests of the workspace; those that need Kafka's jars use KAFKA_LIBS
-	PATH="$$(tests/tools cargo-nextest):$$PATH" $(CARGO) nextest run --locked --workspace --test-threads $(PLACES)
+test: setup ## all tests, or those whose names contain FILTER; those that need Kafka's jars use KAFKA_LIBS
+	$(NEXTEST) run $(TESTS) --test-threads $(SLOTS) $(FILTER)
+ifeq ($(FILTER),)
 	$(CARGO) test --quiet --locked --workspace --doc
+endif
+
+.PHONY: test-list
+test-list:
+	@$(NEXTEST) list $(TESTS) --message-format json
+
+.PHONY: scenarios
+scenarios: setup ## the fault scenarios, including those that take too long for `make test`; full disks need root
+	tests/interop/run --install
+	CHAOS_ALL=1 KAFKA_LIBS=$$(tests/tools kafka-libs) \
+		$(NEXTEST) run --locked --workspace -E 'binary(scenarios) - test(the_balancer)' $(FILTER)
 
 .PHONY: controls
 controls: setup ## the tests that only Apache Kafka takes part in: they show that a scenario or a lesson expects the right thing
-	KAFKA_LIBS=$$(tests/tools kafka-libs) PATH="$$(tests/tools cargo-nextest):$$PATH" \
-		$(CARGO) nextest run --locked --workspace --ignore-default-filter -E 'not default()'
+	tests/interop/run --install
+	CHAOS_ALL=1 KAFKA_LIBS=$$(tests/tools kafka-libs) \
+		$(NEXTEST) run --locked --workspace --ignore-default-filter -E 'not default()'
 
 .PHONY: sim
 sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery, --shares, --tiering, --balance or --whatif; crates/sim)
@@ -86,10 +102,13 @@ style: setup ## rustfmt, and the linters for shell, Python and GitHub workflows 
 	$(CARGO) fmt --all --check
 	tests/lint
 
-.PHONY: lints
-lints: setup ## clippy, generated code and tidy; also checks the fuzz targets and oracles, which are outside the workspace
+.PHONY: tidy
+tidy: setup ## generated code, and the repository's own rules
 	$(XTASK) codegen --check
 	$(XTASK) tidy
+
+.PHONY: lints
+lints: tidy ## tidy and clippy; also checks the fuzz targets and oracles, which are outside the workspace
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 	$(CARGO) check --quiet --manifest-path fuzz/Cargo.toml --target-dir target
 	$(CARGO) clippy --quiet --manifest-path tests/oracles/Cargo.toml --target-dir target -- -D warnings
@@ -164,15 +183,20 @@ chaos: quick ## random faults by seed against a cluster of processes (DURATION=s
 	RAUDAL_BIN=target/quick/raudal target/quick/chaos
 
 .PHONY: upgrade
-upgrade: setup ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again (FROM=0.1.0: no rollback)
+upgrade: setup ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again (FROM=0.2.0: from that version)
 	RAUDAL_FORMER=$$(tests/former $(FROM)); export RAUDAL_FORMER; \
-	PATH="$$(tests/tools cargo-nextest):$$PATH" $(CARGO) nextest run --locked --workspace --no-capture raudal::a_cluster_is_upgraded
+	$(NEXTEST) run --locked --workspace --no-capture raudal::a_cluster_is_upgraded
+
+.PHONY: buckets
+buckets: setup ## the bucket client against emulators of S3, GCS and Azure (needs micromamba, Node.js and network namespaces)
+	SEAWEEDFS=$$(tests/tools seaweedfs); AZURITE=$$(tests/tools azurite); export SEAWEEDFS AZURITE; \
+	$(NEXTEST) run --locked --workspace -E 'package(bucket)'
 
 .PHONY: tiered
 tiered: setup ## tiered storage against SeaweedFS: kills, cuts, a replaced disk and a restore (needs micromamba and network namespaces)
 	SEAWEEDFS=$$(tests/tools seaweedfs); KAFKA_LIBS=$$(tests/tools kafka-libs); PATH="$$(tests/tools cargo-nextest):$$PATH"; \
 	export SEAWEEDFS KAFKA_LIBS; \
-	$(CARGO) nextest run --locked --workspace -E 'package(bucket)'; \
+	$(CARGO) nextest run --locked --workspace --no-run; \
 	CHAOS_ALL=1 tests/buckets/run s3 $(CARGO) nextest run --frozen --workspace --no-capture -E 'binary(scenarios) & test(tiered)'
 
 .PHONY: balancer

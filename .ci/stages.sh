@@ -1,13 +1,15 @@
 # What .ci/run and .ci/nightly share. A stage is a function named stage_NAME, and the script lists them in `stages`.
-# However the script ends, it prints a table with the minutes and the result of each stage, and after it what a
+# However the script ends, it prints a table with the minutes, budget and result of each stage, and after it what a
 # stage has written to "$scratch/epilogue". A truncated log keeps these last lines.
 # shellcheck shell=bash
 
 mkdir -p .work
-# As in the Makefile, so that direct calls of cargo share their builds with those of make.
+# Nothing is compiled twice here, so incremental caches would only cost time.
 export CARGO_INCREMENTAL=0
 
 declare -A background
+# The minutes that a stage, or "total", should take on two cores. Machines differ, so more is reported but does not fail.
+declare -A budgets
 results=()
 failures=0
 scratch=
@@ -81,7 +83,11 @@ record() { # LABEL STARTED STATUS
   results+=("$(row "$1" $((SECONDS - $2)) "$result")")
 }
 
-row() { printf '%-24s %4d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "$3"; } # LABEL SECONDS RESULT
+row() { # LABEL SECONDS RESULT
+  local budget=${budgets[${1%% *}]:-} result=$3
+  [ -z "$budget" ] || [ "$2" -le $((budget * 60)) ] || result+=", OVER BUDGET"
+  printf '%-24s %4d:%02d  %6s  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "${budget:--}" "$result"
+}
 
 finish() {
   local status=$? group result=passed
@@ -90,7 +96,7 @@ finish() {
   [ "${#running[@]}" = 0 ] || record "${running[@]}" 1
   [ "$failures" = 0 ] || status=1
   [ "$status" = 0 ] || result=FAILED
-  printf '\n%-24s %7s  %s\n' stage minutes result
+  printf '\n%-24s %7s  %6s  %s\n' stage minutes budget result
   printf '%s\n' "${results[@]}" "$(row total "$SECONDS" "$result")"
   [ ! -s "$scratch/epilogue" ] || printf '\n%s\n' "$(cat "$scratch/epilogue")"
   rm -rf "$scratch"
