@@ -36,7 +36,10 @@ impl DiskFile for FaultFile {
     fn write_at(&self, parts: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
         let short = self.disk.before(DiskOperation::Write)?;
         let position = index(position)?;
-        let mut bytes: Vec<u8> = parts.iter().flat_map(|part| part.iter().copied()).collect();
+        let mut bytes = Vec::new();
+        for part in parts {
+            bytes.extend_from_slice(part);
+        }
         bytes.truncate(short.unwrap_or(usize::MAX));
         let mut file = self.contents.lock();
         let growth = (position + bytes.len()).saturating_sub(file.blocks_end());
