@@ -19,15 +19,8 @@ pub(super) struct Package {
     pub(super) dir: String,
     /// Names of what it needs to run, ours and others'; build and dev dependencies are left out.
     pub(super) dependencies: Vec<String>,
-    pub(super) targets: Vec<CargoTarget>,
-}
-
-/// A library or a program of a package.
-pub(super) struct CargoTarget {
-    /// What the paths of its source files start with, for example `crates/storage/src/`.
-    pub(super) source_prefix: String,
-    pub(super) skips_tests: bool,
-    pub(super) skips_doctests: bool,
+    /// The root source files of the targets whose tests cargo does not build.
+    pub(super) untested_roots: Vec<String>,
 }
 
 impl Repo {
@@ -95,32 +88,21 @@ impl Package {
             .filter(|dependency| dependency["kind"].is_null())
             .map(|dependency| text(&dependency["name"]).map(str::to_owned))
             .collect::<Result<_>>()?;
-        let targets = package["targets"]
+        let untested_roots = package["targets"]
             .as_array()
             .context("a package has a list of targets")?
             .iter()
-            .filter(|target| matches!(target["kind"][0].as_str(), Some("lib" | "bin")))
-            .map(|target| CargoTarget::read(target, root))
+            .filter(|target| target["test"] == false)
+            .map(|target| {
+                let file = Path::new(text(&target["src_path"])?);
+                Ok(file.strip_prefix(root)?.display().to_string())
+            })
             .collect::<Result<_>>()?;
         Ok(Self {
             name: text(&package["name"])?.to_owned(),
             dir: dir.display().to_string(),
             dependencies,
-            targets,
-        })
-    }
-}
-
-impl CargoTarget {
-    fn read(target: &serde_json::Value, root: &Path) -> Result<Self> {
-        let file = Path::new(text(&target["src_path"])?)
-            .strip_prefix(root)?
-            .to_string_lossy();
-        let prefix = file.trim_end_matches("lib.rs").trim_end_matches("main.rs");
-        Ok(Self {
-            source_prefix: prefix.to_owned(),
-            skips_tests: target["test"] == false,
-            skips_doctests: target["kind"][0] == "lib" && target["doctest"] == false,
+            untested_roots,
         })
     }
 }
