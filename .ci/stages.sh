@@ -103,7 +103,5 @@ finish() {
   exit "$status"
 }
 
-# Prints the path of a released server, or nothing if this clone lacks the history to build it.
-former_release() { # [VERSION]
-  nice tests/former "$@" || [ $? = 3 ]
-}
+# With the features of the whole workspace, which --examples selects, a program shares the tests' dependencies.
+build_like_tests() { cargo build --locked --workspace --examples "$@"; }

@@ -15,12 +15,10 @@ concurrency:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade test builds the latest release from the history.
-          fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run
