@@ -4,9 +4,11 @@
 use std::collections::BTreeSet;
 
 use super::listen::{ADVERTISED, CONTROLLER_NAMES, LISTENERS, PROTOCOLS};
+use super::listeners::ListenerProtocol;
 use super::missing_quorum::sign_of_several_brokers;
 use super::quorum::{BOOTSTRAP, VOTERS};
 use super::roles::ROLES;
+use crate::listener_prefix::protocol_entry;
 use crate::problem::StartupWarning;
 use crate::properties::Properties;
 use crate::value::items;
@@ -41,6 +43,7 @@ pub(super) fn remove(properties: &mut Properties) -> Vec<StartupWarning> {
     for key in LISTS {
         warnings.extend(remove_superfluous_entries(properties, key));
     }
+    warnings.extend(remove_overridden_protocols(properties));
     if ignores_zookeeper(properties) {
         let keys = properties.iter().map(|(key, _)| key.to_owned());
         let keys: Vec<String> = keys.filter(|key| key.starts_with("zookeeper.")).collect();
@@ -73,6 +76,8 @@ fn remove_superfluous_entries(properties: &mut Properties, key: &str) -> Option<
     if key != BOOTSTRAP {
         let mut seen = BTreeSet::new();
         entries.retain(|entry| seen.insert(*entry));
+    } else if entries.len() == 1 {
+        return None;
     }
     if entries.len() == count {
         return None;
@@ -81,6 +86,37 @@ fn remove_superfluous_entries(properties: &mut Properties, key: &str) -> Option<
     let message = format!("a trailing comma or a repeated entry is ignored; using {list}");
     properties.rewrite(key, list);
     Some(StartupWarning::new(key, message))
+}
+
+/// As in Kafka, a listener's later entry in the protocol map overrides an earlier one, but it never removes TLS or SASL.
+fn remove_overridden_protocols(properties: &mut Properties) -> Option<StartupWarning> {
+    let text = properties.get(PROTOCOLS)?;
+    let mut kept: Vec<(&str, ListenerProtocol)> = Vec::new();
+    for item in items(text) {
+        let (name, protocol) = protocol_entry(item)?;
+        let later = ListenerProtocol::parse(protocol)?;
+        match kept
+            .iter_mut()
+            .find(|(other, _)| other.eq_ignore_ascii_case(name))
+        {
+            Some((_, earlier)) => {
+                if later.has_tls() >= earlier.has_tls() && later.has_sasl() >= earlier.has_sasl() {
+                    *earlier = later;
+                }
+            }
+            None => kept.push((name, later)),
+        }
+    }
+    if kept.len() == items(text).count() {
+        return None;
+    }
+    let entries = kept
+        .iter()
+        .map(|(name, protocol)| format!("{name}:{protocol}"));
+    let map = entries.collect::<Vec<_>>().join(",");
+    let message = format!("a listener has several entries; using {map}");
+    properties.rewrite(PROTOCOLS, map);
+    Some(StartupWarning::new(PROTOCOLS, message))
 }
 
 /// Without `process.roles`, Kafka 3 runs in ZooKeeper mode and ignores the quorum keys.

@@ -24,7 +24,7 @@ pub(super) fn read(
 ) -> Result<NodeListeners, StartupProblem> {
     let text: Vec<String> = reader.read(LISTENERS);
     let text = text.join(",");
-    let names = Names::read(reader, warnings)?;
+    let names = Names::read(reader)?;
     let all = read_listeners(&text, &names)?;
     check_ports(&text, &all)?;
     let (mut controller, broker): (Vec<_>, Vec<_>) = all
@@ -57,10 +57,7 @@ struct Names {
 }
 
 impl Names {
-    fn read(
-        reader: &BrokerConfigReader<'_>,
-        warnings: &mut Vec<StartupWarning>,
-    ) -> Result<Self, StartupProblem> {
+    fn read(reader: &BrokerConfigReader<'_>) -> Result<Self, StartupProblem> {
         let controller: Vec<String> = reader.read(CONTROLLER_NAMES);
         let text: String = reader.read::<Option<String>>(PROTOCOLS).unwrap_or_default();
         let mut protocols = Vec::new();
@@ -68,24 +65,14 @@ impl Names {
             let pair = protocol_entry(item).and_then(|(name, protocol)| {
                 Some((name.to_uppercase(), ListenerProtocol::parse(protocol)?))
             });
-            let (name, protocol) = pair.ok_or_else(|| {
+            protocols.push(pair.ok_or_else(|| {
                 StartupProblem::new(
                     PROTOCOLS,
                     Some(&text),
                     format!("{item:?} is not a listener name with its security protocol"),
                     "write it as NAME:PLAINTEXT, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
                 )
-            })?;
-            // Kafka uses the last entry. Doing so would change a listener's protocol during an upgrade of Raudal.
-            if let Some((_, first)) = protocols.iter().find(|(other, _)| *other == name) {
-                let message = format!(
-                    "{item} is ignored: listener {name} uses {first} from its first entry, whereas \
-                     Kafka uses the last; keep only one entry"
-                );
-                warnings.push(StartupWarning::new(PROTOCOLS, message));
-            } else {
-                protocols.push((name, protocol));
-            }
+            })?);
         }
         Ok(Self {
             controller: controller.iter().map(|name| name.to_uppercase()).collect(),

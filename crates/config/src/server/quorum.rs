@@ -107,6 +107,10 @@ fn read_servers(text: &str) -> Result<Vec<HostAndPort>, StartupProblem> {
         let remedy = "write it as host:port,host:port";
         StartupProblem::new(BOOTSTRAP, Some(text), reason, remedy)
     };
+    // With its own address as the only entry, each controller would create a cluster of its own.
+    if items(text).count() == 1 && (text.starts_with(':') || text.contains("://:")) {
+        return Err(wrong(text));
+    }
     let read = |item| read_endpoint(item).ok_or_else(|| wrong(item));
     items(text).map(read).collect()
 }

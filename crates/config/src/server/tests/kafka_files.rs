@@ -75,11 +75,6 @@ fn a_setting_without_effect_gets_a_warning_and_changes_nothing() {
         ("", map, "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT, ,"),
         (
             "",
-            map,
-            "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,CONTROLLER:SSL",
-        ),
-        (
-            "",
             "controller.quorum.voters",
             "1@localhost:9093, 1@localhost:9093,",
         ),
@@ -112,6 +107,27 @@ fn an_untidy_quorum_list_does_not_make_a_node_the_only_voter() {
     assert!(build(&format!("{COMBINED}controller.quorum.voters=,")).is_err());
     let servers = "controller.quorum.bootstrap.servers=localhost:9093,localhost:9093";
     assert!(!changed(&format!("controller.quorum.voters=\n{servers}")).is_sole_voter());
+    // These are what a template gives when a variable is unset.
+    for servers in [":9093", "CONTROLLER://:9093", "localhost:9093,"] {
+        let lines =
+            format!("controller.quorum.voters=\ncontroller.quorum.bootstrap.servers={servers}");
+        let error = complaint(&format!("{COMBINED}{lines}"));
+        assert!(
+            error.contains("controller.quorum.bootstrap.servers"),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn a_listener_that_is_mapped_twice_keeps_its_protection() {
+    let key = "listener.security.protocol.map";
+    for map in ["OUT:SSL,OUT:PLAINTEXT", "OUT : PLAINTEXT,out:ssl"] {
+        let config = config(&format!("listeners=OUT://a:1\n{key}={map}"));
+        assert_eq!(config.listeners.broker[0].protocol, ListenerProtocol::Ssl);
+        assert!(tls::is_used(&config.properties));
+        assert!(warned_keys(&config).contains(&key));
+    }
 }
 
 #[test]

@@ -56,6 +56,7 @@ const CHANGES: &[&str] = &[
     "controller.quorum.voters=1@a:9093,1@b:9093",
     "controller.quorum.voters=1@a:9093,-2@b:9093",
     "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=CONTROLLER://a:9093,:9094",
+    "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=:9093",
     "log.dirs=/a,/b",
     "log.dirs=/a,/a/",
     "log.cleanup.policy=compact,delete",
