@@ -19,6 +19,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
+      - uses: mamba-org/setup-micromamba@v2
       - name: Install the toolchain for fuzzing, and the keys for bootstrapping Debian
         run: |
           rustup toolchain install nightly --profile minimal
