@@ -215,6 +215,7 @@ fn infrequent_mutants_and_those_of_the_product_are_detected() {
     assert_detected(|name| !is_frequent(name), INFREQUENT_SEEDS);
 }
 
+#[expect(clippy::print_stdout, reason = "shows the seeds to record")]
 fn assert_detected(is_selected: fn(&str) -> bool, last_seed: u64) {
     let next = AtomicUsize::new(0);
     let work = || {
