@@ -22,5 +22,3 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run
-        env:
-          CHROMIUM: /usr/bin/google-chrome

@@ -29,6 +29,7 @@ jobs:
         run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/nightly
         env:
           ADVISORIES: "1"
+          CHROMIUM: /usr/bin/google-chrome
           CONFORMANCE: ${{ vars.CONFORMANCE }}
       - name: Keep the inputs that crashed a fuzz target
         if: failure()
