@@ -77,14 +77,14 @@ test-list:
 .PHONY: scenarios
 scenarios: setup ## the fault scenarios, including those that take too long for `make test`; full disks need root
 	tests/interop/run --install
-	CHAOS_ALL=1 KAFKA_LIBS=$$(tests/tools kafka-libs) \
-		$(NEXTEST) run --locked --workspace -E 'binary(scenarios) - test(the_balancer)' $(FILTER)
+	KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; \
+	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace -E 'binary(scenarios) - test(the_balancer)' $(FILTER)
 
 .PHONY: controls
 controls: setup ## the tests that only Apache Kafka takes part in: they show that a scenario or a lesson expects the right thing
 	tests/interop/run --install
-	CHAOS_ALL=1 KAFKA_LIBS=$$(tests/tools kafka-libs) \
-		$(NEXTEST) run --locked --workspace --ignore-default-filter -E 'not default()'
+	KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; \
+	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace --ignore-default-filter -E 'not default()'
 
 .PHONY: sim
 sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery, --shares, --tiering, --balance or --whatif; crates/sim)
