@@ -56,7 +56,7 @@ quick: setup ## build raudal and kcli in minutes, to try them out: target/quick
 	$(CARGO) build --profile quick --locked -p raudal -p kcli
 
 .PHONY: build
-build: setup ## build raudal and kcli for production, which takes several times as long as `make quick`: target/release
+build: setup ## build raudal and kcli for production, which takes about twice as long as `make quick`: target/release
 	$(CARGO) build --release --locked -p raudal -p kcli
 
 .PHONY: packages
