@@ -26,6 +26,14 @@ groups:
     annotations:
       summary: "Broker {{ $labels.broker }} is fenced."
       runbook_url: "docs/monitoring.md#raudalbrokerfenced"
+  - alert: RaudalBrokerDemoted
+    expr: "max by (job, broker, cause) (raudal_broker_demoted{job=~\"raudal.*\"} == 1)"
+    for: "0m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "Broker {{ $labels.broker }} is demoted (cause: {{ $labels.cause }})."
+      runbook_url: "docs/monitoring.md#raudalbrokerdemoted"
   - alert: RaudalNoActiveController
     expr: "count by (job) (up{job=~\"raudal.*\"}) unless sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job=~\"raudal.*\"}) > 0"
     for: "1m"

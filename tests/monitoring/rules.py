@@ -24,6 +24,10 @@ CASES = {
     "NodeDown": (5, {"up": (0, "1x4 0")}),
     "NotScraped": (10, {"up": ("_x10", 0)}),
     "BrokerFenced": (5, {CONTROLLER + 'brokerregistrationstate{broker="2"}': (10, "10x3 30x2")}),
+    "BrokerDemoted": (
+        1,
+        {'raudal_broker_demoted{broker="2",cause="network"}': (1, "1 stale"), "raudal_broker_demoted@2": (0, 0)},
+    ),
     "NoActiveController": (5, {"up": (0, 1), ACTIVE: ("_x5", 0), ACTIVE + "@2": ("_x5", 1)}),
     "SeveralActiveControllers": (5, {ACTIVE: (1, 1), ACTIVE + "@2": (1, 0)}),
     "QuorumWithoutMargin": (

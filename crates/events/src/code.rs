@@ -52,10 +52,12 @@ macro_rules! codes {
 codes! {
     AclCreated "aclCreated" Info true "An ACL was added.";
     AclDeleted "aclDeleted" Info true "An ACL was removed.";
+    BrokerDemoted "brokerDemoted" Error false "The controller demoted a sick broker.";
     BrokerFenced "brokerFenced" Error false "A broker was fenced without a controlled shutdown.";
     BrokerInSync "brokerInSync" Info false "All replicas of a broker are in sync again.";
     BrokerLost "brokerLost" Warning false "The controller lost contact with a broker and later fenced it.";
     BrokerRegistered "brokerRegistered" Info true "A broker started and registered with the controller.";
+    BrokerReinstated "brokerReinstated" Info false "The demotion of a broker has ended.";
     BrokerStopped "brokerStopped" Info false "A broker completed a controlled shutdown.";
     BrokerStopping "brokerStopping" Info false "A broker began a controlled shutdown.";
     BrokerUnfenced "brokerUnfenced" Info false "A broker was unfenced and is in service.";

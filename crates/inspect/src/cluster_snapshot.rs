@@ -9,9 +9,10 @@ use client::admin::{ClusterDescription, LogDir, QuorumDescription};
 use client::metadata::{Cluster, Partition, Topic};
 use client::{Admin, Error};
 use config::server::{QuorumVoters, VoterMismatch};
-use futures_util::future::{join, join_all, join3};
+use futures_util::future::{join, join_all, join3, join4};
 use types::{ErrorCode, NodeId, TopicPartition};
 
+use crate::broker_conditions::{self, BrokerCondition};
 use crate::controllers::{self, QueryFailure, SilentBrokers};
 use crate::data_loss::{self, ClusterDataLoss};
 use crate::remote::ClusterRemoteStatus;
@@ -44,6 +45,8 @@ pub struct ClusterSnapshot {
     pub quorum_configs: BTreeMap<i32, QuorumVoters>,
     /// The state of tiered storage by live broker. Empty for Apache Kafka.
     pub remote: ClusterRemoteStatus,
+    /// The reports of the brokers that responded, including fenced ones. Empty for Apache Kafka.
+    pub conditions: BTreeMap<i32, BrokerCondition>,
     /// Whether the user may not describe all topics, and the logs of some broker are unknown. That broker may then have
     /// topics that appear nowhere in this snapshot.
     pub has_unchecked_topics: bool,
@@ -85,13 +88,15 @@ impl ClusterSnapshot {
                     ClusterDataLoss::default(),
                     BTreeMap::new(),
                     ClusterRemoteStatus::default(),
+                    BTreeMap::new(),
                 );
             }
             let data_loss = data_loss::data_loss(admin, &cluster, &topics, within);
-            join3(
+            join4(
                 data_loss,
                 quorum_configs::of_brokers(admin, &cluster, within),
                 ClusterRemoteStatus::take(admin, &cluster, within),
+                broker_conditions::of_brokers(admin, &cluster, within),
             )
             .await
         };
@@ -100,7 +105,7 @@ impl ClusterSnapshot {
             log_dirs(admin, &cluster, within),
             Box::pin(of_raudal),
         );
-        let ((min_isrs, log_dirs, (data_loss, quorum_configs, remote)), (adding, quorum)) =
+        let ((min_isrs, log_dirs, (data_loss, quorum_configs, remote, conditions)), (adding, quorum)) =
             join(of_brokers, of_controllers).await;
         let is_undecided = match &quorum {
             None => false,
@@ -120,6 +125,7 @@ impl ClusterSnapshot {
             data_loss,
             quorum_configs,
             remote,
+            conditions,
             has_unchecked_topics,
         };
         if is_undecided {

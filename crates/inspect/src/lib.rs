@@ -5,6 +5,7 @@
 pub mod access;
 pub mod audit;
 pub mod balancer;
+mod broker_conditions;
 pub mod brokers;
 pub mod bytes_text;
 mod cluster_snapshot;
@@ -35,6 +36,7 @@ pub mod timeline;
 pub mod topics;
 pub mod transactions;
 
+pub use broker_conditions::BrokerCondition;
 pub use cluster_snapshot::ClusterSnapshot;
 pub use controllers::QueryFailure;
 pub use health::ClusterHealth;

@@ -11,7 +11,7 @@ use crate::controllers::{LOSS, REMEDY};
 use crate::data_loss::ReplicaDataLoss;
 use crate::partition_faults::{self, PartitionFault, PartitionFaultKind};
 use crate::topics::is_internal;
-use crate::{ClusterSnapshot, brokers, remote};
+use crate::{ClusterSnapshot, broker_conditions, brokers, remote};
 
 /// A voter that has fetched nothing for this long does not keep up.
 const VOTER_LAG_MS: i64 = 10_000;
@@ -156,6 +156,7 @@ fn of_partitions(faults: &[PartitionFault<'_>]) -> HealthReason {
 /// The reasons that concern the quorum, brokers and disks: causes before their consequences.
 fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     let mut reasons = quorum(snapshot, now_ms);
+    reasons.extend(broker_conditions::demoted(snapshot));
     let fenced = snapshot.fenced().into_iter();
     reasons.extend(fenced.map(|id| {
         HealthReason::new("brokerFenced", format!("broker {id} is fenced")).blames([id])
@@ -177,6 +178,8 @@ fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
         };
         reasons.push(HealthReason::new(code, format!("broker {id}: {path} is {why}")).blames([id]));
     }
+    let full_disks = broker_conditions::full_disks(snapshot, &reasons);
+    reasons.extend(full_disks);
     reasons.extend(incomplete(&snapshot.data_loss.missing));
     reasons.extend(remote::unknown(snapshot));
     reasons.extend(snapshot.remote.repairing());

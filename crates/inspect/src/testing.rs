@@ -60,6 +60,7 @@ pub(crate) fn snapshot(fenced: &[i32], topics: Vec<Topic>) -> ClusterSnapshot {
         data_loss: ClusterDataLoss::default(),
         quorum_configs: BTreeMap::new(),
         remote: crate::remote::ClusterRemoteStatus::default(),
+        conditions: BTreeMap::new(),
         has_unchecked_topics: false,
     }
 }

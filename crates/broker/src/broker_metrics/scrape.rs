@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::MetadataImage;
 use metrics::names::{limits, replicas as replica_names, requests, traffic};
 use metrics::{
     LabelSet, MetricsPage, MetricsSource, SampleSubject, SampleWindow, ScrapePreparation,
@@ -78,6 +79,17 @@ impl BrokerMetricsExporter {
     }
 }
 
+/// Every broker exports the demotion, because the one that exports the cluster-wide metrics may be the sick one. A broker
+/// without a lease names nobody, because its metadata may be stale.
+fn write_demoted(state: &BrokerState, page: &mut MetricsPage<'_>, image: &MetadataImage) {
+    let has_lease = state.lease.is_valid(&*state.clock, &state.metadata_cache);
+    let mut samples = page.family(&replica_names::DEMOTED);
+    match image.demoted().filter(|_| has_lease) {
+        Some((broker, cause)) => samples.add(&[broker.0.into(), cause.code().into()], true),
+        None => samples.add(&[], false),
+    }
+}
+
 /// How long a request thread has worked, on average.
 fn busy_time(runtimes: &[Handle]) -> Duration {
     let times = runtimes
@@ -99,6 +111,7 @@ impl MetricsSource for BrokerMetricsExporter {
         let partitions_max = limit(state.config.metrics.partitions_max);
         self.write_service(page);
         page.one(&replica_names::METADATA_OFFSET, image.offset());
+        write_demoted(state, page, &image);
 
         let tells_of_cluster = cluster::is_exported_here(state, &image);
         let census = ReplicaMetricsScan::take(state, &image, tells_of_cluster);

@@ -39,6 +39,32 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, derived_events: &
             }
         }
     }
+    if !decision.delta.brokers.is_empty() {
+        demotion(decision, derived_events);
+    }
+}
+
+/// Compares images instead of the registrations of one process, because a demotion survives a restart.
+fn demotion(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
+    let (before, after) = (decision.before.demoted(), decision.after.demoted());
+    if before == after {
+        return;
+    }
+    if let Some((id, cause)) = before
+        && let Some(broker) = decision.after.broker(id)
+        && broker.demotion.is_none()
+    {
+        derived_events.add(EventCode::BrokerReinstated, EventSubject::Broker(id.0), || {
+            let details = json!({ "broker": id.0, "cause": cause.code() });
+            (format!("broker {id} is no longer demoted"), details)
+        });
+    }
+    if let Some((id, cause)) = after {
+        derived_events.add(EventCode::BrokerDemoted, EventSubject::Broker(id.0), || {
+            let details = json!({ "broker": id.0, "cause": cause.code() });
+            (format!("broker {id} is demoted: {cause}"), details)
+        });
+    }
 }
 
 fn controller(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {

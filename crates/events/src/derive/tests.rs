@@ -79,6 +79,26 @@ fn a_failover_is_told_from_the_loss_until_all_is_in_sync() {
 }
 
 #[test]
+fn a_demotion_and_its_end_are_events_that_name_the_broker_and_the_cause() {
+    let mut log = Log::of_three();
+    for (demotion, code) in [
+        (v1::Demotion::SlowDisk, "brokerDemoted"),
+        (v1::Demotion::None, "brokerReinstated"),
+    ] {
+        let change = v1::BrokerChange {
+            broker_id: 2,
+            demotion: Some(demotion.into()),
+            ..v1::BrokerChange::default()
+        };
+        let derived = events(&log.decide("", vec![change.into()]));
+        assert_eq!(derived.len(), 1);
+        assert_eq!(derived[0].code, code);
+        assert_eq!(derived[0].details["broker"], 2);
+        assert_eq!(derived[0].details["cause"], "slowDisk");
+    }
+}
+
+#[test]
 fn an_election_from_outside_the_isr_is_an_error() {
     let mut log = Log::of_three();
     log.decide("", topic(1, "t", 1));

@@ -1,4 +1,4 @@
-//! The subject `about`: what the console shows of a broker beside the metadata.
+//! The subject `about`: what the console and `kcli` show of a broker beside the metadata.
 
 use config::server::{ListenerConfig, ServerConfig};
 use security::acl::{CLUSTER, Operation, ResourceKind};
@@ -16,7 +16,28 @@ pub(super) fn answer(asking: &Asking) -> Value {
         "version": env!("CARGO_PKG_VERSION"),
         "isDraining": may_know.then(|| state.image().is_draining(state.node_id())),
         "consoles": consoles(&state.config),
+        "condition": condition(asking),
     })
+}
+
+/// The input of health checks. It needs the same permission as `DescribeLogDirs`.
+fn condition(asking: &Asking) -> Option<Value> {
+    let may_describe = asking
+        .with_guard(|guard| guard.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER));
+    if !may_describe {
+        return None;
+    }
+    let state = &asking.state;
+    let image = state.image();
+    let demoted = image
+        .demoted()
+        .map(|(broker, cause)| json!({ "broker": broker.0, "reason": cause.to_string() }));
+    Some(json!({
+        "wallMs": state.clock.wall_ms(),
+        "isDiskFull": state.disk_space.is_full(),
+        "metadataOffset": image.offset(),
+        "demoted": demoted,
+    }))
 }
 
 /// Without `http.listeners` the port may be that of another node on the machine.

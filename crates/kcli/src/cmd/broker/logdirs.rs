@@ -1,8 +1,13 @@
 //! `kcli broker logdirs`.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use clap::Args;
 use clap_complete::ArgValueCompleter;
+use client::Admin;
 use client::admin::{LogDir, ReplicaSize};
+use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use crate::complete;
@@ -12,6 +17,9 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::{
     ColorTone, CommandReport, FieldValue, RowFields, TableCell, TableColumn, TextTable, fact, note,
 };
+
+/// How long a fenced broker, which is usually down, may take to respond.
+const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Show the log directories of brokers, with their contents and disk usage.
 #[derive(Debug, Args)]
@@ -27,12 +35,20 @@ pub(crate) struct BrokerLogDirsArgs {
 /// Shows them.
 pub(crate) async fn run(command: BrokerLogDirsArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
+    let fenced = of_fenced_brokers(&admin, &command.ids).await;
     let mut ids = command.ids.clone();
     if ids.is_empty() {
         ids = admin.client().cluster().brokers.keys().copied().collect();
+        ids.extend(fenced.keys());
+        ids.sort_unstable();
+        ids.dedup();
     }
     let (mut all, mut failures) = (Vec::new(), Vec::new());
     for id in ids {
+        if let Some(dirs) = fenced.get(&id) {
+            all.push((id, dirs.clone()));
+            continue;
+        }
         match admin.describe_log_dirs(id).await {
             Ok(dirs) => all.push((id, dirs)),
             Err(error) => failures.push((id, CommandFailure::from(error))),
@@ -60,6 +76,24 @@ pub(crate) async fn run(command: BrokerLogDirsArgs, context: &CommandContext) ->
         true => Ok(()),
         false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
+}
+
+/// The directories of the fenced brokers that still respond, as one with a full disk does. Empty `ids` select all of them.
+async fn of_fenced_brokers(admin: &Admin, ids: &[i32]) -> BTreeMap<i32, Vec<LogDir>> {
+    let Ok(cluster) = admin.describe_cluster().await else {
+        return BTreeMap::new();
+    };
+    let requests = cluster.brokers.iter().map(|described| async move {
+        let id = described.broker.id;
+        let is_selected = ids.is_empty() || ids.contains(&id);
+        if !is_selected || described.is_fenced != Some(true) {
+            return None;
+        }
+        let direct = Admin::new(admin.client().with_broker(&described.broker));
+        let dirs = tokio::time::timeout(FENCED_TIMEOUT, direct.describe_log_dirs(id)).await;
+        Some((id, dirs.ok()?.ok()?))
+    });
+    join_all(requests).await.into_iter().flatten().collect()
 }
 
 fn used_bytes(dir: &LogDir) -> i64 {

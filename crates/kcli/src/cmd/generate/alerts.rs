@@ -56,6 +56,9 @@ alerts! {
     BrokerFenced warning "2m"
         "max by (job, broker) (kafka_controller_kafkacontroller_brokerregistrationstate{@} == 10)"
         "Broker {{ $labels.broker }} is fenced.";
+    BrokerDemoted warning "0m"
+        "max by (job, broker, cause) (raudal_broker_demoted{@} == 1)"
+        "Broker {{ $labels.broker }} is demoted (cause: {{ $labels.cause }}).";
     // Without `up`, a cluster whose controllers are all down would have no series to compare.
     NoActiveController critical "1m"
         "count by (job) (up{@}) unless sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{@}) > 0"

@@ -32,6 +32,7 @@ pub(crate) async fn all(
     findings.extend(quorum::voters(snapshot, now_ms));
     findings.extend(quorum::configured_voters(snapshot));
     findings.extend(quorum::clock(admin, snapshot, context).await);
+    findings.extend(quorum::broker_clocks(admin, snapshot, context).await);
     findings.extend(replicas::factors(snapshot));
     findings.extend(replicas::min_isr(snapshot));
     findings.extend(replicas::unclean(admin, snapshot).await);

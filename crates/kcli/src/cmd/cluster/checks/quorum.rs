@@ -1,9 +1,12 @@
-//! Checks of the quorum: how many voters may fail, whether brokers are configured with them, and its leader's clock.
+//! Checks of the quorum: how many voters may fail, whether brokers are configured with them, and the nodes' clocks.
+
+use std::time::Duration;
 
 use client::Admin;
-use inspect::ClusterSnapshot;
+use futures_util::future::join_all;
 use inspect::controllers::{LOSS, PREVENTION, REMEDY};
 use inspect::reasons::{self, HealthReason};
+use inspect::{BrokerCondition, ClusterSnapshot};
 use types::TimestampMs;
 
 use super::finding::{DoctorFinding, some};
@@ -11,6 +14,8 @@ use crate::context::CommandContext;
 
 /// A larger difference between clocks disturbs retention and lookups by time.
 const SKEW_MAX_MS: i64 = 2_000;
+/// How long a node may take to report its time.
+const CLOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Whether the number of voters makes sense.
 pub(super) fn voters(snapshot: &ClusterSnapshot, now_ms: TimestampMs) -> Vec<DoctorFinding> {
@@ -131,7 +136,7 @@ pub(super) async fn clock(
     }
     let before_ms = context.now_ms();
     let Ok(Ok(quorum)) =
-        tokio::time::timeout(std::time::Duration::from_secs(3), admin.describe_quorum()).await
+        tokio::time::timeout(CLOCK_TIMEOUT, admin.describe_quorum()).await
     else {
         return vec![DoctorFinding::unknown(
             CHECK,
@@ -146,25 +151,70 @@ pub(super) async fn clock(
             "the active controller did not report its time",
         )];
     };
-    // The controller read its clock at some moment between request and answer.
-    let skew_ms = match theirs {
-        early if early < before_ms => early - before_ms,
-        late if late > after_ms => late - after_ms,
-        _ => 0,
-    };
-    vec![match skew_ms.abs() > SKEW_MAX_MS {
-        false => DoctorFinding::ok(
+    let skewed = clock_skew(quorum.leader_id, theirs, before_ms, after_ms);
+    vec![skewed.unwrap_or_else(|| {
+        DoctorFinding::ok(
             CHECK,
             "the active controller's clock agrees with this machine's",
-        ),
-        true => DoctorFinding::warn(
-            CHECK,
-            format!(
-                "the clock of node {} differs from this machine's by {skew_ms} ms",
-                quorum.leader_id
-            ),
+        )
+    })]
+}
+
+/// One finding for each broker whose clock differs from this machine's, except for the node that [`clock`] checks.
+pub(super) async fn broker_clocks(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+    context: &CommandContext,
+) -> Vec<DoctorFinding> {
+    let queries = snapshot.cluster.brokers.iter().map(|described| async move {
+        let id = described.broker.id;
+        let is_active = matches!(&snapshot.quorum, Some(Ok(quorum)) if quorum.leader_id == id);
+        if is_active || !snapshot.conditions.contains_key(&id) {
+            return None;
+        }
+        // The snapshot's reading is too imprecise, because a snapshot can take seconds.
+        let before_ms = context.now_ms();
+        let condition = BrokerCondition::query(admin, described, CLOCK_TIMEOUT).await?;
+        clock_skew(id, condition.wall_ms, before_ms, context.now_ms())
+    });
+    join_all(queries).await.into_iter().flatten().collect()
+}
+
+/// The finding for a node that read `theirs` from its clock between the local times `before_ms` and `after_ms`.
+fn clock_skew(
+    node_id: i32,
+    theirs: TimestampMs,
+    before_ms: TimestampMs,
+    after_ms: TimestampMs,
+) -> Option<DoctorFinding> {
+    let skew_ms = match theirs {
+        early if early < before_ms => early.saturating_sub(before_ms),
+        late if late > after_ms => late.saturating_sub(after_ms),
+        _ => 0,
+    };
+    (skew_ms.saturating_abs() > SKEW_MAX_MS).then(|| {
+        DoctorFinding::warn(
+            "clock",
+            format!("the clock of node {node_id} differs from this machine's by {skew_ms} ms"),
             "run NTP or chrony on all machines: retention and lookups by timestamp depend on the \
              clocks",
-        ),
-    }]
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clock_skew_names_the_node_and_excludes_the_time_of_the_request() {
+        assert_eq!(clock_skew(3, 15_000, 10_000, 13_000), None);
+        for (theirs, skew_ms) in [(16_000, 3_000), (7_000, -3_000)] {
+            let finding = clock_skew(3, theirs, 10_000, 13_000).expect("a finding");
+            assert_eq!(
+                finding.text,
+                format!("the clock of node 3 differs from this machine's by {skew_ms} ms")
+            );
+        }
+    }
 }

@@ -1,0 +1,151 @@
+//! What Raudal's brokers report beyond Kafka's protocol: the demoted broker, a full disk, and their clocks.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use client::Admin;
+use client::admin::{ClusterDescription, DescribedBroker};
+use futures_util::future::join_all;
+use serde::Deserialize;
+use tokio::time::timeout;
+
+use crate::ClusterSnapshot;
+use crate::reasons::HealthReason;
+
+/// A fenced broker is usually down, so its timeout is divided by this number.
+const FENCED_TIMEOUT_DIVISOR: u32 = 5;
+
+const DEMOTED_REMEDY: &str = "repair that broker's machine or network; the controller reinstates \
+    the broker when it has recovered (see docs/sick-brokers.md)";
+const FULL_REMEDY: &str = "delete topics, lower their retention, or enlarge the disk; `kcli broker \
+    logdirs` shows the free space";
+
+/// One broker's report.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BrokerCondition {
+    /// The broker's wall clock when it responded.
+    pub wall_ms: i64,
+    is_disk_full: bool,
+    /// The offset of the metadata that `demoted` was read from.
+    metadata_offset: i64,
+    demoted: Option<DemotedBroker>,
+}
+
+#[derive(Debug, Deserialize)]
+struct DemotedBroker {
+    broker: i32,
+    reason: String,
+}
+
+#[derive(Debug, Deserialize)]
+struct AboutResponse {
+    condition: Option<BrokerCondition>,
+}
+
+impl BrokerCondition {
+    /// Queries a broker once, even if it is fenced. `None` if it does not respond in time, if it is Apache Kafka or an
+    /// older version, or if the user may not describe the cluster.
+    ///
+    /// # Cancel safety
+    /// Cancel-safe.
+    pub async fn query(admin: &Admin, described: &DescribedBroker, within: Duration) -> Option<Self> {
+        let (client, within) = if described.is_fenced == Some(true) {
+            let client = admin.client().with_broker(&described.broker);
+            (client, within / FENCED_TIMEOUT_DIVISOR)
+        } else {
+            (admin.client().clone(), within)
+        };
+        let admin = Admin::new(client);
+        let request = admin.ask::<AboutResponse>(described.broker.id, "about", &());
+        let response = timeout(within, request).await.ok()?.ok()?;
+        response.condition
+    }
+}
+
+/// The reports of all brokers that respond, by broker ID.
+pub(crate) async fn of_brokers(
+    admin: &Admin,
+    cluster: &ClusterDescription,
+    within: Duration,
+) -> BTreeMap<i32, BrokerCondition> {
+    let queries = cluster.brokers.iter().map(|described| async move {
+        let condition = BrokerCondition::query(admin, described, within).await?;
+        Some((described.broker.id, condition))
+    });
+    join_all(queries).await.into_iter().flatten().collect()
+}
+
+/// The demoted broker according to the newest metadata. A broker that is cut off does not learn of its own demotion.
+pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> Option<HealthReason> {
+    let conditions = snapshot.conditions.values();
+    let newest = conditions.max_by_key(|condition| condition.metadata_offset)?;
+    let DemotedBroker { broker, reason } = newest.demoted.as_ref()?;
+    let message = format!("broker {broker} is demoted: {reason}");
+    Some(HealthReason {
+        remedy: Some(DEMOTED_REMEDY.to_owned()),
+        ..HealthReason::new("brokerDemoted", message).blames([*broker])
+    })
+}
+
+/// One reason for each broker that reports a full disk, unless `known` names one of its directories as full.
+pub(crate) fn full_disks(snapshot: &ClusterSnapshot, known: &[HealthReason]) -> Vec<HealthReason> {
+    const CODE: &str = "diskFull";
+    let mut reasons = Vec::new();
+    for (&id, condition) in &snapshot.conditions {
+        let is_same = |reason: &HealthReason| reason.code == CODE && reason.is_about(id);
+        if condition.is_disk_full && !known.iter().any(is_same) {
+            let message = format!("broker {id} has a full disk");
+            reasons.push(HealthReason {
+                remedy: Some(FULL_REMEDY.to_owned()),
+                ..HealthReason::new(CODE, message).blames([id])
+            });
+        }
+    }
+    reasons
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::ClusterHealth;
+    use crate::testing::{snapshot, topic};
+
+    fn condition(metadata_offset: i64, demoted: Option<i32>, is_disk_full: bool) -> BrokerCondition {
+        let demoted = demoted.map(|id| json!({ "broker": id, "reason": "its clock is wrong" }));
+        let report = json!({
+            "wallMs": 0,
+            "isDiskFull": is_disk_full,
+            "metadataOffset": metadata_offset,
+            "demoted": demoted,
+        });
+        serde_json::from_value(report).expect("a condition")
+    }
+
+    #[test]
+    fn cluster_health_blames_only_the_demoted_broker_even_if_it_has_stale_metadata() {
+        let mut snapshot = snapshot(&[], vec![topic("t", &[(&[1, 2, 3], &[1, 2])])]);
+        snapshot.conditions.insert(1, condition(9, Some(3), false));
+        snapshot.conditions.insert(3, condition(5, Some(2), false));
+        let reasons = ClusterHealth::of(&snapshot, 0).reasons;
+        assert_eq!(reasons[0].code, "brokerDemoted");
+        assert_eq!(reasons[0].message, "broker 3 is demoted: its clock is wrong");
+        assert!(reasons.iter().all(|reason| reason.is_about(3)));
+
+        snapshot.conditions.insert(2, condition(10, None, false));
+        assert_eq!(demoted(&snapshot), None);
+    }
+
+    #[test]
+    fn cluster_health_names_the_full_disk_of_a_fenced_broker_once() {
+        let mut snapshot = snapshot(&[3], Vec::new());
+        snapshot.conditions.insert(1, condition(9, None, false));
+        snapshot.conditions.insert(3, condition(9, None, true));
+        let reasons = ClusterHealth::of(&snapshot, 0).reasons;
+        let messages: Vec<_> = reasons.iter().map(|reason| &*reason.message).collect();
+        assert_eq!(messages, ["broker 3 is fenced", "broker 3 has a full disk"]);
+        assert_eq!(full_disks(&snapshot, &reasons), []);
+    }
+}
