@@ -136,9 +136,10 @@ fn run(shared: &Arc<Shared>, number: usize) {
 fn clean_all(shared: &Shared, config: &CleanerConfig) -> bool {
     let state = &shared.state;
     let high_watermark = |partition: &_| high_watermark(state, partition);
-    let dirty = state
-        .log_dirs
-        .dirty_logs(state.clock.wall_ms(), &high_watermark);
+    let Some(now_ms) = state.cluster_clock.expiry_ms() else {
+        return false;
+    };
+    let dirty = state.log_dirs.dirty_logs(now_ms, &high_watermark);
     let mut has_work = false;
     for log in &dirty {
         if shared.pacer.wait(Duration::ZERO).is_break() {
@@ -156,7 +157,7 @@ fn clean(shared: &Shared, config: &CleanerConfig, dirty: &LogToClean) -> bool {
     let rate = config.io_bytes_per_second_max;
     let mut spend = |bytes: usize| shared.pacer.spend(bytes, rate);
     let started = state.clock.monotonic();
-    let now_ms = state.clock.wall_ms();
+    let now_ms = state.cluster_clock.now_ms();
     let result = state.log_dirs.clean(
         dirty,
         now_ms,

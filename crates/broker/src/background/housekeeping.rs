@@ -8,7 +8,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use config::server::ServerConfig;
-use storage::{DirStatus, HousekeepingIntervals};
+use storage::{DirStatus, HousekeepingIntervals, HousekeepingRound};
 use tracing::error;
 use types::{DirectoryId, Offset, TopicPartition};
 
@@ -120,9 +120,13 @@ pub(crate) fn keep_directory(
     directory: usize,
 ) -> Result<(), BrokerError> {
     let high_watermark = |partition: &TopicPartition| high_watermark(state, partition);
-    let now_ms = state.clock.wall_ms();
+    let round = HousekeepingRound {
+        now_ms: state.clock.wall_ms(),
+        cluster_time_ms: state.cluster_clock.expiry_ms(),
+        is_disk_full: state.disk_space.is_full(),
+    };
     let log_dirs = &state.log_dirs;
-    let report = log_dirs.housekeep_directory(directory, now_ms, &high_watermark);
+    let report = log_dirs.housekeep_directory(directory, round, &high_watermark);
     for name in &report.offline_logs {
         let partition = state.partitions.get_by_name(&name.topic, name.partition);
         if let Some(partition) = partition {

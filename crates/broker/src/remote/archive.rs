@@ -137,7 +137,7 @@ impl<'a> ArchiveTurn<'a> {
             match &result {
                 Err(_) if !action.needs_bucket() => return result,
                 Err(_) => {
-                    let now_ms = self.state.clock.wall_ms();
+                    let now_ms = self.state.cluster_clock.now_ms();
                     self.led
                         .archiver
                         .lock()
@@ -199,13 +199,17 @@ impl<'a> ArchiveTurn<'a> {
     }
 
     async fn snapshot(self) -> Result<Snapshot, ArchiveError> {
-        let (epoch, now_ms) = (self.led.epoch, self.state.clock.wall_ms());
+        let may_expire = self.state.cluster_clock.expiry_ms().is_some();
+        let (epoch, now_ms) = (self.led.epoch, self.state.cluster_clock.now_ms());
         let source = self.on_disk(move |partition| partition.archive_source(epoch, now_ms));
         let source = source.await??.ok_or(ArchiveError::NotLeader)?;
         let (pointer, generation) = self.committed()?;
         let retention_check = self.state.config.logs.log_retention_check_interval;
         let mut policy =
             policy::of_partition(&self.led.partition, &self.remote.config, retention_check);
+        if !may_expire {
+            policy.retention = RetentionLimits::default();
+        }
         let is_restored = !generation.ancestors.is_empty() && !generation.owns_ancestors;
         if is_restored && self.state.clock.monotonic() < self.led.elected_at + retention_check {
             // The restored retention may be outdated, and the operator needs time to correct it.

@@ -92,7 +92,9 @@ async fn do_due_work(
     }
     let (mut next, mut failure) = (None::<Duration>, None);
     for topic in image.deleted_remote_topics() {
-        let now_ms = state.clock.wall_ms();
+        let Some(now_ms) = state.cluster_clock.expiry_ms() else {
+            return Ok(Some(remote.config.retry_backoff));
+        };
         let Some(wait) = time_until_purge(topic, generation, remote.config.purge_delay, now_ms)
         else {
             continue;

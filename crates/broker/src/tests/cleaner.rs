@@ -195,3 +195,24 @@ async fn one_log_that_cannot_be_compacted_is_counted_and_does_not_stop_the_other
     assert_eq!(client.read_all("good").await.len(), 3);
     assert!(!broker.compact().await, "it is not tried again");
 }
+
+#[tokio::test]
+async fn a_wrong_clock_removes_no_tombstone() {
+    use super::expiry::MONTH_MS;
+
+    let broker = TestBroker::start().await;
+    broker.create_compacted("c").await;
+    broker.state.cluster_clock.on_heartbeat(Some(START_MS));
+    let client = broker.client().await;
+    client.produce("c", keyed(&["a1", "a-"])).await;
+    // The first compaction sets the delete horizon, and the second compares it with the time.
+    for error_ms in [-MONTH_MS, MONTH_MS] {
+        for _ in 0..2 {
+            client.produce("c", keyed(&["b1", "b2"])).await;
+        }
+        broker.clock.set_wall_ms(START_MS + error_ms);
+        assert!(broker.compact().await);
+        broker.clock.set_wall_ms(START_MS);
+    }
+    assert_eq!(values(&client, "c").await[0], (1, String::new()));
+}

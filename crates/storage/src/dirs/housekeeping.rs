@@ -5,6 +5,7 @@
 //!  at intervals    high watermarks │ recovery points, log starts, summaries, unused files and memory │
 //!                  retention, rolls │ silent producers
 //!  after 64 MiB    recovery points; later where there are more than 16,000 logs
+//!  on a full disk  retention at every call, and files are removed without their delay
 //! ```
 
 use std::sync::Arc;
@@ -45,6 +46,43 @@ impl Default for HousekeepingIntervals {
             checkpoint_ms: 60_000,
             high_watermark_checkpoint_ms: 5_000,
             producer_expiration_check_ms: 600_000,
+        }
+    }
+}
+
+/// The conditions under which a round of housekeeping runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct HousekeepingRound {
+    /// This machine's wall clock.
+    pub now_ms: TimestampMs,
+    /// The time on which the cluster agrees. While it is `None`, nothing expires by age.
+    pub cluster_time_ms: Option<TimestampMs>,
+    /// Whether writes wait for free space. The retention interval and `file.delete.delay.ms` are skipped then.
+    pub is_disk_full: bool,
+}
+
+impl HousekeepingRound {
+    /// A round on a machine with a correct clock and free disk space.
+    #[must_use]
+    pub const fn at(now_ms: TimestampMs) -> Self {
+        Self {
+            now_ms,
+            cluster_time_ms: Some(now_ms),
+            is_disk_full: false,
+        }
+    }
+
+    /// Data must be old by both clocks, because files and producers are stamped with the local one. At 0 nothing is old.
+    fn expiry_ms(self) -> TimestampMs {
+        self.cluster_time_ms.unwrap_or(0).min(self.now_ms)
+    }
+
+    /// Deleted files that are due by this time are removed. Their delay may have begun on either clock.
+    fn removal_ms(self) -> TimestampMs {
+        if self.is_disk_full {
+            TimestampMs::MAX
+        } else {
+            self.cluster_time_ms.unwrap_or(0).max(self.now_ms)
         }
     }
 }
@@ -174,9 +212,10 @@ impl LogDirs {
         now_ms: TimestampMs,
         high_watermark: &dyn Fn(&TopicPartition) -> Option<Offset>,
     ) -> HousekeepingReport {
+        let round = HousekeepingRound::at(now_ms);
         let mut sum = HousekeepingReport::default();
         for index in 0..self.directory_count() {
-            let report = self.housekeep_directory(index, now_ms, high_watermark);
+            let report = self.housekeep_directory(index, round, high_watermark);
             sum.deleted_segments += report.deleted_segments;
             sum.flushed_logs += report.flushed_logs;
             sum.newly_offline.extend(report.newly_offline);
@@ -196,12 +235,12 @@ impl LogDirs {
     pub fn housekeep_directory(
         &self,
         index: usize,
-        now_ms: TimestampMs,
+        round: HousekeepingRound,
         high_watermark: &dyn Fn(&TopicPartition) -> Option<Offset>,
     ) -> HousekeepingReport {
         let mut report = HousekeepingReport::default();
         if let Some(dir) = self.dirs.get(index).filter(|dir| !dir.is_offline()) {
-            self.run_chores(dir, now_ms, high_watermark, &mut report);
+            self.run_chores(dir, round, high_watermark, &mut report);
             self.check_other_disks(dir);
         }
         let newly_offline = self.dirs.iter().filter(|dir| dir.is_newly_offline());
@@ -227,7 +266,7 @@ impl LogDirs {
     fn run_chores(
         &self,
         dir: &Arc<LogDirectory>,
-        now_ms: TimestampMs,
+        round: HousekeepingRound,
         high_watermark: HighWatermark<'_>,
         report: &mut HousekeepingReport,
     ) {
@@ -235,12 +274,13 @@ impl LogDirs {
         let Ok(_housekeeping) = dir.state().lock(&dir.housekeeping) else {
             return;
         };
+        let now_ms = round.now_ms;
         let due = dir.rounds.lock().take_due(now_ms);
         self.finish_deletions_or_warn(dir, || dir.watch.note_progress());
         self.discard_obsolete_moved(dir);
         let noted = dir.state().take_noted();
         dir.unsettled.lock().extend(noted.iter().cloned());
-        let logs = if due.concerns_all() {
+        let logs = if due.concerns_all() || round.is_disk_full {
             self.logs_in(dir)
         } else {
             self.logs_of(dir, noted)
@@ -249,13 +289,16 @@ impl LogDirs {
         report.flushed_logs = flush(dir, &logs);
         if due.retention {
             self.check_clock(dir, now_ms);
-            report.deleted_segments = self.apply_retention(dir, &logs, now_ms, high_watermark);
-        } else {
-            report.deleted_segments = self.apply_retention(dir, &trimmed, now_ms, high_watermark);
         }
+        let checked = if due.retention || round.is_disk_full {
+            &logs
+        } else {
+            &trimmed
+        };
+        report.deleted_segments = self.apply_retention(dir, checked, round, high_watermark);
         for (tp, log) in &logs {
             dir.watch.note_progress();
-            self.run_log_chores(tp, log, due, now_ms, high_watermark);
+            self.run_log_chores(tp, log, due, round, high_watermark);
             if due.checkpoint {
                 self.check_folder(dir, tp, log);
                 check_returned_files(log);
@@ -283,7 +326,7 @@ impl LogDirs {
             let written = self.checkpoint_high_watermarks(dir, moving, high_watermark);
             log_failure("high watermarks", written);
         }
-        self.remove_folders(dir, now_ms);
+        self.remove_folders(dir, round.removal_ms());
         self.summarize_some(dir, due.checkpoint.then_some(&logs), now_ms);
         if due.checkpoint {
             buffers::trim();
@@ -295,9 +338,10 @@ impl LogDirs {
         &self,
         dir: &Arc<LogDirectory>,
         logs: &[(TopicPartition, SharedLog)],
-        now_ms: TimestampMs,
+        round: HousekeepingRound,
         high_watermark: HighWatermark<'_>,
     ) -> usize {
+        let expiry_ms = round.expiry_ms();
         let mut retired: Vec<(&SharedLog, Vec<RetiredSegment>)> = Vec::new();
         for (tp, log) in logs {
             dir.watch.note_progress();
@@ -305,8 +349,8 @@ impl LogDirs {
                 continue;
             };
             let mut locked = log.lock();
-            log_failure("roll", locked.maybe_roll(now_ms).map(drop));
-            match locked.delete_old_segments(high_watermark, now_ms) {
+            log_failure("roll", locked.maybe_roll(expiry_ms).map(drop));
+            match locked.delete_old_segments(high_watermark, expiry_ms) {
                 Ok(segments) if segments.is_empty() => {}
                 Ok(segments) => retired.push((log, segments)),
                 Err(error) => tracing::warn!(partition = %tp, %error, "retention failed"),
@@ -327,6 +371,7 @@ impl LogDirs {
                 return 0;
             }
         }
+        let now_ms = round.cluster_time_ms.unwrap_or(round.now_ms);
         let count = retired.iter().map(|(_, segments)| segments.len()).sum();
         for (log, segments) in retired {
             dir.watch.note_progress();
@@ -438,7 +483,7 @@ impl LogDirs {
         tp: &TopicPartition,
         log: &SharedLog,
         due: DueTasks,
-        now_ms: TimestampMs,
+        round: HousekeepingRound,
         high_watermark: HighWatermark<'_>,
     ) {
         let high_watermark = if due.producers {
@@ -449,12 +494,12 @@ impl LogDirs {
         let paths = {
             let mut log = log.lock();
             if let Some(high_watermark) = high_watermark {
-                log.expire_producers(now_ms, high_watermark);
+                log.expire_producers(round.expiry_ms(), high_watermark);
             }
             if due.checkpoint {
                 log.close_unused_files();
             }
-            log.take_due_removals(now_ms)
+            log.take_due_removals(round.removal_ms())
         };
         let mut kept = Vec::new();
         for path in paths {
@@ -464,7 +509,7 @@ impl LogDirs {
             }
         }
         if !kept.is_empty() {
-            log.lock().put_back_removals(kept, now_ms);
+            log.lock().put_back_removals(kept, round.expiry_ms());
         }
         log.lock().note_remaining_chores();
     }

@@ -21,6 +21,9 @@ use crate::partition::{HighWatermarkListener, PartitionAccessError};
 const LOADS_MAX: usize = 2;
 /// The delay before a reload that follows a failed load, a panic, or a repeated failure to append.
 pub(super) const RELOAD_BACKOFF: Duration = Duration::from_secs(5);
+/// How long after the broker's start loads wait for the cluster time. It is short, because clients wait as well.
+const CLUSTER_TIME_WAIT_MAX: Duration = Duration::from_secs(10);
+const CLUSTER_TIME_POLL: Duration = Duration::from_millis(100);
 
 /// Why a log was not read to its end.
 #[derive(Debug, thiserror::Error)]
@@ -131,6 +134,10 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
     }
 
     fn load_one(&self, shard: Arc<ShardHandle<S>>) {
+        // A loaded shard at once expires what is too old.
+        if self.deps.cluster_clock.is_awaited(CLUSTER_TIME_WAIT_MAX) {
+            return self.load([shard], CLUSTER_TIME_POLL);
+        }
         let (partition, elected_epoch) = (shard.partition.topic_partition(), shard.elected_epoch);
         let started = self.deps.clock.monotonic();
         // A panic over one log must not keep the others from being loaded.

@@ -41,6 +41,7 @@ pub(crate) use self::shard::ShardHandle;
 pub(crate) use self::writer::{BatchWriteError, batch_of};
 use crate::executor::workers::WorkerPool;
 use crate::metadata_cache::MetadataCache;
+use crate::metadata_cache::cluster_clock::ClusterClock;
 use crate::metadata_cache::lease::MetadataLease;
 use crate::partition::{HighWatermarkListener, Partition, VerificationGuard};
 use crate::state::BrokerState;
@@ -53,6 +54,7 @@ const SLEEP_MAX: Duration = Duration::from_mins(1);
 pub(crate) struct CoordinatorDeps {
     pub(crate) config: Arc<ServerConfig>,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) cluster_clock: Arc<ClusterClock>,
     pub(crate) metadata_cache: Arc<MetadataCache>,
     pub(crate) lease: Arc<MetadataLease>,
     pub(crate) workers: Arc<WorkerPool>,

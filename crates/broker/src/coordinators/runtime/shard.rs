@@ -118,7 +118,7 @@ impl<S: SharedShard> ShardHandle<S> {
         let cx = ShardContext {
             now: CoordinatorTime {
                 monotonic: deps.clock.monotonic(),
-                wall_ms: deps.clock.wall_ms(),
+                wall_ms: deps.cluster_clock.now_ms(),
             },
             image: &image,
             settings: &**settings,

@@ -1,0 +1,82 @@
+//! The time by which data expires. It is checked against the other nodes, so that one wrong clock deletes nothing.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use metadata::feature::RaudalVersion;
+use types::{Clock, TimestampMs};
+
+use crate::metadata_cache::MetadataCache;
+
+/// A wall clock this close to the cluster time is used as it is, because it has none of the heartbeats' jitter.
+const TOLERANCE_MS: u64 = 10_000;
+/// How long after the start expiry waits for the cluster time. Without a limit, a lone broker's disks would fill up.
+const EXPIRY_WAIT_MAX: Duration = Duration::from_mins(10);
+const UNKNOWN: i64 = i64::MIN;
+
+/// The wall clock, corrected by the cluster time that the controller reports: the median of the nodes' clocks.
+#[derive(Debug)]
+pub(crate) struct ClusterClock {
+    local: Arc<dyn Clock>,
+    metadata_cache: Arc<MetadataCache>,
+    /// The cluster time at which [`Clock::uptime`] was zero, or [`UNKNOWN`].
+    origin_ms: AtomicI64,
+    /// When heartbeats began, on the monotonic clock.
+    awaited_since: OnceLock<Duration>,
+}
+
+impl ClusterClock {
+    pub(crate) fn new(local: &Arc<dyn Clock>, metadata_cache: &Arc<MetadataCache>) -> Arc<Self> {
+        Arc::new(Self {
+            local: Arc::clone(local),
+            metadata_cache: Arc::clone(metadata_cache),
+            origin_ms: AtomicI64::new(UNKNOWN),
+            awaited_since: OnceLock::new(),
+        })
+    }
+
+    /// Begins the wait for the first cluster time. Call it before anything can expire.
+    pub(crate) fn on_heartbeats_started(&self) {
+        self.awaited_since.get_or_init(|| self.local.monotonic());
+    }
+
+    /// Called with each heartbeat response. If it has no time, the previous one continues to run.
+    pub(crate) fn on_heartbeat(&self, cluster_time_ms: Option<TimestampMs>) {
+        if let Some(cluster_time_ms) = cluster_time_ms {
+            let origin_ms = cluster_time_ms.saturating_sub(self.uptime_ms());
+            self.origin_ms.store(origin_ms, Ordering::Relaxed);
+        }
+    }
+
+    /// The wall clock, or the cluster time if they disagree. A clock that is behind is corrected too, because what is
+    /// stamped with it would expire early on other brokers.
+    pub(crate) fn now_ms(&self) -> TimestampMs {
+        let wall_ms = self.local.wall_ms();
+        let origin_ms = self.origin_ms.load(Ordering::Relaxed);
+        let cluster_ms = origin_ms.saturating_add(self.uptime_ms());
+        if origin_ms == UNKNOWN || wall_ms.abs_diff(cluster_ms) <= TOLERANCE_MS {
+            wall_ms
+        } else {
+            cluster_ms
+        }
+    }
+
+    /// As [`now_ms`](Self::now_ms), but `None` while nothing may expire because the wall clock is still unchecked.
+    pub(crate) fn expiry_ms(&self) -> Option<TimestampMs> {
+        (!self.is_awaited(EXPIRY_WAIT_MAX)).then(|| self.now_ms())
+    }
+
+    /// Whether the first cluster time is still to come, and heartbeats began less than `limit` ago.
+    pub(crate) fn is_awaited(&self, limit: Duration) -> bool {
+        let is_recent = |since: &Duration| self.local.monotonic() < *since + limit;
+        self.origin_ms.load(Ordering::Relaxed) == UNKNOWN
+            && self.awaited_since.get().is_some_and(is_recent)
+            // Below this level the controller may be of a version that reports no time.
+            && RaudalVersion::of(&self.metadata_cache.coming()).has_demotions()
+    }
+
+    fn uptime_ms(&self) -> i64 {
+        i64::try_from(self.local.uptime().as_millis()).unwrap_or(i64::MAX)
+    }
+}
