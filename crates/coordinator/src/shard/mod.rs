@@ -101,6 +101,9 @@ impl CoordinatorShard for GroupShard {
     }
 
     fn fail_response(response: GroupResponse, code: ErrorCode) -> GroupResponse {
+        if matches!(response, GroupResponse::OffsetFetch(_)) {
+            return response.into_failed(offset_fetch_error(code));
+        }
         response.into_failed(code)
     }
 
@@ -194,11 +197,6 @@ impl CoordinatorShard for GroupShard {
         cx: &ShardContext<'_, GroupCoordinatorConfig>,
         (_, request): &Self::Request<'_>,
     ) -> Result<(), ErrorCode> {
-        // A replaced leader would return stale offsets. Its commits need no lease, because the followers reject them.
-        // Without a controller, running members therefore carry on, and only new ones have to wait.
-        if matches!(request, GroupRequest::OffsetFetch { .. }) && !writer.has_leader_lease() {
-            return Err(ErrorCode::NotCoordinator);
-        }
         if request.needs_group_id() && request.group_id().is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
@@ -221,6 +219,13 @@ impl CoordinatorShard for GroupShard {
         if request.written_bytes() > step.settings.batch_bytes_max {
             step.respond_now(token, request.refused(ErrorCode::InvalidRequest));
             return Ok(());
+        }
+        if matches!(request, GroupRequest::OffsetFetch { .. }) && !step.writer.has_leader_lease() {
+            if let Err(code) = step.writer.check_writable() {
+                step.respond_now(token, request.refused(offset_fetch_error(code)));
+                return Ok(());
+            }
+            self.prove_leadership(step, request.group_id())?;
         }
         let out = self.decide(step, |state, env| {
             let id = &state.group_id(request.group_id());
@@ -325,6 +330,20 @@ impl GroupShard {
         };
         decide(&mut state, &mut env);
         out
+    }
+
+    /// Without a lease, another broker may have become the coordinator and accepted newer offsets. The group's responses
+    /// therefore wait for a new record, which only the real leader can commit. The record changes no state, and
+    /// compaction keeps one for the whole partition.
+    fn prove_leadership(
+        &self,
+        step: &mut ShardStep<'_, Self>,
+        group_id: &str,
+    ) -> Result<(), AppendFailed> {
+        let group = GroupId::from(group_id);
+        let record = ShardRecord::ShareStateEpoch(self.written_state_epoch);
+        step.append([&group], std::iter::once(Ok(record.encode())))?;
+        Ok(())
     }
 
     /// Appends a decision's records as one batch, applies them, and responds once they are committed.
@@ -565,6 +584,15 @@ impl GroupShard {
             offsets: &self.offsets,
             share,
         })
+    }
+}
+
+/// After `COORDINATOR_NOT_AVAILABLE` from `OffsetFetch`, librdkafka keeps its assignment but never reads it, and older Java
+/// consumers throw. Both retry `COORDINATOR_LOAD_IN_PROGRESS`.
+const fn offset_fetch_error(code: ErrorCode) -> ErrorCode {
+    match code {
+        ErrorCode::CoordinatorNotAvailable => ErrorCode::CoordinatorLoadInProgress,
+        other => other,
     }
 }
 

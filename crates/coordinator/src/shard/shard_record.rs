@@ -21,7 +21,8 @@ pub(crate) enum ShardRecord {
     /// Earlier ones were left by Kafka, and their ids may have been reused since. It is written once, so compaction never
     /// moves it past a record that counts.
     ShareAndStreamsMarker,
-    /// The latest state epoch that any share group of the partition has used. It outlives the groups.
+    /// The latest state epoch that any share group of the partition has used. It outlives the groups. A coordinator
+    /// without a lease repeats it to prove that it is still the leader.
     ShareStateEpoch(i32),
 }
 

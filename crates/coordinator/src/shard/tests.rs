@@ -246,11 +246,41 @@ fn a_repeated_append_failure_delays_the_reload() {
 }
 
 #[test]
-fn a_broker_that_may_have_been_replaced_takes_commits_and_shows_none() {
+fn without_a_lease_each_offset_fetch_waits_for_a_record_of_its_own() {
     let mut scene = Scene::serving();
     scene.owner.partition.has_lease = false;
-    assert_eq!(scene.ask(1, &fetch()), Err(ErrorCode::NotCoordinator));
-    assert_eq!(scene.ask(2, &commit()), Ok(()));
+    assert_eq!(scene.ask(1, &commit()), Ok(()));
+    scene.commit_all();
+    assert_eq!(scene.ask(2, &fetch()), Ok(()));
+    assert_eq!((scene.code(1), scene.code(2)), (Some(0), None));
+    let end = scene.owner.partition.end();
+    assert_eq!(scene.ask(3, &fetch()), Ok(()));
+    scene.run(|_, log, _| log.high_watermark = end);
+    assert_eq!((scene.code(2), scene.code(3)), (Some(0), None));
+    scene.commit_all();
+    assert_eq!(scene.code(3), Some(0));
+}
+
+#[test]
+fn an_offset_fetch_that_times_out_gets_an_error_that_clients_retry() {
+    let mut scene = Scene::serving();
+    assert_eq!(scene.ask(1, &commit()), Ok(()));
+    assert_eq!(scene.ask(2, &fetch()), Ok(()));
+    scene.pass(5);
+    assert_eq!(scene.code(1), Some(NOT_WRITABLE.to_wire()));
+    assert_eq!(scene.code(2), Some(LOADING.to_wire()));
+}
+
+#[test]
+fn an_offset_fetch_without_a_lease_is_redirected_only_if_the_broker_has_resigned() {
+    let resigned = ErrorCode::NotCoordinator;
+    for (cause, expected) in [(NOT_WRITABLE, LOADING), (resigned, resigned)] {
+        let mut scene = Scene::serving();
+        scene.owner.partition.has_lease = false;
+        scene.owner.partition.writable = Err(cause);
+        assert_eq!(scene.ask(1, &fetch()), Ok(()));
+        assert_eq!(scene.code(1), Some(expected.to_wire()));
+    }
 }
 
 #[test]

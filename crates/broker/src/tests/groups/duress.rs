@@ -46,18 +46,35 @@ async fn members_that_wait_are_sent_away_with_the_leadership() {
 }
 
 #[tokio::test]
-async fn a_broker_that_is_cut_off_takes_commits_and_tells_none() {
+async fn without_a_lease_a_coordinator_that_can_commit_serves_offsets() {
     let broker = TestBroker::with_groups().await;
     let client = broker.client().await;
     assert_eq!(client.commit(5).await, 0);
     broker.is_heard(Duration::from_secs(3));
-    assert_eq!(client.committed_offset().await, Ok(5));
     broker.pass(3);
-    let moved = ErrorCode::NotCoordinator.to_wire();
-    assert_eq!(client.committed_offset().await, Err(moved));
+    assert!(!broker.is_valid());
+    assert_eq!(client.committed_offset().await, Ok(5));
     assert_eq!(client.commit(6).await, 0);
-    broker.is_heard(Duration::from_secs(3));
     assert_eq!(client.committed_offset().await, Ok(6));
+}
+
+#[tokio::test]
+async fn without_a_lease_a_coordinator_that_cannot_commit_serves_no_offsets() {
+    let broker = TestBroker::with_replicated_groups(&[1, 2]).await;
+    let client = broker.client().await;
+    broker.is_heard(Duration::from_secs(3));
+    broker.pass(3);
+    let end = broker.log_end() + 1;
+    let (fetched, ()) = tokio::join!(client.committed_offset(), async {
+        broker.has_written(end).await;
+        broker.pass(5);
+    });
+    assert_eq!(fetched, Err(ErrorCode::CoordinatorLoadInProgress.to_wire()));
+    let (fetched, ()) = tokio::join!(client.committed_offset(), async {
+        broker.has_written(end + 1).await;
+        broker.ack(2, 0, end + 1);
+    });
+    assert_eq!(fetched, Ok(-1));
 }
 
 #[tokio::test]
