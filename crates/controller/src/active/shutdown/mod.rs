@@ -31,10 +31,18 @@ impl ActiveTask {
             self.quorum.members().iter().map(|member| member.node_id),
             file.get("controller.quorum.voters").unwrap_or_default(),
         );
+        let image = batch.image();
         let context = ShutdownContext {
-            image: batch.image(),
+            image,
             voters: &voters,
             has_session: &|broker| self.engine.sessions.has_session(broker, now),
+            heard_at: &|node| {
+                if image.broker(node).is_some() {
+                    self.engine.sessions.heard_at(node)
+                } else {
+                    now.checked_sub(self.quorum.silence_of(node)?)
+                }
+            },
             now,
         };
         match self.engine.shutdown_permits.decide(&context, request) {

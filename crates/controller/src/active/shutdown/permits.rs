@@ -28,7 +28,16 @@ pub(super) struct ShutdownContext<'a> {
     pub(super) voters: &'a [(NodeId, bool)],
     /// Whether a broker sends heartbeats, which it also does while it is fenced during startup.
     pub(super) has_session: &'a dyn Fn(NodeId) -> bool,
+    /// The time of a broker's last heartbeat, or of the last contact with a dedicated controller.
+    pub(super) heard_at: &'a dyn Fn(NodeId) -> Option<Duration>,
     pub(super) now: Duration,
+}
+
+/// A stop that is safe according to the metadata, and waits for heartbeats of the nodes that it relies on.
+#[derive(Debug)]
+struct PendingPermit {
+    safe_since: Duration,
+    requested_at: Duration,
 }
 
 /// What the active controller knows about stopping nodes in one term.
@@ -43,6 +52,7 @@ pub(in crate::active) struct ShutdownPermits {
     broker_permits: BTreeMap<NodeId, BrokerEpoch>,
     /// When the permits of dedicated controllers expire. They have no epoch that would reveal a restart.
     controller_permits: BTreeMap<NodeId, Duration>,
+    pending: BTreeMap<NodeId, PendingPermit>,
     last_request_at: Duration,
     all_stopping_since: Option<Duration>,
 }
@@ -55,6 +65,7 @@ impl ShutdownPermits {
             requesters: BTreeMap::new(),
             broker_permits: BTreeMap::new(),
             controller_permits: BTreeMap::new(),
+            pending: BTreeMap::new(),
             last_request_at: now,
             all_stopping_since: None,
         }
@@ -72,10 +83,23 @@ impl ShutdownPermits {
             registered_as(context.image, node, epoch)?;
             self.requesters.insert(node, epoch);
         }
+        let now = context.now;
+        self.pending
+            .retain(|_, pending| now <= pending.requested_at + REQUEST_GAP_MAX);
+        let pending = self.pending.remove(&node);
+        let safe_since = pending.map_or(now, |pending| pending.safe_since);
         let verdict = if self.track_cluster_stop(context) {
             ShutdownVerdict::ClusterStopping
         } else if let Some(reason) = self.obstacle(context, node) {
             return Ok(ShutdownVerdict::Denied(reason));
+        } else if self.relies_on_silent_node(context, node, safe_since) {
+            let pending = PendingPermit {
+                safe_since,
+                requested_at: now,
+            };
+            self.pending.insert(node, pending);
+            let reason = "a node that has to keep running has not sent its next heartbeat yet";
+            return Ok(ShutdownVerdict::Denied(reason.to_owned()));
         } else {
             ShutdownVerdict::Granted
         };
@@ -83,7 +107,7 @@ impl ShutdownPermits {
             self.broker_permits.insert(node, epoch);
         } else if context.is_voter(node) {
             self.controller_permits
-                .insert(node, context.now + self.notice_time);
+                .insert(node, now + self.notice_time);
         }
         Ok(verdict)
     }
@@ -108,18 +132,26 @@ impl ShutdownPermits {
     }
 
     fn obstacle(&self, context: &ShutdownContext<'_>, node: NodeId) -> Option<String> {
-        let risk = |stays: &dyn Fn(NodeId) -> bool| {
-            context
-                .partition_at_risk(node, stays)
-                .or_else(|| context.quorum_at_risk(node, stays))
-        };
-        risk(&|other| self.stays(context, other)).or_else(|| {
+        let risk = context.risk(node, &|other| self.stays(context, other));
+        risk.or_else(|| {
             let is_new = context.now < self.term_began_at + self.notice_time;
-            (is_new && risk(&|_other| false).is_some()).then(|| {
+            (is_new && context.risk(node, &|_other| false).is_some()).then(|| {
                 "the active controller is new, and does not know yet which nodes are stopping"
                     .to_owned()
             })
         })
+    }
+
+    /// A node that hangs stays in the ISRs until its session times out, so only a heartbeat from `since` on shows that it runs.
+    fn relies_on_silent_node(
+        &self,
+        context: &ShutdownContext<'_>,
+        node: NodeId,
+        since: Duration,
+    ) -> bool {
+        let runs =
+            |other: NodeId| self.stays(context, other) && (context.heard_at)(other) >= Some(since);
+        context.risk(node, &runs).is_some()
     }
 
     /// Whether a node would need a further permit to stop.
@@ -136,6 +168,11 @@ impl ShutdownPermits {
 impl ShutdownContext<'_> {
     fn is_voter(&self, node: NodeId) -> bool {
         self.voters.iter().any(|(id, _)| *id == node)
+    }
+
+    fn risk(&self, node: NodeId, stays: &dyn Fn(NodeId) -> bool) -> Option<String> {
+        self.partition_at_risk(node, stays)
+            .or_else(|| self.quorum_at_risk(node, stays))
     }
 
     fn quorum_at_risk(&self, node: NodeId, stays: &dyn Fn(NodeId) -> bool) -> Option<String> {

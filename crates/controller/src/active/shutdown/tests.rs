@@ -23,6 +23,8 @@ struct Fixture {
     voters: Vec<i32>,
     /// The nodes that the controller knows to be down.
     down: BTreeSet<i32>,
+    /// The time of each node's last heartbeat, unless it is `now`.
+    heard_at: BTreeMap<i32, Duration>,
     permits: ShutdownPermits,
     now: Duration,
 }
@@ -33,6 +35,7 @@ impl Fixture {
             cluster: Cluster::of(brokers),
             voters: voters.to_vec(),
             down: BTreeSet::new(),
+            heard_at: BTreeMap::new(),
             permits: ShutdownPermits::begin(SESSION, Duration::ZERO),
             now: NOTICE_TIME,
         }
@@ -58,6 +61,7 @@ impl Fixture {
             image: &self.cluster.image,
             voters: &voters.collect::<Vec<_>>(),
             has_session: &|broker| !self.down.contains(&broker.0),
+            heard_at: &|node| Some(self.heard_at.get(&node.0).copied().unwrap_or(self.now)),
             now: self.now,
         };
         self.permits.decide(&context, request)
@@ -77,6 +81,12 @@ impl Fixture {
             self.now = start + *waited;
             self.may_stop(node)
         })
+    }
+
+    /// The node sends no further heartbeat, but is not known to be down.
+    fn hang(&mut self, node: i32) {
+        self.heard_at.insert(node, self.now);
+        self.now += SECOND;
     }
 
     fn fail_over(&mut self) {
@@ -124,6 +134,33 @@ fn a_permit_does_not_wait_for_what_waiting_cannot_mend() {
     assert!(pair.may_stop(1));
     assert!(pair.may_stop(1), "the response may have been lost");
     assert_eq!(pair.wait_of(2), None, "the partitions can stay readable");
+}
+
+#[test]
+fn a_permit_waits_for_a_new_heartbeat_of_each_replica_and_voter_that_it_relies_on() {
+    for (hung, stopping) in [(2, 3), (7, 8)] {
+        let mut fixture = Fixture::new(4, &[7, 8, 9]);
+        fixture.cluster.create("t", &[&[1, 2, 3]]);
+        fixture.cluster.set_min_isr("t", "2");
+        fixture.hang(hung);
+        assert!(fixture.may_stop(4), "it relies on no other node");
+        assert_eq!(fixture.wait_of(stopping), None);
+        fixture.heard_at.insert(hung, fixture.now);
+        fixture.now += SECOND;
+        assert!(fixture.may_stop(stopping));
+    }
+}
+
+#[test]
+fn a_permit_does_not_rely_on_a_node_that_hung_during_the_wait() {
+    let mut fixture = Fixture::new(3, &[100]);
+    fixture.cluster.create("t", &[&[1, 2, 3]]);
+    fixture.cluster.set_min_isr("t", "2");
+    fixture.cluster.set_isr("t", 0, &[1, 3]);
+    assert_eq!(fixture.wait_of(3), None);
+    fixture.catch_up("t");
+    fixture.hang(1);
+    assert_eq!(fixture.wait_of(3), None);
 }
 
 #[test]
