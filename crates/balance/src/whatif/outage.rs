@@ -26,6 +26,14 @@ const SERVICES: [(&str, &str); 4] = [
     (SCHEMAS_TOPIC, "schema registry"),
 ];
 
+/// The effects of a lost quorum that the state of the partitions does not show.
+const NO_QUORUM_NOTES: [&str; 2] = [
+    "without a quorum, producers, consumer groups and transactions continue only on partitions whose in-sync replicas \
+     are all up",
+    "without a quorum, share groups cannot start on new partitions, schemas cannot be changed or checked, and new idempotent \
+     or transactional producers may have to wait for a producer ID",
+];
+
 pub(super) fn forecast(
     input: &ForecastInput<'_>,
     targets: &[FailureTarget],
@@ -39,6 +47,9 @@ pub(super) fn forecast(
         healing(input, &outcome, &after)
     };
     scenario.notes.extend(assumptions(input, targets, &outcome));
+    if !outcome.quorum.has_majority {
+        scenario.notes.extend(NO_QUORUM_NOTES.map(str::to_owned));
+    }
     Ok(ScenarioForecast {
         problems: problems(&outcome),
         quorum: outcome.quorum,

@@ -300,6 +300,18 @@ fn without_a_quorum_only_a_controlled_shutdown_moves_leaders() {
 }
 
 #[test]
+fn a_forecast_without_a_quorum_says_which_clients_are_affected() {
+    let mut cluster = ForecastFixture::new("aa").topic("t", &[[1, 2]]);
+    cluster.voters = vec![(NodeId(1), true), (NodeId(101), true), (NodeId(102), false)];
+    for (target, is_lost) in [("node:101", true), ("node:102", false)] {
+        let notes = cluster.scenario(lose(target)).notes.join("; ");
+        for subject in ["consumer groups", "share groups", "schema", "producer ID"] {
+            assert_eq!(notes.contains(subject), is_lost, "{notes}");
+        }
+    }
+}
+
+#[test]
 fn a_disk_takes_its_replicas_and_the_last_disk_takes_the_node() {
     let mut cluster = ForecastFixture::new("aa")
         .topic("solo", &[[1], [1]])
