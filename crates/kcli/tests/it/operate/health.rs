@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use client::{Address, Admin, Client, Config};
+use inspect::ClusterSnapshot;
 use serde_json::Value;
 use testkit::{eventually, ok_if};
 
@@ -19,6 +21,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         "a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first",
         removed_voter,
     ),
+    ("cluster_snapshot_has_the_condition_of_a_real_broker", condition),
 ];
 
 /// The default of `offsets.topic.num.partitions`.
@@ -27,6 +30,20 @@ const DOCTOR: &str = "cluster doctor -o json";
 /// An authorizer that allows everything until there are ACLs.
 const AUTHORIZER: &str = "-c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
                           -c allow.everyone.if.no.acl.found=true";
+
+/// A report that cannot be parsed counts as that of an older broker, so only this test would notice it.
+fn condition(binary: &Path) {
+    let cluster = Cluster::new(1);
+    cluster.kcli(&cluster.start_line(binary)).ok();
+    let config = Config::new(vec![Address::new("127.0.0.1", cluster.base_port())]);
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime");
+    let admin = Admin::new(runtime.block_on(Client::connect(config)).expect("connects"));
+    let snapshot = runtime.block_on(ClusterSnapshot::take(&admin));
+    assert!(snapshot.expect("a snapshot").conditions.contains_key(&1));
+}
 
 fn ran_alone(binary: &Path) {
     let cluster = Cluster::new(1);
