@@ -1,5 +1,5 @@
 //! A replica that cannot do its whole work: its log is offline alone, cannot be written, or lacks records because files were
-//! removed (see `storage`'s `Log::missing`). What it still does, and when it is well again.
+//! removed or are damaged (see `storage`'s `Log::missing`). What it still does, and when it is well again.
 //!
 //! ```text
 //!  offline, cannot be written:
@@ -11,7 +11,7 @@
 //!  leader    ─► serves what it has, until another one is in sync: asks it to lead
 //!  follower  ─► in the ISR or the ELR? ─┬─ yes ─► keeps what it has: it may be elected
 //!                                       └─ no ──► asks whether the leader has all from the first missing offset on
-//!                                                   ├─ yes, it has looked at its files ─► cuts there, is copied anew
+//!                                                   ├─ yes, it has verified its files  ─► cuts there, is copied anew
 //!                                                   └─ no, or in doubt ────────────────► keeps what it has
 //! ```
 //!
@@ -98,7 +98,17 @@ impl Partition {
         self.ask_log(|log| log.missing()).unwrap_or_default()
     }
 
-    /// Looks for the files of the log. Returns whether the records that are not missing are certainly there. Waits for
+    /// The missing offsets, except those of damaged segments.
+    pub(crate) fn lost(&self) -> Vec<Range<Offset>> {
+        self.ask_log(|log| log.lost()).unwrap_or_default()
+    }
+
+    /// The missing offsets, if reads have found another damaged segment since the last call.
+    pub(crate) fn take_unreported_damage(&self) -> Option<Vec<Range<Offset>>> {
+        self.ask_log(|log| log.take_unreported_damage().then(|| log.missing()))?
+    }
+
+    /// Verifies the files of the log. Returns whether the records that are not missing are certainly there. Waits for
     /// the disk.
     pub(crate) fn verify_segment_files(&self) -> bool {
         let is_cutting = self.state.lock().is_cutting;
@@ -113,8 +123,9 @@ impl Partition {
             let state = self.state.lock();
             state.replica.leading()?.leader.is_in_maximal_isr(follower)
         };
+        // Replication never skips damage, so a follower that gets past a damaged segment has all of its records.
         let (log_start_offset, mut missing) =
-            self.ask_log(|log| (log.log_start_offset(), log.missing()))?;
+            self.ask_log(|log| (log.log_start_offset(), log.lost()))?;
         if missing.len() > MISSING_MAX
             && let Some(end) = missing.last().map(|it| it.end)
         {
@@ -169,6 +180,7 @@ impl Partition {
             return Err(FollowPartitionError::Refused(FollowerError::OtherSession));
         }
         let log = self.log.lock();
+        let from = log.repair_offset(from);
         let (partition, to) = (&self.topic_partition, log.log_end_offset());
         tracing::info!(
             %partition, from, to,

@@ -122,7 +122,7 @@ impl Log {
     /// Whether segments are missing that may have markers. Aborted records would then pass for committed, and replace
     /// the values of their keys for good.
     pub(super) fn may_lack_markers(&self) -> bool {
-        self.aborts.is_kept && !self.missing().is_empty() && !self.missing.files.is_empty()
+        self.aborts.is_kept && !self.lost().is_empty() && !self.missing.files.is_empty()
     }
 
     /// What compaction can work on; `None` if the log is not compacted, is offline, cannot be compacted, may lack
@@ -131,7 +131,9 @@ impl Log {
         let cleaning = &self.cleaning;
         let is_excluded = cleaning.is_running
             || cleaning.uncleanable.is_some()
-            || cleaning.pause.strong_count() > 0;
+            || cleaning.pause.strong_count() > 0
+            // A rewrite would turn a truncated segment into an ordinary gap.
+            || (self.config.compact && self.damaged().next().is_some());
         if !self.config.compact || is_excluded || self.is_offline() || self.may_lack_markers() {
             return None;
         }

@@ -1,7 +1,7 @@
-//! Checks whether the files of a log still exist while the log is in use.
+//! Checks whether the files of a log still exist and are intact while the log is in use.
 //!
 //! A follower removes records of its own if the leader says that it has these offsets. So the leader checks its files
-//! first, because they may have been removed since the log was opened. An unexplained gap between two segments counts
+//! first, because they may have been removed or damaged since the log was opened. An unexplained gap between two segments counts
 //! as a possible loss too: older versions kept no list of segments, so they could not notice a missing one.
 
 use std::io::ErrorKind;
@@ -25,16 +25,17 @@ enum State {
 
 /// Checks the file of every segment, and removes segments without a file from the log: [`Log::missing`] then includes
 /// their offsets. Returns whether the log certainly has all records from its start on, except for those that were
-/// missing before. Waits for the disk, but does not hold the log's lock meanwhile.
+/// [lost](Log::lost) before. Reads the whole log to verify it, but does not hold the log's lock meanwhile.
 pub fn verify_segment_files(log: &Mutex<Log>) -> bool {
-    let (segments, missing, mut end) = {
+    let (segments, reader, missing, mut end) = {
         let log = log.lock();
         if log.is_offline() || log.is_in_memory {
             return false;
         }
         (
             Arc::clone(&log.segments),
-            log.missing(),
+            log.reader(),
+            log.lost(),
             log.log_start_offset,
         )
     };
@@ -46,6 +47,10 @@ pub fn verify_segment_files(log: &Mutex<Log>) -> bool {
         log.lock().remove_lost_segments(&gone);
     }
     if states.iter().any(|state| *state != State::Exists) {
+        return false;
+    }
+    let is_damaged = log.lock().damaged().next().is_some();
+    if is_damaged || !reader.is_intact() {
         return false;
     }
     for segment in segments.iter() {
@@ -76,9 +81,13 @@ fn file_state(segment: &LogSegment) -> State {
 }
 
 impl Log {
-    /// Whether a read did not find the file of a segment. Does not access the disk.
+    /// Whether a read did not find the file of a segment, or found damage that is not reported yet. Does not access the disk.
     pub(crate) fn has_lost_file(&self) -> bool {
-        !self.is_offline() && self.segments.iter().any(|segment| segment.is_lost())
+        !self.is_offline()
+            && self
+                .segments
+                .iter()
+                .any(|segment| segment.is_lost() || segment.damage.is_unreported())
     }
 
     /// Removes the segments whose files were not found. Segments that are no longer in the log were deleted on purpose,

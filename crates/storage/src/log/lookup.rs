@@ -164,7 +164,11 @@ impl LogReader {
         search: impl Fn() -> Result<T, ReadError>,
     ) -> Result<T, ReadError> {
         let mut result = search();
-        if matches!(result, Err(ReadError::Storage(Error::Corrupt { .. })))
+        let is_corrupt = matches!(result, Err(ReadError::Storage(Error::Corrupt { .. })));
+        // The indexes of a truncated file are the only evidence of its lost records.
+        if is_corrupt
+            && let Some((_, end)) = self.segments_from(segment.base_offset()).next()
+            && segment.check_end(end).is_ok()
             && segment.may_rebuild_indexes()
         {
             segment.rebuild_indexes(self.index_interval_bytes())?;

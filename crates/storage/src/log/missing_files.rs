@@ -34,15 +34,25 @@ use crate::segment::scan::ScanStopReason;
 use crate::segment::{LogSegment, SegmentIndexes};
 
 impl Log {
-    /// Offset ranges whose records are missing because files were removed: ascending, and not overlapping. Nearly
-    /// always empty.
+    /// Offset ranges whose records are missing because files were removed or are damaged: ascending, and not
+    /// overlapping. Nearly always empty.
     #[must_use]
     pub fn missing(&self) -> Vec<Range<Offset>> {
+        self.lost_and(self.damaged())
+    }
+
+    /// The part of [`missing`](Self::missing) that reads skip, which is all but the damaged segments.
+    #[must_use]
+    pub fn lost(&self) -> Vec<Range<Offset>> {
+        self.lost_and(std::iter::empty())
+    }
+
+    fn lost_and(&self, more: impl Iterator<Item = Range<Offset>>) -> Vec<Range<Offset>> {
         let MissingRanges {
             files, at_leader, ..
         } = &self.missing;
         let passed = at_leader.iter().filter(|it| it.end <= self.log_end_offset);
-        let mut all: Vec<_> = files.iter().chain(passed).cloned().collect();
+        let mut all: Vec<_> = files.iter().chain(passed).cloned().chain(more).collect();
         all.sort_unstable_by_key(|it| it.start);
         let mut merged: Vec<Range<Offset>> = Vec::new();
         for range in all {

@@ -19,6 +19,7 @@ mod aborts;
 mod append;
 mod cleaning;
 mod copy;
+mod damage;
 mod epochs_load;
 mod file_check;
 mod first_write;

@@ -3,13 +3,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use types::Offset;
+use types::{LeaderEpoch, Offset};
 
 use super::{Log, ReadResult};
 use crate::dir_state::DirState;
 use crate::files::names::LogFileKind;
 use crate::segment::{LogSegment, ReadRequest, SegmentReadMode};
 use crate::{ReadError, RegionRead};
+
+/// [`LogReader::is_intact`] reads in steps of this size.
+const VERIFIED_BYTES: usize = 1024 * 1024;
 
 /// A snapshot of a log. Reads need no lock of the log, and cloning is cheap. If a segment was deleted or truncated
 /// since, reads return [`ReadError::Changed`].
@@ -20,6 +23,9 @@ pub struct LogReader {
     log_start_offset: Offset,
     log_end_offset: Offset,
     verifies_crc: bool,
+    latest_epoch: LeaderEpoch,
+    /// See [`ReadRequest::epoch_max`].
+    epoch_max: Option<LeaderEpoch>,
     /// Kafka's compaction leaves gaps by removing whole segments.
     may_have_gaps: bool,
     index_interval_bytes: u64,
@@ -38,6 +44,8 @@ impl Log {
             log_start_offset: self.log_start_offset,
             log_end_offset: self.log_end_offset,
             verifies_crc: self.config.verify_reads,
+            latest_epoch: self.epochs.latest(),
+            epoch_max: None,
             may_have_gaps: self.config.compact,
             index_interval_bytes: self.config.index_interval_bytes,
             aborting_segments: self.aborts.segments.clone(),
@@ -71,6 +79,32 @@ impl LogReader {
     pub fn without_crc(mut self) -> Self {
         self.verifies_crc = false;
         self
+    }
+
+    /// The same reader for replication: leader epochs that are out of order count as damage, because a follower could not
+    /// continue after them.
+    #[must_use]
+    pub fn checking_epochs(mut self) -> Self {
+        self.epoch_max = self.latest_epoch.is_known().then_some(self.latest_epoch);
+        self
+    }
+
+    /// Reads the whole log with all checks, whatever its configuration says. Waits for the disk.
+    pub(super) fn is_intact(&self) -> bool {
+        let mut reader = self.clone().checking_epochs();
+        reader.verifies_crc = true;
+        let mut offset = self.log_start_offset;
+        for (segment, end) in self.segments_from(offset) {
+            while offset < end {
+                match reader.read(offset, VERIFIED_BYTES, end, true) {
+                    Ok(read) if read.bytes.is_empty() => offset = end,
+                    Ok(read) => offset = read.next_offset,
+                    Err(_) => return false,
+                }
+            }
+            segment.close();
+        }
+        true
     }
 
     /// The same reader without the records below `offset`.
@@ -143,15 +177,30 @@ impl LogReader {
     ) -> Option<RegionRead> {
         let mode = SegmentReadMode::Cached;
         let wanted = self.request(mode, offset, max_bytes, max_offset_exclusive, false);
-        let segment = self.segments_from(offset).next()?;
+        let (segment, segment_end_offset) = self.segments_from(offset).next()?;
         let wanted = wanted.ok().filter(|_| segment.base_offset() <= offset)?;
-        segment.find_region(&wanted)
+        segment.find_region(&ReadRequest {
+            segment_end_offset,
+            ..wanted
+        })
     }
 
-    /// The segment that contains `offset`, and all later ones.
-    fn segments_from(&self, offset: Offset) -> impl Iterator<Item = &Arc<LogSegment>> {
+    /// The segment that contains `offset`, and all later ones, each with the offset at which it ends at the latest.
+    pub(super) fn segments_from(
+        &self,
+        offset: Offset,
+    ) -> impl Iterator<Item = (&Arc<LogSegment>, Offset)> {
         let first = self.segments.partition_point(|s| s.base_offset() <= offset);
-        self.segments.iter().skip(first.saturating_sub(1))
+        let segments = self.segments.iter().enumerate();
+        segments
+            .skip(first.saturating_sub(1))
+            .map(move |(i, segment)| {
+                let next = self.segments.get(i + 1);
+                (
+                    segment,
+                    next.map_or(self.log_end_offset, |next| next.base_offset()),
+                )
+            })
     }
 
     fn request(
@@ -177,6 +226,8 @@ impl LogReader {
             mode,
             verifies_crc: self.verifies_crc,
             index_interval_bytes: self.index_interval_bytes,
+            segment_end_offset: self.log_end_offset,
+            epoch_max: self.epoch_max,
         })
     }
 
@@ -188,11 +239,13 @@ impl LogReader {
         max_offset_exclusive: Offset,
         min_one_batch: bool,
     ) -> Result<ReadResult, ReadError> {
-        let wanted = self.request(mode, offset, max_bytes, max_offset_exclusive, min_one_batch)?;
-        for (skipped_count, segment) in self.segments_from(offset).enumerate() {
+        let mut wanted =
+            self.request(mode, offset, max_bytes, max_offset_exclusive, min_one_batch)?;
+        for (skipped_count, (segment, end)) in self.segments_from(offset).enumerate() {
             if segment.base_offset() >= wanted.max_offset_exclusive {
                 break;
             }
+            wanted.segment_end_offset = end;
             let found = segment
                 .read(&wanted)
                 .map_err(|error| self.on_error(error))?;

@@ -14,6 +14,7 @@ use crate::{AppendError, ReadError};
 mod admission;
 mod append;
 mod checksums;
+mod damage;
 mod disk;
 mod flush;
 mod follower;

@@ -238,6 +238,13 @@ impl Log {
 /// Finds the first batch that reaches `offset`. The log then ends where the batch before it ends, even if compaction
 /// has left a gap after that: recovery finds the same end, and replicas can copy it.
 pub(super) fn find_cut(segment: &LogSegment, offset: Offset) -> Result<CutPosition, Error> {
+    if segment.damage.is_found() && offset <= segment.base_offset() {
+        // Even the first header may be unreadable.
+        return Ok(CutPosition {
+            position: 0,
+            end_offset: segment.base_offset(),
+        });
+    }
     let mut scan = segment.scan_near(offset.saturating_sub(1))?;
     let mut end_offset = segment.base_offset();
     loop {

@@ -17,6 +17,7 @@ pub(crate) mod aborts;
 pub(crate) mod buffers;
 mod cold_reads;
 mod cursors;
+mod damage;
 pub(crate) mod index;
 mod index_rebuild;
 mod open_file;
@@ -42,6 +43,7 @@ use crate::files::names::{self, LogFileKind};
 use abort_index::AbortIndex;
 use cold_reads::ColdReadHint;
 use cursors::ReadCursors;
+use damage::SegmentDamage;
 use index::{OffsetEntry, SegmentIndex, TimeEntry};
 pub(crate) use index_rebuild::{BuiltIndexes, IndexBuilder};
 use open_file::OpenFile;
@@ -80,6 +82,7 @@ pub(crate) struct LogSegment {
     /// `None` in a segment without aborted transactions.
     aborts: RwLock<Option<Box<AbortIndex>>>,
     cursors: ReadCursors,
+    pub(crate) damage: SegmentDamage,
 }
 
 /// Both indexes of a segment.
@@ -172,6 +175,7 @@ impl LogSegment {
             indexes: RwLock::new(indexes),
             aborts: RwLock::new(None),
             cursors: ReadCursors::default(),
+            damage: SegmentDamage::default(),
         }
     }
 

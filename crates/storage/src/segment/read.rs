@@ -13,10 +13,11 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use protocol::records::{BatchHeader, HEADER_LEN};
-use types::Offset;
+use types::{LeaderEpoch, Offset};
 
 use super::LogSegment;
 use super::buffers::PooledReadBuffer;
+use super::damage::PreviousBatch;
 use super::index::OffsetEntry;
 use crate::disk::DiskFile;
 use crate::files::names::LogFileKind;
@@ -41,6 +42,10 @@ pub(crate) struct ReadRequest {
     /// Whether the checksums of bytes that may have come from the disk are verified.
     pub(crate) verifies_crc: bool,
     pub(crate) index_interval_bytes: u64,
+    /// The next segment's base offset, or else the reader's log end offset.
+    pub(crate) segment_end_offset: Offset,
+    /// The log's latest leader epoch, if the epochs of batches are checked.
+    pub(crate) epoch_max: Option<LeaderEpoch>,
 }
 
 /// The result of a read: complete batches of one segment.
@@ -108,18 +113,15 @@ pub(super) struct Start {
     pub(super) slack: usize,
     /// Whether the position comes from the index, which may be wrong.
     is_from_index: bool,
+    /// The lowest offset that the batch at `position` may have.
+    offset_min: Offset,
 }
 
 impl LogSegment {
     /// Reads from the batch that contains `wanted.offset`, or from the next one. Returns `None` if this segment has no
     /// such batch, and no bytes if the batch must not be returned.
     pub(crate) fn read(&self, wanted: &ReadRequest) -> Result<Option<FoundBatches>, ReadError> {
-        let start = self.locate(wanted)?;
-        let mut result = self.read_from(&start, wanted);
-        if start.is_from_index && self.is_in_doubt(&result, wanted) {
-            self.rebuild_indexes(wanted.index_interval_bytes)?;
-            result = self.read_from(&self.locate(wanted)?, wanted);
-        }
+        let result = self.search(wanted);
         if self.is_changed() {
             return Err(ReadError::Changed);
         }
@@ -128,19 +130,48 @@ impl LogSegment {
             Err(ReadError::Storage(_)) if wanted.mode == SegmentReadMode::Cached => {
                 Err(ReadError::WouldBlock)
             }
+            Err(error @ ReadError::Storage(Error::Corrupt { .. })) => {
+                self.damage.mark_found();
+                Err(error)
+            }
             result => result,
         }
     }
 
-    /// Whether the damage may be in the index only.
-    fn is_in_doubt(
-        &self,
-        result: &Result<Option<FoundBatches>, ReadError>,
-        wanted: &ReadRequest,
-    ) -> bool {
-        matches!(result, Err(ReadError::Storage(Error::Corrupt { .. })))
-            && wanted.mode == SegmentReadMode::Blocking
-            && self.may_rebuild_indexes()
+    fn search(&self, wanted: &ReadRequest) -> Result<Option<FoundBatches>, ReadError> {
+        let start = self.locate(wanted)?;
+        let mut result = self.read_from(&start, wanted);
+        let is_blocking = wanted.mode == SegmentReadMode::Blocking;
+        let is_corrupt = matches!(result, Err(ReadError::Storage(Error::Corrupt { .. })));
+        if start.is_from_index && is_corrupt && is_blocking {
+            self.check_end(wanted.segment_end_offset)?;
+            // The damage may be in the index only.
+            if self.may_rebuild_indexes() {
+                self.rebuild_indexes(wanted.index_interval_bytes)?;
+                result = self.read_from(&self.locate(wanted)?, wanted);
+            }
+        }
+        let mut found = result?;
+        let offset = wanted.offset.max(self.base_offset());
+        let first_offset = found.as_ref().map(|found| found.first_offset);
+        if first_offset.unwrap_or(wanted.segment_end_offset) <= offset {
+            return Ok(found);
+        }
+        if start.is_from_index {
+            // If the gap comes from a lowered offset in the indexed batch, only the batch before it shows that.
+            let offset = offset - 1;
+            let earlier = self.locate(&ReadRequest { offset, ..*wanted })?;
+            if earlier.position < start.position {
+                found = self.read_from(&earlier, wanted)?;
+            }
+        }
+        if found.is_none() {
+            if !is_blocking {
+                return Err(ReadError::WouldBlock);
+            }
+            self.check_end(wanted.segment_end_offset)?;
+        }
+        Ok(found)
     }
 
     /// Returns `true` once per segment, so that a damaged log is not scanned again and again.
@@ -173,8 +204,15 @@ impl LogSegment {
                 "the index points beyond the end of the segment",
             ));
         }
+        let mut previous = PreviousBatch {
+            next_offset: start.offset_min,
+            epoch: None,
+        };
         while position < size_bytes {
             let rest = usize::try_from(size_bytes - position).unwrap_or(usize::MAX);
+            if rest < HEADER_LEN {
+                return Err(self.bad(position, wanted, "the file ends within a batch header"));
+            }
             let slack = if is_guess { start.slack } else { 0 };
             let length = wanted
                 .max_bytes
@@ -186,7 +224,7 @@ impl LogSegment {
                 self.check_guess(&content.bytes, position, wanted)?;
                 is_guess = false;
             }
-            match self.walk(&content.bytes, position, size_bytes, wanted)? {
+            match self.walk(&content.bytes, position, size_bytes, &mut previous, wanted)? {
                 SearchResult::Part(part) => return self.found(&content, &part, wanted).map(Some),
                 SearchResult::Nothing => return Ok(Some(FoundBatches::nothing(wanted))),
                 SearchResult::Continue {
@@ -203,16 +241,17 @@ impl LogSegment {
 
     /// The position of a batch boundary at or before the requested batch.
     pub(super) fn locate(&self, wanted: &ReadRequest) -> Result<Start, ReadError> {
-        let exact = |position| Start {
+        let exact = |position, offset_min| Start {
             position,
+            offset_min,
             slack: 0,
             is_from_index: false,
         };
         if wanted.offset <= self.base_offset() {
-            return Ok(exact(0));
+            return Ok(exact(0, self.base_offset()));
         }
         if let Some(position) = self.cursors.find(wanted.offset) {
-            return Ok(exact(position));
+            return Ok(exact(position, wanted.offset));
         }
         let entry = match (self.floor_in_memory(wanted.offset), wanted.mode) {
             (Some(entry), _) => entry,
@@ -224,6 +263,7 @@ impl LogSegment {
             position: entry.map_or(0, |entry| u64::try_from(entry.position).unwrap_or(0)),
             slack,
             is_from_index: entry.is_some(),
+            offset_min: self.base_offset(),
         })
     }
 
@@ -312,6 +352,7 @@ impl LogSegment {
         buffer: &[u8],
         position: u64,
         size_bytes: u64,
+        previous: &mut PreviousBatch,
         wanted: &ReadRequest,
     ) -> Result<SearchResult, ReadError> {
         let mut at = 0;
@@ -329,9 +370,18 @@ impl LogSegment {
                     format!("the batch of {size} bytes extends beyond the end of the segment");
                 return Err(self.bad(here, wanted, reason));
             }
+            if !self.is_in_order(&header, *previous, (here, rest), wanted)? {
+                let (base, epoch) = (header.base_offset, header.partition_leader_epoch);
+                // After a decrease of the epoch, the batch before may be the damaged one.
+                let intact = part.filter(|_| previous.epoch <= Some(epoch));
+                let reason = format!("offset {base} in leader epoch {epoch} is out of order");
+                let error = self.bad(here, wanted, reason);
+                return intact.map(SearchResult::Part).ok_or(error);
+            }
             let is_before = header.next_offset() <= wanted.offset;
             if part.is_none() && is_before {
                 at += size;
+                *previous = PreviousBatch::of(&header);
                 continue;
             }
             if header.next_offset() > wanted.max_offset_exclusive {
@@ -351,6 +401,7 @@ impl LogSegment {
                 ..Part::default()
             });
             at += size;
+            *previous = PreviousBatch::of(&header);
             part.end = at;
             part.next_offset = header.next_offset();
         }
@@ -397,7 +448,7 @@ impl LogSegment {
     }
 
     /// If a file does not exist, retention or a truncation has removed it.
-    fn read_error(&self, error: io::Error) -> ReadError {
+    pub(super) fn read_error(&self, error: io::Error) -> ReadError {
         match error.kind() {
             io::ErrorKind::WouldBlock => ReadError::WouldBlock,
             io::ErrorKind::NotFound => ReadError::Changed,

@@ -138,7 +138,7 @@ impl LogSegment {
         Some((start..position, first_offset..next_offset))
     }
 
-    fn read_cached_exactly(
+    pub(super) fn read_cached_exactly(
         &self,
         file: &dyn DiskFile,
         buffer: &mut [u8],

@@ -488,9 +488,12 @@ impl Look<'_> {
             Err(ReadError::Storage(error)) => {
                 warn!(partition = %partition.topic_partition(), %error, "records cannot be read");
                 partition.traffic().on_failed_fetch();
+                self.state.report_damage(partition);
                 Err(match error {
-                    // Clients tell their user of it, instead of asking again for ever.
-                    storage::Error::Corrupt { .. } => ErrorCode::CorruptMessage.into(),
+                    // Clients tell their user of it, instead of waiting for another leader for ever.
+                    storage::Error::Corrupt { .. } if !self.state.has_substitute(partition) => {
+                        ErrorCode::CorruptMessage.into()
+                    }
                     _ => ErrorCode::KafkaStorageError.into(),
                 })
             }

@@ -140,7 +140,10 @@ impl StreamLeaderPartitions {
         };
         Poll::Ready(match result {
             Some(Ok(result)) if !result.bytes.is_empty() => self.on_read(&read, result),
-            Some(Err(error)) => unreadable(&read.partition, &error),
+            Some(Err(error)) => {
+                self.state.report_damage(&read.partition);
+                unreadable(&read.partition, &error)
+            }
             Some(Ok(_)) | None => OutboundData::Unreadable(ReadBackoff::LogChanged),
         })
     }
@@ -386,12 +389,19 @@ impl LedPartitions for StreamLeaderPartitions {
                 from,
                 horizon,
             } => match self.connection.lane {
-                ReplicationLane::Live => {
-                    self.read_cached(partition, session, &reader, (from, horizon))
-                }
-                ReplicationLane::CatchUp => {
-                    self.read_on_worker(partition, session, reader, from, bytes_max)
-                }
+                ReplicationLane::Live => self.read_cached(
+                    partition,
+                    session,
+                    &reader.checking_epochs(),
+                    (from, horizon),
+                ),
+                ReplicationLane::CatchUp => self.read_on_worker(
+                    partition,
+                    session,
+                    reader.checking_epochs(),
+                    from,
+                    bytes_max,
+                ),
             },
             ReplicationPayload::Offsets(offsets) => OutboundData::Offsets(offsets),
             ReplicationPayload::Nothing => OutboundData::Nothing,

@@ -1,0 +1,101 @@
+//! Damage in a closed segment is never served or skipped, and counts as missing. Gaps do not.
+
+use parking_lot::Mutex;
+
+use super::*;
+
+const SECOND: &str = "00000000000000000005.log";
+const END: Offset = 15;
+
+/// Three closed segments of five batches. `change` gets the second one's file, and the size of a batch.
+fn damaged(change: impl FnOnce(&mut Vec<u8>, usize)) -> Log {
+    let bench = Bench::new();
+    let mut log = bench.create();
+    for end in 1..=END {
+        let batch = batch_at(1, NOW_MS + end);
+        log.append_as_leader(&[batch], EPOCH).unwrap();
+        if end % 5 == 0 {
+            log.roll(end).unwrap();
+        }
+    }
+    log.close().unwrap();
+    let mut bytes = bench.disk.contents(&bench.path(SECOND)).unwrap();
+    let size = bytes.len() / 5;
+    change(&mut bytes, size);
+    bench.disk.overwrite(&bench.path(SECOND), &bytes);
+    bench.open(END, LastShutdown::Clean)
+}
+
+/// Reads as for a follower, which must fail before it gets or skips `bad_offset`, and then removes the damage.
+fn assert_found(mut log: Log, from: Offset, bad_offset: Offset, max_bytes: usize) {
+    let reader = log.reader().checking_epochs();
+    let mut offset = from;
+    while let Ok(read) = reader.read(offset, max_bytes, END, true) {
+        assert!(!read.bytes.is_empty(), "no progress at {offset}");
+        for batch in split_batches(read.bytes) {
+            assert_eq!(batch.unwrap().header.base_offset, offset);
+            offset += 1;
+        }
+        assert!(offset <= bad_offset);
+    }
+    assert_eq!(log.missing(), std::slice::from_ref(&(5..10)));
+    assert!(log.take_unreported_damage());
+    assert!(!log.take_unreported_damage());
+    log.truncate_to(log.repair_offset(bad_offset)).unwrap();
+    assert_eq!((log.missing(), log.log_end_offset()), (vec![], 5));
+}
+
+#[test]
+fn a_flipped_bit_makes_its_segment_missing() {
+    // Base offset, length, leader epoch, magic, last offset delta, and a record.
+    for byte in [0, 5, 7, 9, 11, 15, 16, 24, 70] {
+        for (index, offset) in (5..10).enumerate() {
+            for bit in [1, 2, 4, 8] {
+                for (from, max_bytes) in [(0, 1), (0, 1000), (offset, 1000)] {
+                    let log = damaged(|bytes, size| bytes[index * size + byte] ^= bit);
+                    assert_found(log, from, offset, max_bytes);
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_truncated_closed_segment_is_missing() {
+    for (index, offset) in (5..10).enumerate() {
+        for extra_bytes in [0, 10, 65] {
+            for from in [0, offset] {
+                let log = damaged(|bytes, size| bytes.truncate(index * size + extra_bytes));
+                assert_found(log, from, offset, 1000);
+            }
+        }
+    }
+}
+
+#[test]
+fn verify_segment_files_verifies_checksums() {
+    assert!(verify_segment_files(&Mutex::new(damaged(|_, _| {}))));
+    let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
+    assert!(!verify_segment_files(&log));
+    assert_eq!(log.lock().missing(), std::slice::from_ref(&(5..10)));
+}
+
+#[test]
+fn gaps_within_and_between_segments_are_not_damage() {
+    let source = damaged(|_, _| {});
+    let mut log = Bench::new().create();
+    let kept = [0, 2, 3, 7, 9, 14];
+    for offset in kept {
+        if offset == 7 {
+            log.roll(offset).unwrap();
+        }
+        let read = source.reader().read(offset, 1, END, true).unwrap();
+        log.append_as_follower(read.bytes).unwrap();
+    }
+    for offset in 0..END {
+        let read = log.reader().read(offset, 1, END, true).unwrap();
+        let expected = kept.into_iter().find(|kept| *kept >= offset);
+        assert_eq!(Some(read.first_offset), expected);
+    }
+    assert_eq!(log.missing(), []);
+}

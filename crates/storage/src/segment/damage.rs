@@ -1,0 +1,168 @@
+//! Detects damage that no checksum covers: wrong offsets, wrong leader epochs, and a file that has lost its end.
+//!
+//! A gap alone proves nothing, because compaction leaves gaps, which stay when `cleanup.policy` changes. Only a
+//! contradiction counts: batches that overlap, or an index entry for a record that the file lacks.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use protocol::records::{BatchHeader, HEADER_LEN};
+use types::{LeaderEpoch, Offset};
+
+use super::{LogSegment, ReadRequest, SegmentReadMode};
+use crate::disk::is_short_of_resources;
+use crate::files::names::LogFileKind;
+use crate::{Error, ReadError};
+
+/// Whether a read has found damage in a segment. It is not stored: after a restart, a read finds the damage again.
+#[derive(Debug, Default)]
+pub(crate) struct SegmentDamage {
+    is_found: AtomicBool,
+    is_reported: AtomicBool,
+}
+
+impl SegmentDamage {
+    pub(crate) fn mark_found(&self) {
+        self.is_found.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_found(&self) -> bool {
+        self.is_found.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn is_unreported(&self) -> bool {
+        self.is_found() && !self.is_reported.load(Ordering::Relaxed)
+    }
+
+    /// Returns `true` once, after damage was found.
+    pub(crate) fn take_unreported(&self) -> bool {
+        self.is_found() && !self.is_reported.swap(true, Ordering::Relaxed)
+    }
+}
+
+/// What a read knows of the batch before the next one.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PreviousBatch {
+    /// The lowest offset that the next batch may have.
+    pub(super) next_offset: Offset,
+    pub(super) epoch: Option<LeaderEpoch>,
+}
+
+impl PreviousBatch {
+    pub(super) fn of(header: &BatchHeader) -> Self {
+        Self {
+            next_offset: header.next_offset(),
+            epoch: Some(header.partition_leader_epoch),
+        }
+    }
+
+    fn may_precede(self, header: &BatchHeader, wanted: &ReadRequest) -> bool {
+        let is_stale = self.epoch > Some(header.partition_leader_epoch);
+        header.base_offset >= self.next_offset && (wanted.epoch_max.is_none() || !is_stale)
+    }
+}
+
+impl LogSegment {
+    /// Whether the batch at `position` fits between its neighbours. `rest` has the bytes that were read from there on.
+    /// The next header is only examined after a gap or a change of the epoch.
+    pub(super) fn is_in_order(
+        &self,
+        header: &BatchHeader,
+        previous: PreviousBatch,
+        (position, rest): (u64, &[u8]),
+        wanted: &ReadRequest,
+    ) -> Result<bool, ReadError> {
+        if previous.next_offset.max(wanted.offset) >= wanted.segment_end_offset {
+            // The batch may be newer than the reader, which does not return it.
+            return Ok(true);
+        }
+        let epoch = header.partition_leader_epoch;
+        if !previous.may_precede(header, wanted)
+            || header.last_offset_delta < 0
+            || header.next_offset() > wanted.segment_end_offset
+            || wanted.epoch_max.is_some_and(|max| epoch > max)
+        {
+            return Ok(false);
+        }
+        let is_same_epoch = |max| epoch == previous.epoch.unwrap_or(max);
+        let is_continuous = header.base_offset == previous.next_offset
+            && wanted.epoch_max.is_none_or(is_same_epoch);
+        if is_continuous || header.next_offset() <= wanted.offset {
+            return Ok(true);
+        }
+        let size = header.size_in_bytes();
+        let next = match rest.get(size..size + HEADER_LEN) {
+            Some(bytes) => BatchHeader::parse(bytes).ok(),
+            None => self.header_at(position + size as u64, wanted.mode)?,
+        };
+        Ok(next.is_none_or(|next| PreviousBatch::of(header).may_precede(&next, wanted)))
+    }
+
+    /// `None` at the end of the segment, or if the header is malformed, which the read that reaches it reports.
+    fn header_at(
+        &self,
+        position: u64,
+        mode: SegmentReadMode,
+    ) -> Result<Option<BatchHeader>, ReadError> {
+        if position + HEADER_LEN as u64 > self.size_bytes() {
+            return Ok(None);
+        }
+        let file = self.open_file().map_err(|e| self.read_error(e))?;
+        let mut bytes = [0; HEADER_LEN];
+        if mode == SegmentReadMode::Cached {
+            let read = self.read_cached_exactly(&*file, &mut bytes, position);
+            read.map_err(|_miss| ReadError::WouldBlock)?;
+        } else {
+            let read = file.read_at(&mut bytes, position);
+            read.map_err(|e| self.read_error(e))?;
+        }
+        Ok(BatchHeader::parse(&bytes).ok())
+    }
+
+    /// Fails if an index names a record between the file's last one and `end_offset`, where the next segment begins.
+    /// Call it before the indexes are rebuilt, which destroys that evidence. Waits for the disk.
+    pub(crate) fn check_end(&self, end_offset: Offset) -> Result<(), ReadError> {
+        let (by_offset, by_time) = {
+            let indexes = self.indexes.read();
+            (indexes.offsets.last(), indexes.times.last())
+        };
+        // Kafka preallocates its indexes with zeros.
+        let by_offset = self
+            .if_readable(by_offset)?
+            .filter(|entry| entry.position > 0);
+        let by_time = self
+            .if_readable(by_time)?
+            .filter(|entry| entry.timestamp > 0);
+        let relative = [
+            by_offset.map(|entry| entry.relative_offset),
+            by_time.map(|entry| entry.relative_offset),
+        ];
+        let absolute = |relative: i32| self.base_offset.saturating_add(i64::from(relative));
+        let offsets = relative.into_iter().flatten().map(absolute);
+        let Some(indexed) = offsets.filter(|offset| *offset < end_offset).max() else {
+            return Ok(());
+        };
+        let scan = self.scan_near(indexed);
+        let scan = scan.or_else(|_index| self.scan(0, self.base_offset));
+        let mut scan = scan.map_err(|e| self.read_error(e))?;
+        while scan.next_offset() <= indexed {
+            if scan.next().map_err(|stop| self.corrupt(stop))?.is_none() {
+                return Err(ReadError::Storage(Error::Corrupt {
+                    path: self.path(LogFileKind::Log),
+                    position: scan.position(),
+                    offset: scan.next_offset(),
+                    reason: format!("the file ends before offset {indexed}, which is in its index"),
+                }));
+            }
+        }
+        Ok(())
+    }
+
+    /// An index that is missing or malformed is no evidence. A temporary error must not hide the evidence, though.
+    fn if_readable<E>(&self, entry: io::Result<Option<E>>) -> Result<Option<E>, ReadError> {
+        match entry {
+            Err(error) if is_short_of_resources(&error) => Err(self.read_error(error)),
+            entry => Ok(entry.ok().flatten()),
+        }
+    }
+}
