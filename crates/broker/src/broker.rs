@@ -182,6 +182,7 @@ impl Broker {
     }
 
     fn start_heartbeat(&mut self) {
+        self.state.cluster_clock.on_heartbeats_started();
         let session = self
             .state
             .controllers

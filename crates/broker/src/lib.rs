@@ -28,7 +28,7 @@
 //!  directory_moves
 //!  partition   peers
 //!  quota   access   auto_create   fetch_session
-//!  metadata_cache   executor   local_events   loggers   stage   random_id   error
+//!  metadata_cache   executor   gauges   redirection   local_events   loggers   stage   random_id   error
 //! ```
 
 mod access;
@@ -43,6 +43,7 @@ mod directory_moves;
 mod error;
 mod executor;
 mod fetch_session;
+mod gauges;
 mod lifecycle;
 mod local_events;
 mod loggers;
@@ -52,6 +53,7 @@ mod partition;
 mod peers;
 mod quota;
 mod random_id;
+mod redirection;
 mod remote;
 mod replica;
 mod schema_registry;

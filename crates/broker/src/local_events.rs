@@ -85,7 +85,7 @@ pub(crate) fn truncated(
 
 pub(crate) fn missing(partition: &TopicPartition, offsets: &[Range<Offset>]) -> Event {
     let count: Offset = offsets.iter().map(|range| range.end - range.start).sum();
-    let message = format!("files of this replica are gone, with {count} offsets");
+    let message = format!("files of this replica are gone or damaged, with {count} offsets");
     let details =
         json!({ "count": count, "firstOffset": offsets.first().map(|range| range.start) });
     of_partition(EventCode::RecordsMissing, partition, message, details)

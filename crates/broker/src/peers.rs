@@ -7,14 +7,18 @@ use bytes::Bytes;
 use config::server::ServerConfig;
 use metadata::BrokerRegistration;
 use parking_lot::Mutex;
-use protocol::{Request, frame};
+use protocol::{ApiKey, Request, frame};
 use rpc::requests::{self, CallOrigin, IncarnationToken, InterBrokerClient, InterBrokerError};
 use rpc::transport::NodeDialler;
 use rpc::transport::address;
 use tracing::debug;
 use types::{BrokerEpoch, NodeId};
 
+use crate::gauges::ResponseWatch;
 use crate::metadata_cache::MetadataCache;
+
+/// The body of a probe. It spans several packets of any size.
+static PROBE_PADDING: [u8; 16 << 10] = [0; 16 << 10];
 
 /// The streams to other brokers. The lock is held only for a lookup.
 #[derive(Debug)]
@@ -25,9 +29,10 @@ pub(crate) struct InterBrokerClients {
     by_node: Mutex<HashMap<NodeId, Peer>>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Peer {
     caller: InterBrokerClient,
+    responses: Arc<ResponseWatch>,
     /// The broker epochs of the peer and of this broker. A stream is valid only between these two processes.
     epochs: (BrokerEpoch, BrokerEpoch),
 }
@@ -86,16 +91,53 @@ impl InterBrokerClients {
         node: NodeId,
         request: requests::InterBrokerRequest,
     ) -> Option<impl Future<Output = Result<Bytes, InterBrokerError>> + Send + use<>> {
-        Some(self.caller(own_epoch, node)?.call(request))
+        let Peer {
+            caller, responses, ..
+        } = self.peer(own_epoch, node)?;
+        responses.expect_response();
+        let call = caller.call(request);
+        Some(async move {
+            let result = call.await;
+            if is_response(&result) {
+                responses.clear();
+            }
+            result
+        })
     }
 
-    fn caller(&self, own_epoch: BrokerEpoch, node: NodeId) -> Option<InterBrokerClient> {
+    /// Sends a request that the broker rejects without any work. The future yields whether it has responded.
+    pub(crate) fn probe(
+        &self,
+        own_epoch: BrokerEpoch,
+        node: NodeId,
+    ) -> impl Future<Output = bool> + Send + use<> {
+        let request = requests::InterBrokerRequest {
+            api_key: ApiKey::ApiVersions.to_wire(),
+            version: 0,
+            body: Bytes::from_static(&PROBE_PADDING),
+        };
+        let call = self.call_raw(own_epoch, node, request);
+        async move {
+            match call {
+                Some(call) => is_response(&call.await),
+                None => false,
+            }
+        }
+    }
+
+    /// See [`ResponseWatch::sample`].
+    pub(crate) fn sample_responses(&self, node: NodeId) -> bool {
+        let peers = self.by_node.lock();
+        peers.get(&node).is_some_and(|peer| peer.responses.sample())
+    }
+
+    fn peer(&self, own_epoch: BrokerEpoch, node: NodeId) -> Option<Peer> {
         let mut peers = self.by_node.lock();
         let image = self.metadata_cache.newest();
         let broker = image.broker(node)?;
         let epochs = (broker.epoch, own_epoch);
         if let Some(peer) = peers.get(&node).filter(|peer| peer.epochs == epochs) {
-            return Some(peer.caller.clone());
+            return Some(peer.clone());
         }
         let address = address_of(broker, &self.config.listeners.inter_broker_name)?;
         let origin = CallOrigin {
@@ -107,14 +149,13 @@ impl InterBrokerClients {
             origin,
             IncarnationToken::of(broker.incarnation),
         );
-        peers.insert(
-            node,
-            Peer {
-                caller: caller.clone(),
-                epochs,
-            },
-        );
-        Some(caller)
+        let peer = Peer {
+            caller,
+            responses: Arc::default(),
+            epochs,
+        };
+        peers.insert(node, peer.clone());
+        Some(peer)
     }
 
     /// Closes the streams to earlier processes of these brokers, so that the calls on them fail at once.
@@ -131,6 +172,10 @@ impl InterBrokerClients {
             }
         }
     }
+}
+
+const fn is_response(result: &Result<Bytes, InterBrokerError>) -> bool {
+    matches!(result, Ok(_) | Err(InterBrokerError::NotServed))
 }
 
 /// The address of a broker's listener, in the form that a [`NodeDialler`] takes.

@@ -33,8 +33,10 @@ use crate::executor::purgatory::Purgatory;
 use crate::executor::workers::WorkerPool;
 use crate::fetch_session::response_budget::ResponseBudget;
 use crate::fetch_session::{FetchSessionCache, FetchSessionLimits};
+use crate::gauges::DiskLatencyGauge;
 use crate::loggers::RuntimeLoggerManager;
 use crate::metadata_cache::MetadataCache;
+use crate::metadata_cache::cluster_clock::ClusterClock;
 use crate::metadata_cache::configs;
 use crate::metadata_cache::lease::MetadataLease;
 use crate::metadata_cache::recently_lost::RecentlyLostBrokers;
@@ -46,6 +48,7 @@ use crate::partition::sync_queue::SyncQueues;
 use crate::partition::unclaimed::UnclaimedLogs;
 use crate::peers::InterBrokerClients;
 use crate::quota::ClientQuotaManager;
+use crate::redirection::ClientRedirection;
 use crate::remote::RemoteLogManager;
 use crate::replica::ReplicationState;
 use crate::replica::recovery::BrokerRecovery;
@@ -103,6 +106,8 @@ pub(crate) struct BrokerState {
     pub(crate) dialler: NodeDialler,
     pub(crate) inter_broker_tls: Option<net::tls::ReloadingTlsConnector>,
     pub(crate) clock: Arc<dyn Clock>,
+    /// The clock for deletions by age.
+    pub(crate) cluster_clock: Arc<ClusterClock>,
     pub(crate) auto_create: AutoTopicCreationManager,
     pub(crate) producer_ids: Arc<ProducerIdManager>,
     pub(crate) partitions: LocalPartitions,
@@ -116,6 +121,9 @@ pub(crate) struct BrokerState {
     pub(crate) lister: WorkerPool,
     pub(crate) topic_listings: TopicListingCache,
     pub(crate) sync_queues: SyncQueues,
+    /// One for each log directory, in their order.
+    pub(crate) disk_latencies: Vec<DiskLatencyGauge>,
+    pub(crate) redirection: ClientRedirection,
     pub(crate) response_budget: Arc<ResponseBudget>,
     pub(crate) replication: ReplicationState,
     pub(crate) directory_moves: DirectoryMoveQueue,
@@ -171,6 +179,7 @@ impl BrokerState {
         let threads_max = threads_max.min(WORKER_THREADS_MAX);
         let workers = Arc::new(WorkerPool::new("worker", threads_max, WORKER_JOBS_MAX));
         let coordinator_deps = CoordinatorDeps {
+            cluster_clock: ClusterClock::new(&options.clock, &metadata_cache),
             config: Arc::clone(&options.config),
             clock: Arc::clone(&options.clock),
             metadata_cache: Arc::clone(&metadata_cache),
@@ -197,12 +206,17 @@ impl BrokerState {
         Arc::new(Self {
             subscriptions,
             coordinators,
+            cluster_clock: Arc::clone(&coordinator_deps.cluster_clock),
             coordinator_deps,
             groups,
             transactions,
             share_state,
             remote,
             shares: SharePartitionManager::new(&options.config),
+            disk_latencies: (0..options.log_dirs.directory_count())
+                .map(|_| DiskLatencyGauge::default())
+                .collect(),
+            redirection: ClientRedirection::default(),
             peers: InterBrokerClients::new(
                 Arc::clone(&options.config),
                 Arc::clone(&metadata_cache),

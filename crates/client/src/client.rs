@@ -23,7 +23,7 @@ use tokio_util::either::Either;
 use crate::broker_choice::{BrokerSuspicion, SuspectBrokers};
 use crate::connection::{BrokerConnection, ConnectFailure, ConnectFailureKind, ExpectedBroker};
 use crate::coordinator::CoordinatorKeyType;
-use crate::metadata::{Cluster, NewLeaderHint, Topic};
+use crate::metadata::{Broker, Cluster, NewLeaderHint, Topic};
 use crate::security::ConnectionSecurity;
 use crate::{Address, Attempt, Config, Error, Result, Security};
 
@@ -136,6 +136,16 @@ impl Client {
         Self::over(config, self.inner.access.clone()).await
     }
 
+    /// Another client that can also reach a broker which the metadata omits, such as a fenced one from `DescribeCluster`.
+    /// It forgets that broker when it refreshes its metadata. This client is not affected.
+    #[must_use]
+    pub fn with_broker(&self, broker: &Broker) -> Self {
+        let mut cluster = Cluster::clone(&self.cluster());
+        cluster.brokers.insert(broker.id, broker.clone());
+        let (config, access) = (self.inner.config.clone(), self.inner.access.clone());
+        Self::from_parts(config, access, self.bootstrap(), cluster)
+    }
+
     /// As [`Client::connect_to_controllers`], with the settings and the security of this client.
     ///
     /// # Errors
@@ -178,26 +188,35 @@ impl Client {
         Ok(stream)
     }
 
+    fn from_parts(
+        config: Config,
+        access: ConnectionSecurity,
+        bootstrap: Arc<BrokerConnection>,
+        cluster: Cluster,
+    ) -> Self {
+        Self {
+            inner: Arc::new(Inner {
+                config,
+                access,
+                connections: Mutex::default(),
+                coordinators: Mutex::default(),
+                transaction_coordinators: Mutex::default(),
+                bootstrap: Mutex::new(bootstrap),
+                cluster: RwLock::new(Arc::new(cluster)),
+                refreshed: Mutex::default(),
+                refreshing: Semaphore::new(1),
+                doubts: SuspectBrokers::default(),
+            }),
+        }
+    }
+
     pub(crate) fn over(
         config: Config,
         access: ConnectionSecurity,
     ) -> BoxFuture<'static, Result<Self>> {
         Box::pin(async move {
             let bootstrap = open_bootstrap(&config, &access).await?;
-            let client = Self {
-                inner: Arc::new(Inner {
-                    config,
-                    access,
-                    connections: Mutex::default(),
-                    coordinators: Mutex::default(),
-                    transaction_coordinators: Mutex::default(),
-                    bootstrap: Mutex::new(Arc::new(bootstrap)),
-                    cluster: RwLock::default(),
-                    refreshed: Mutex::default(),
-                    refreshing: Semaphore::new(1),
-                    doubts: SuspectBrokers::default(),
-                }),
-            };
+            let client = Self::from_parts(config, access, Arc::new(bootstrap), Cluster::default());
             let refreshed = client.refresh(&[], false).await;
             refreshed.map_err(|error| client.inner.access.explain(error))?;
             Ok(client)

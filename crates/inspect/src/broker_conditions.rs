@@ -49,7 +49,11 @@ impl BrokerCondition {
     ///
     /// # Cancel safety
     /// Cancel-safe.
-    pub async fn query(admin: &Admin, described: &DescribedBroker, within: Duration) -> Option<Self> {
+    pub async fn query(
+        admin: &Admin,
+        described: &DescribedBroker,
+        within: Duration,
+    ) -> Option<Self> {
         let (client, within) = if described.is_fenced == Some(true) {
             let client = admin.client().with_broker(&described.broker);
             (client, within / FENCED_TIMEOUT_DIVISOR)
@@ -113,7 +117,11 @@ mod tests {
     use crate::ClusterHealth;
     use crate::testing::{snapshot, topic};
 
-    fn condition(metadata_offset: i64, demoted: Option<i32>, is_disk_full: bool) -> BrokerCondition {
+    fn condition(
+        metadata_offset: i64,
+        demoted: Option<i32>,
+        is_disk_full: bool,
+    ) -> BrokerCondition {
         let demoted = demoted.map(|id| json!({ "broker": id, "reason": "its clock is wrong" }));
         let report = json!({
             "wallMs": 0,
@@ -131,7 +139,10 @@ mod tests {
         snapshot.conditions.insert(3, condition(5, Some(2), false));
         let reasons = ClusterHealth::of(&snapshot, 0).reasons;
         assert_eq!(reasons[0].code, "brokerDemoted");
-        assert_eq!(reasons[0].message, "broker 3 is demoted: its clock is wrong");
+        assert_eq!(
+            reasons[0].message,
+            "broker 3 is demoted: its clock is wrong"
+        );
         assert!(reasons.iter().all(|reason| reason.is_about(3)));
 
         snapshot.conditions.insert(2, condition(10, None, false));

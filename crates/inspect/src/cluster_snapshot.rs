@@ -105,8 +105,10 @@ impl ClusterSnapshot {
             log_dirs(admin, &cluster, within),
             Box::pin(of_raudal),
         );
-        let ((min_isrs, log_dirs, (data_loss, quorum_configs, remote, conditions)), (adding, quorum)) =
-            join(of_brokers, of_controllers).await;
+        let (
+            (min_isrs, log_dirs, (data_loss, quorum_configs, remote, conditions)),
+            (adding, quorum),
+        ) = join(of_brokers, of_controllers).await;
         let is_undecided = match &quorum {
             None => false,
             Some(Ok(quorum)) => quorum.leader_id < 0,

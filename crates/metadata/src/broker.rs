@@ -90,6 +90,8 @@ pub struct BrokerRegistration {
     pub fenced: bool,
     /// The broker is about to stop: it serves what it leads, but gets no new leaderships.
     pub in_controlled_shutdown: bool,
+    /// The broker is sick: it leads, and is in sync, only where no other broker can take its place.
+    pub demotion: Option<crate::DemotionCause>,
 }
 
 impl BrokerRegistration {

@@ -52,14 +52,14 @@ impl<'a> DerivationContext<'a> {
         self.image.is_replica_live(partition, node)
     }
 
-    /// The first live broker of these replicas. One that is draining is taken only if all live ones are.
+    /// The first live broker of these replicas. One that is draining or demoted is taken only if all live ones are.
     fn first_live(&self, partition: &PartitionRegistration, nodes: &[NodeId]) -> Option<NodeId> {
         let live = || {
             let nodes = nodes.iter().copied();
             nodes.filter(|node| self.is_live(partition, *node))
         };
         live()
-            .find(|node| !self.image.is_draining(*node))
+            .find(|node| !self.image.avoids_leadership(*node))
             .or_else(|| live().next())
     }
 
@@ -125,7 +125,9 @@ pub fn after_drain(
         return None;
     }
     let may_follow = |node: &NodeId| {
-        *node != broker && context.is_live(partition, *node) && !context.image.is_draining(*node)
+        *node != broker
+            && context.is_live(partition, *node)
+            && !context.image.avoids_leadership(*node)
     };
     let mut next = partition.clone();
     next.leader = Some(partition.isr.iter().copied().find(may_follow)?);

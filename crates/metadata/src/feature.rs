@@ -160,7 +160,7 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(11);
+    pub const NEWEST: Self = Self(12);
 
     /// The level of that image.
     #[must_use]
@@ -253,6 +253,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn has_balancer(self) -> bool {
         self.0 >= 11
+    }
+
+    /// Whether every node knows demotions, and every broker reports its health.
+    #[must_use]
+    pub const fn has_demotions(self) -> bool {
+        self.0 >= 12
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

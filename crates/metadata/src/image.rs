@@ -319,12 +319,12 @@ impl MetadataImage {
         self.has_broker_flag(id, BROKER_LEAVING)
     }
 
-    /// Whether that broker is live, and neither cordoned, draining nor leaving.
+    /// Whether that broker is live, and neither cordoned, draining, demoted nor leaving.
     #[must_use]
     pub fn accepts_new_replicas(&self, id: NodeId) -> bool {
         self.broker(id)
             .is_some_and(|broker| broker.is_live() && !broker.is_cordoned())
-            && !self.is_draining(id)
+            && !self.avoids_leadership(id)
             && !self.is_leaving(id)
     }
 

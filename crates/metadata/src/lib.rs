@@ -22,6 +22,7 @@ pub mod backup;
 mod broker;
 mod config;
 mod delta;
+mod demotion;
 pub mod derive;
 pub mod feature;
 mod hash;
@@ -45,6 +46,7 @@ mod testing;
 pub use broker::{BrokerRegistration, RegisteredListener, SecurityProtocol, SupportedLevels};
 pub use config::{ConfigResource, ConfigResourceType, ResourceConfigs};
 pub use delta::{ChangeKind, MetadataDelta, TopicDelta};
+pub use demotion::DemotionCause;
 pub use hash::content_hash;
 pub use image::{
     ActiveController, BROKER_DRAIN, BROKER_LEAVING, MetadataImage, MetadataOffset, TopicNames,

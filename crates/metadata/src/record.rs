@@ -65,14 +65,14 @@ impl Kind {
     #[must_use]
     pub const fn newest_version(&self) -> u32 {
         match self {
-            // 1: `log_dirs`. 2: `cordoned_log_dirs`.
-            Self::BrokerChange(_) => 2,
+            // 1: `log_dirs`. 2: `cordoned_log_dirs`. 3: `demotion`.
+            Self::BrokerChange(_) => 3,
             // 1: `created_at_level`.
             Self::Topic(_) => 1,
             // 1: `pinned` and `moved_by_balancer`.
             Self::Partition(_) | Self::PartitionChange(_) => 1,
-            // 1 to 10: levels 2 to 11 of `raudal.version`.
-            Self::FeatureLevel(_) => 10,
+            // 1 to 11: levels 2 to 12 of `raudal.version`.
+            Self::FeatureLevel(_) => 11,
             _ => 0,
         }
     }
@@ -93,7 +93,9 @@ macro_rules! record_from {
 impl From<v1::BrokerChange> for MetadataRecord {
     fn from(body: v1::BrokerChange) -> Self {
         Self {
-            version: if body.cordoned_log_dirs.is_some() {
+            version: if body.demotion.is_some() {
+                3
+            } else if body.cordoned_log_dirs.is_some() {
                 2
             } else {
                 u32::from(body.log_dirs.is_some())

@@ -90,6 +90,7 @@ fn unknown_process(broker: &BrokerRegistration, offset: MetadataOffset) -> Broke
         cordoned_log_dirs: Vec::new(),
         fenced: true,
         in_controlled_shutdown: true,
+        demotion: None,
         ..broker.clone()
     }
 }

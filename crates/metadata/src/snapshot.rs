@@ -50,12 +50,13 @@ fn before_topics(image: &MetadataImage) -> Vec<MetadataRecord> {
     push_cluster(image, &mut records);
     for broker in image.brokers() {
         records.push(register_broker(broker).into());
-        if !broker.cordoned_log_dirs.is_empty() {
+        if !broker.cordoned_log_dirs.is_empty() || broker.demotion.is_some() {
             let directories = directories(&broker.cordoned_log_dirs);
             let change = v1::BrokerChange {
                 broker_id: broker.id.0,
                 broker_epoch: broker.epoch.0,
                 cordoned_log_dirs: Some(v1::DirectoryList { directories }),
+                demotion: broker.demotion.map(|cause| cause.to_record().into()),
                 ..v1::BrokerChange::default()
             };
             records.push(change.into());

@@ -149,6 +149,12 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         self.idle_due.is_some()
     }
 
+    /// Whether the follower has yet to confirm records that were sent.
+    #[must_use]
+    pub const fn awaits_response(&self) -> bool {
+        self.sent_bytes > self.consumed_bytes
+    }
+
     /// When to look again.
     #[must_use]
     pub fn next_deadline(&self, now: Duration) -> Option<Duration> {

@@ -24,6 +24,7 @@ mod cluster;
 mod controller_view;
 mod error;
 pub mod groups;
+mod health_reports;
 mod http2;
 pub mod lag;
 pub mod load_reports;
@@ -51,6 +52,7 @@ pub use client::{
 pub use cluster::refuse_other_clusters;
 pub use controller_view::ControllerView;
 pub use error::Error;
+pub use health_reports::BrokerHealthReport;
 pub use remote_storage::{
     RemoteStorageChange, RemoteStorageRequest, RemoteStorageResponse, TieredStateError,
     TieredStateProposal, TopicRestoration,

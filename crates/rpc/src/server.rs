@@ -74,6 +74,7 @@ pub fn heartbeat(
         want_shutdown: heartbeat.want_shutdown,
         offline_log_dirs: directory_ids(&heartbeat.offline_log_dirs)?,
         cordoned_log_dirs: directory_ids(&heartbeat.cordoned_log_dirs)?,
+        health: heartbeat.health.as_ref().map(Into::into),
         image_hash: heartbeat.image_hash.map(|image| ImageHash {
             offset: image.offset,
             hash: image.hash,
@@ -92,6 +93,7 @@ pub fn heartbeat_reply(sequence: u64, answer: HeartbeatResult) -> wire::Heartbea
         should_shutdown: answer.should_shutdown,
         caught_up: answer.caught_up,
         proven_offset: answer.proven_offset,
+        cluster_time_ms: answer.cluster_time_ms,
         session_timeout_ms: answer
             .session_timeout
             .map(|timeout| u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX)),

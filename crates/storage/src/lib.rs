@@ -47,8 +47,9 @@ mod segment;
 
 pub use config::LogConfig;
 pub use dirs::{
-    DirStatus, DirectorySize, FutureLog, HousekeepingIntervals, HousekeepingReport, LoadDecision,
-    LoadReport, LogDirs, LogDirsOptions, LogToClean, PartitionSize, RestartKind, SharedLog,
+    DirStatus, DirectorySize, DiskProbe, FutureLog, HousekeepingIntervals, HousekeepingReport,
+    HousekeepingRound, LoadDecision, LoadReport, LogDirs, LogDirsOptions, LogToClean,
+    PartitionSize, RestartKind, SharedLog,
 };
 pub use discarded_records::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};

@@ -236,7 +236,11 @@ impl RequestService for KafkaService {
                     quota: quota.as_ref(),
                     timed,
                 };
-                let reply = route(&ctx, &mut reader);
+                let handle = || route(&ctx, &mut reader);
+                let reply = self
+                    .state
+                    .redirection
+                    .dispatch(connection, header.api_key, handle);
                 if let Some(quota) = quota {
                     quota.on_dispatched();
                 }

@@ -45,6 +45,7 @@ pub(crate) struct LogFlusherThreads {
 /// Those of one directory.
 struct Pool {
     state: Arc<BrokerState>,
+    directory: usize,
     queue: Arc<SyncQueue>,
     threads: ThreadGroup,
     on_failure: ThreadFailureHandler,
@@ -66,9 +67,10 @@ impl LogFlusherThreads {
         on_failure: &ThreadFailureHandler,
     ) -> io::Result<Self> {
         let mut flusher = Self { pools: Vec::new() };
-        for queue in state.sync_queues.all() {
+        for (directory, queue) in state.sync_queues.all().enumerate() {
             let pool = Arc::new(Pool {
                 state: Arc::clone(state),
+                directory,
                 queue: Arc::clone(queue),
                 threads: ThreadGroup::new("flusher", threads_max()),
                 on_failure: on_failure.clone(),
@@ -109,7 +111,10 @@ impl Pool {
                 warn!(%error, "cannot start another log flusher thread");
             }
             match work {
-                SyncQueueWork::Sync(key) => self.sync(key),
+                SyncQueueWork::Sync(key) => {
+                    let gauge = &self.state.disk_latencies[self.directory];
+                    gauge.watch(&*self.state.clock, || self.sync(key));
+                }
                 SyncQueueWork::WriteLogStarts(keys) => self.write_log_starts(&keys),
             }
         }

@@ -2,6 +2,7 @@
 //! [`crate::executor`] lists all threads of the broker.
 
 pub(crate) mod cleaner;
+mod disk_probes;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
 mod movers;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use self::cleaner::LogCleanerThreads;
+use self::disk_probes::DiskProbeThreads;
 use self::flusher::LogFlusherThreads;
 use self::housekeeping::HousekeepingThreads;
 use self::movers::ReplicaMoverThreads;
@@ -27,6 +29,7 @@ pub(crate) struct BackgroundThreads {
     cleaner: LogCleanerThreads,
     flusher: LogFlusherThreads,
     movers: ReplicaMoverThreads,
+    _disk_probes: DiskProbeThreads,
 }
 
 impl BackgroundThreads {
@@ -44,6 +47,7 @@ impl BackgroundThreads {
             housekeeping: HousekeepingThreads::start(state, lifecycle_state, &on_failure)?,
             cleaner: LogCleanerThreads::start(state, on_failure.clone())?,
             flusher: LogFlusherThreads::start(state, &on_failure)?,
+            _disk_probes: DiskProbeThreads::start(state)?,
             movers: ReplicaMoverThreads::start(state, &on_failure)?,
         })
     }

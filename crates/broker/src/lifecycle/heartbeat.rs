@@ -17,6 +17,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 use types::{DirectoryId, ErrorCode};
 
+use super::health_monitor::HealthMonitor;
+use super::isolation::IsolationCheck;
 use super::liveness::LoopLivenessProbe;
 use crate::directory_moves::cordon::cordoned_ids;
 use crate::error::BrokerError;
@@ -119,7 +121,8 @@ impl BrokerLifecycleState {
         }
     }
 
-    fn state(&self, state: &BrokerState) -> HeartbeatState {
+    fn state(&self, state: &BrokerState, monitor: &mut HealthMonitor) -> HeartbeatState {
+        let health = Some(monitor.report(state));
         let mut words = self.words.lock();
         HeartbeatState {
             metadata_offset: state.image().offset(),
@@ -130,6 +133,7 @@ impl BrokerLifecycleState {
             offline_log_dirs: words.offline_log_dirs.clone(),
             cordoned_log_dirs: cordoned_ids(state, &state.image()),
             image_hash: words.image_hash.take(),
+            health,
         }
     }
 }
@@ -149,6 +153,7 @@ pub(crate) async fn run(
     let deadline = state.config.sessions.broker_session_timeout / 3;
     let mut hash_due = Instant::now() + FIRST_HASH_AFTER;
     let mut hashed_offset = -1;
+    let (mut monitor, mut isolation) = (HealthMonitor::default(), IsolationCheck::default());
     let mut metadata_cache = state.metadata_cache.offsets();
     loop {
         if hash_due <= Instant::now() && hashed_offset != state.image().offset() {
@@ -156,7 +161,8 @@ pub(crate) async fn run(
             hash_image(&state, &lifecycle_state);
         }
         metadata_cache.mark_unchanged();
-        let status = lifecycle_state.state(&state);
+        isolation.run(&state);
+        let status = lifecycle_state.state(&state, &mut monitor);
         let began = Instant::now();
         if status.want_fence {
             // The answer to it may be that others lead already.
@@ -206,6 +212,7 @@ async fn newer_metadata(metadata_cache: &mut watch::Receiver<MetadataOffset>, la
 pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &HeartbeatResult) {
     let own = state.config.sessions.broker_session_timeout;
     let session = answer.session_timeout.map_or(own, |theirs| theirs.min(own));
+    state.cluster_clock.on_heartbeat(answer.cluster_time_ms);
     let heard = LeaseRenewal {
         sent,
         session,

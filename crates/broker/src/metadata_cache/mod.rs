@@ -1,5 +1,6 @@
 //! The broker's view of the cluster metadata, and what is derived from it. Kafka: `MetadataCache`.
 
+pub(crate) mod cluster_clock;
 pub(crate) mod configs;
 pub(crate) mod lease;
 pub(crate) mod recently_lost;

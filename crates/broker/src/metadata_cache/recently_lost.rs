@@ -166,6 +166,7 @@ mod tests {
             in_controlled_shutdown: None,
             log_dirs: None,
             cordoned_log_dirs: None,
+            demotion: None,
         };
         image_with(vec![fence.into()])
     }

@@ -271,6 +271,22 @@ impl Partition {
         proposal
     }
 
+    /// Whether this broker leads, and cannot commit because a member of the ISR does not follow it.
+    pub(crate) fn lacks_in_sync_follower(&self) -> bool {
+        let state = self.state.lock();
+        state.replica.leading().is_some_and(|leading| {
+            leading.leader.followers().any(|(node, progress)| {
+                leading.leader.is_in_maximal_isr(node) && progress.log_end_offset().is_none()
+            })
+        })
+    }
+
+    /// Ends the waits of `acks=all` producers with a timeout.
+    pub(crate) fn expire_acks(&self) {
+        let waits = self.state.lock().acks.take_all();
+        super::complete(waits, super::AckOutcome::TimedOut);
+    }
+
     /// Replicas that came with less than is committed, if this broker leads.
     pub(crate) fn incomplete_replicas(&self) -> Vec<NodeId> {
         let state = self.state.lock();

@@ -135,7 +135,10 @@ fn proposals(
             partition.look_at_isr_later();
             return None;
         };
-        let is_eligible = |node, epoch| image.may_join_isr(known, node, epoch);
+        let is_eligible = |node, epoch| {
+            image.may_join_isr(known, node, epoch)
+                && !image.keeps_out_of_isr(partition.topic_id(), known, node)
+        };
         let Some(proposal) = partition.propose_isr(now, limits, &is_eligible) else {
             unfit.extend(unfit_heirs(&partition, known));
             return None;

@@ -102,6 +102,7 @@ impl LeaderStream {
             while let Poll::Ready(heard) = acks.poll_next(cx) {
                 match heard {
                     Ok(frame) => {
+                        self.peer.responses.clear();
                         sender.on_consumed(frame.consumed_bytes);
                         for message in frame.items {
                             sender.on_message(led, message, now);
@@ -149,6 +150,9 @@ impl LeaderStream {
                 if !items.is_empty() {
                     room.send(LeaderFrame { items });
                 }
+            }
+            if sender.awaits_response() {
+                self.peer.responses.expect_response();
             }
             if sender.has_waiting_restart() {
                 continue;

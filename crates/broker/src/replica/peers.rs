@@ -10,6 +10,7 @@ use rpc::replication::ReplicationLane;
 use tokio::sync::Notify;
 use types::NodeId;
 
+use crate::gauges::ResponseWatch;
 use crate::partition::{Partition, TaskWakeup};
 
 /// One replication lane to a follower broker. It lives as long as this broker.
@@ -21,6 +22,7 @@ pub(crate) struct FollowerPeer {
     touched: Mutex<HashMap<PartitionKey, Arc<Partition>>>,
     /// One task listens.
     pub(super) wakeup: Arc<TaskWakeup>,
+    pub(super) responses: ResponseWatch,
 }
 
 impl FollowerPeer {
@@ -30,6 +32,7 @@ impl FollowerPeer {
             lane,
             touched: Mutex::default(),
             wakeup: Arc::default(),
+            responses: ResponseWatch::default(),
         })
     }
 
@@ -49,6 +52,9 @@ impl FollowerPeer {
         let mut touched = self.touched.lock();
         // The one place that asks partitions under this lock; no partition's lock is held around it.
         touched.retain(|_, partition| partition.is_led_for(self.follower));
+        if touched.is_empty() {
+            self.responses.clear();
+        }
         !touched.is_empty()
     }
 }
@@ -86,6 +92,14 @@ impl FollowerPeers {
             ReplicationLane::Live => Arc::clone(&found.live),
             ReplicationLane::CatchUp => Arc::clone(&found.catch_up),
         }
+    }
+
+    /// See [`ResponseWatch::sample`]. Only the live lane counts, because quotas pause the other.
+    pub(crate) fn sample_responses(&self, follower: NodeId) -> bool {
+        let lanes = self.lanes.lock();
+        lanes
+            .get(&follower)
+            .is_some_and(|lanes| lanes.live.responses.sample())
     }
 
     pub(super) fn take_new(&self) -> Vec<Arc<FollowerPeer>> {

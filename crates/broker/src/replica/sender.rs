@@ -121,6 +121,7 @@ async fn connect_and_talk(
     };
     let connector = state.dialler.to(target.address.clone());
     let config = TransportConfig::bulk();
+    peer.responses.expect_response();
     let (frames, acks) = match dial(&connector, &config, hello).await {
         Ok(stream) => stream,
         Err(error) => {
@@ -143,6 +144,7 @@ async fn connect_and_talk(
         }
     };
     debug!(%follower, ?lane, address = target.address, "replicating to follower");
+    peer.responses.clear();
     let wakeup = Arc::clone(&peer.wakeup);
     let connection = FollowerConnection::new(follower, target.broker_epoch, lane, wakeup);
     let mut conversation = LeaderStream::new(Arc::clone(state), Arc::clone(peer), connection);

@@ -3,6 +3,7 @@
 mod duress;
 mod lag;
 mod moving;
+mod wrong_clock;
 
 use std::time::Duration;
 

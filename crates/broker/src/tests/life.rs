@@ -129,6 +129,7 @@ async fn a_broker_trusts_what_it_knows_for_no_longer_than_the_controller_waits_f
         caught_up: true,
         proven_offset: Some(0),
         session_timeout,
+        cluster_time_ms: None,
     };
     for (theirs, holds) in [(Some(Duration::from_secs(1)), false), (None, true)] {
         let sent = broker.state.clock.uptime();

@@ -184,6 +184,55 @@ async fn a_file_that_goes_while_the_broker_runs_is_missed_once_a_read_has_not_fo
     assert_eq!(read().expect("readable").first_offset, 3 * EACH);
 }
 
+/// Leaves a log with a flipped bit in a record of this segment.
+fn leave_damaged_log(disk: &FaultDisk, segment: Offset) {
+    leave_log(disk, &[]);
+    let path = PathBuf::from(format!("/data/t-0/{:020}.log", segment * EACH));
+    let mut bytes = disk.contents(&path).expect("is there");
+    bytes[70] ^= 1;
+    disk.overwrite(&path, &bytes);
+}
+
+#[tokio::test]
+async fn a_leader_with_a_damaged_segment_asks_for_another_leader() {
+    let broker = TestBroker::start().await;
+    leave_damaged_log(&broker.disk, 2);
+    let id = broker.create_replicated("t", &[1, 2, 3]).await;
+    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let reader = partition.log().lock().reader();
+    reader.read(2 * EACH, 1, END, true).expect_err("damaged");
+    broker.state.report_damage(&partition);
+    broker.keep_house(1).await;
+    assert_eq!(broker.state.replication.isr.take_given_up(), [(id, 0)]);
+}
+
+#[tokio::test]
+async fn a_damaged_follower_is_copied_again_only_from_an_intact_leader() {
+    for is_intact in [true, false] {
+        let mut pair = Pair::on_disks(|leader, follower| {
+            if is_intact {
+                leave_log(leader, &[]);
+            } else {
+                leave_damaged_log(leader, 3);
+            }
+            leave_damaged_log(follower, 1);
+        })
+        .await;
+        pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
+        let follower = pair.follower.partition();
+        let is_readable = |segment: Offset| {
+            let reader = follower.log().lock().reader();
+            reader.read(segment * EACH, 1, END, true).is_ok()
+        };
+        assert!(!is_readable(1));
+        pair.follower.receive();
+        pair.leader.produce(&batch(&["new"]));
+        pair.ends_at(END + 1).await;
+        assert_eq!(follower.missing().is_empty(), is_intact);
+        assert_eq!((is_readable(1), is_readable(3)), (is_intact, true));
+    }
+}
+
 #[tokio::test]
 async fn what_the_leader_has_deleted_is_not_missing() {
     let mut pair = Pair::on_disks(|leader, follower| {

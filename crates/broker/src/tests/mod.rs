@@ -11,6 +11,7 @@ mod client_metrics;
 mod coordinators;
 mod deletion;
 mod directory_moves;
+mod expiry;
 mod failed_disk;
 mod fairness;
 mod fetch;

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use client::{Address, Client, Config};
+use client::metadata::Broker;
+use client::{Address, Admin, Client, Config};
 use protocol::frame::RequestHeader;
 use protocol::messages::metadata::MetadataResponse;
 use protocol::{ApiKey, Segments};
@@ -25,6 +26,25 @@ fn answer(header: &RequestHeader, metadata: &MetadataResponse) -> Option<Segment
         ApiKey::Metadata => reply(header, metadata),
         _ => None,
     }
+}
+
+#[tokio::test]
+async fn with_broker_reaches_a_broker_that_the_metadata_omits() {
+    let ((listener_1, address_1), (listener_2, address_2)) = (listener().await, listener().await);
+    for socket in [listener_1, listener_2] {
+        serve(
+            socket,
+            Arc::new(move |header, _body| answer(header, &metadata(&[(1, address_1)], 1, 0))),
+        );
+    }
+    let client = Client::connect(config(address_1)).await.expect("connects");
+    let admin = Admin::new(client.with_broker(&Broker {
+        id: 2,
+        address: Address::new(address_2.ip().to_string(), address_2.port()),
+        rack: None,
+    }));
+    admin.api_versions(Some(2)).await.expect("reaches broker 2");
+    assert!(!client.cluster().brokers.contains_key(&2));
 }
 
 /// As if a firewall had forgotten an idle connection.

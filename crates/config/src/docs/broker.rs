@@ -181,6 +181,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("raudal.broker.leaving", "Whether the broker is being decommissioned. The controller moves all replicas off a leaving broker and avoids it for new partitions. kcli broker decommission sets this key."),
     ("raudal.broker.leaving.bytes.per.second", "Replaces raudal.balance.bytes.per.second for the replicas that are moved off this broker while it is leaving."),
     ("raudal.check.compressed.records", "Whether the records in compressed batches are validated before they are appended, as in Kafka, so that a malformed record cannot block consumers. This requires decompressing each batch."),
+    ("raudal.demotion.enable", "Whether the controller moves partitions' leadership and in-sync replicas away from a broker whose network, disk or clock is faulty. The controller reads the cluster-wide value, or else its own file."),
     ("raudal.events.retention.bytes", "The maximum disk space for a broker's cluster events and history. Above this limit, the oldest are deleted."),
     ("raudal.events.retention.ms", "The time for which a broker retains cluster events and history."),
     ("raudal.memory.bytes", "The memory from which a broker derives the size of its buffers and caches. 0 means the memory limit of its cgroup (a container's limit, or MemoryMax of systemd), if there is one. Below 2 GiB, the buffers and caches shrink in proportion, except those whose own key is set. This is not a hard limit."),

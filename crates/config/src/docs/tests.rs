@@ -73,6 +73,7 @@ const FOLLOWED: &[&str] = &[
     "raudal.balance.mode",
     "raudal.balance.moves.per.broker",
     "raudal.check.compressed.records",
+    "raudal.demotion.enable",
     "remote.fetch.max.wait.ms",
     "remote.list.offsets.request.timeout.ms",
     "remote.log.manager.copier.thread.pool.size",

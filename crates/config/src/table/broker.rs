@@ -250,6 +250,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     boolean("raudal.broker.leaving").default("false").per_broker().since(11),
     long("raudal.broker.leaving.bytes.per.second").at_least(1).per_broker().since(11),
     boolean("raudal.check.compressed.records").default("true").cluster_wide(),
+    boolean("raudal.demotion.enable").default("true").cluster_wide().since(12),
     long("raudal.events.retention.bytes").default("67108864").at_least(8_388_608),
     long("raudal.events.retention.ms").default("2592000000").at_least(1000),
     long("raudal.memory.bytes").default("0").at_least(0),

@@ -205,7 +205,10 @@ impl ControllerEngine {
             answer(reply, Err(not_recorded(&error)));
             return check;
         }
+        self.check_health(batch, (broker, epoch), state, now);
         let mut response = decision.response;
+        let detector = &self.demotions.detector;
+        response.cluster_time_ms = detector.cluster_time_ms(batch.image(), batch.wall_ms(), now);
         if state.want_shutdown {
             response.should_shutdown &= self.have_seen_leave(batch, broker, epoch);
         }

@@ -25,6 +25,7 @@ use super::backlog::MailboxBacklog;
 use super::batch::{BatchCommit, BatchRequirement, DecisionBatch};
 use super::cause;
 use super::check::BackgroundCheck;
+use super::demotion::DemotionProgress;
 use super::image_check::ImageCheck;
 use super::proposals::NewestProposals;
 use super::recovery::RecoverySchedule;
@@ -58,6 +59,9 @@ pub struct ControllerEngine {
     pub(super) backlog: MailboxBacklog,
     pub(super) sessions: BrokerSessionTable,
     upkeep: UpkeepSchedule,
+    pub(super) demotions: DemotionProgress,
+    /// The earliest time at which this controller resigns again because its node is sick.
+    pub(super) next_resignation: Duration,
     pub(super) image_check: ImageCheck,
     pub(super) newest_proposals: NewestProposals,
     /// The clients' usage of their controller mutation quotas.
@@ -84,6 +88,8 @@ impl ControllerEngine {
             newest_proposals: NewestProposals::default(),
             mutations: QuotaBuckets::default(),
             next_tokens: now,
+            demotions: DemotionProgress::begin(node_id, -1, now),
+            next_resignation: now,
             recovery: RecoverySchedule::begin(now),
             shutdown_permits: ShutdownPermits::begin(config.session_timeout, now),
             lost_at_ms: BTreeMap::new(),
@@ -121,6 +127,7 @@ impl ControllerEngine {
         self.upkeep = UpkeepSchedule::begin(&self.config.settings.elections, now);
         self.recovery = RecoverySchedule::begin(now);
         self.shutdown_permits = ShutdownPermits::begin(self.config.session_timeout, now);
+        self.demotions = DemotionProgress::begin(self.node_id, image.offset(), now);
         self.lost_at_ms.clear();
         let file = &self.config.settings.file;
         let check = image
@@ -183,6 +190,11 @@ impl ControllerEngine {
             false => self.backlog.read_up_to(),
         };
         for (broker, epoch) in self.sessions.expire(heard_up_to) {
+            if batch.image().is_live(broker)
+                && decide::demotion::is_enabled(batch.image(), &self.config.settings)
+            {
+                self.on_session_timeout(broker, now);
+            }
             let timeout_ms = self.config.session_timeout.as_millis();
             let heard_ms = TimestampMs::try_from(timeout_ms).map(|ms| batch.wall_ms() - ms);
             let lost_at_ms = self.lost_at_ms.remove(&broker).or(heard_ms.ok());

@@ -19,6 +19,7 @@ mod batch;
 pub(crate) mod cause;
 mod check;
 mod decisions;
+mod demotion;
 mod description;
 mod engine;
 mod event;

@@ -198,6 +198,12 @@ impl ActiveTask {
         batch.set_time(self.clock.wall_ms());
         let long_work = LongWork::on(&image);
         let needs = long_work.run(|| self.fill(&mut batch, first, now));
+        if std::mem::take(&mut self.engine.demotions.wants_resignation)
+            && self.quorum.hand_over().await
+        {
+            self.engine.on_lost(batch);
+            return Err(End::Retry);
+        }
         if !self.mailbox.is_empty() {
             tokio::task::yield_now().await;
         }

@@ -118,8 +118,8 @@ fn with_staying_leader(
     }
     let stays = |id: &NodeId| !partition.removing_replicas.contains(id);
     let mut candidates = partition.isr.iter().copied().filter(stays);
-    let successor =
-        candidates.find(|id| image.is_replica_live(&partition, *id) && !image.is_draining(*id));
+    let successor = candidates
+        .find(|id| image.is_replica_live(&partition, *id) && !image.avoids_leadership(*id));
     partition.leader = partition
         .leader
         .filter(stays)

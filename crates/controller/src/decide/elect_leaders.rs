@@ -162,7 +162,7 @@ pub(super) fn preferred(
     let is_electable = |node: &types::NodeId| {
         partition.isr.contains(node)
             && image.is_replica_live(partition, *node)
-            && !image.is_draining(*node)
+            && !image.avoids_leadership(*node)
     };
     let leader = first.filter(is_electable);
     let leader = leader.ok_or(ElectLeaderError::PreferredNotAvailable)?;

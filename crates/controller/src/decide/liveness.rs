@@ -66,6 +66,7 @@ pub fn heartbeat(
         caught_up: has_caught_up,
         proven_offset: None,
         session_timeout: None,
+        cluster_time_ms: None,
     };
     Ok(ControllerResult {
         records: records.into_iter().collect(),
@@ -184,6 +185,7 @@ impl Liveness {
             in_controlled_shutdown: shutdown.then_some(self.in_controlled_shutdown),
             log_dirs: disks.then(|| list(&self.log_dirs)),
             cordoned_log_dirs: cordons.then(|| list(&self.cordoned_log_dirs)),
+            demotion: None,
         };
         (fenced || shutdown || disks || cordons).then(|| record.into())
     }

@@ -26,6 +26,7 @@ mod config_owner;
 mod create_partitions;
 mod create_topics;
 mod delete_topics;
+pub(crate) mod demotion;
 mod effective;
 mod elect_leaders;
 mod features;

@@ -124,7 +124,7 @@ pub(super) fn place_replicas(
     };
     let mut live = of(&|id| image.accepts_new_replicas(id));
     let mut draining =
-        of(&|id| image.is_live(id) && image.is_draining(id) && !image.is_leaving(id));
+        of(&|id| image.is_live(id) && image.avoids_leadership(id) && !image.is_leaving(id));
     let mut leaving = of(&|id| image.is_live(id) && image.is_leaving(id));
     // Brokers that are not live get replicas only if there are too few live ones. They never lead a new partition.
     let down = of(&|id| !image.is_live(id) && !image.is_leaving(id));
@@ -393,7 +393,7 @@ pub(super) fn new_partition(
         .copied()
         .filter(|node| image.is_live(*node))
         .collect();
-    let leader = isr.iter().find(|node| !image.is_draining(**node));
+    let leader = isr.iter().find(|node| !image.avoids_leadership(**node));
     let leader = leader.or_else(|| isr.first());
     let leader = *leader.ok_or(ReplicaAssignmentError::NobodyLive(index))?;
     let directories = replicas

@@ -100,6 +100,7 @@ impl Cluster {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: Vec::new(),
             image_hash: None,
+            health: None,
         };
         edit(&mut state);
         let decision = heartbeat(&self.image, broker, self.epoch(broker), &state);

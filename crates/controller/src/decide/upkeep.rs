@@ -20,7 +20,7 @@ use super::topic_name::INTERNAL_REPLICATION_FACTOR;
 use super::{ControllerSettings, LogReports};
 
 /// How many partitions one round changes at most. The next round continues.
-const ROUND_MAX: usize = 10_000;
+pub(super) const ROUND_MAX: usize = 10_000;
 
 const UNCLEAN: &str = "unclean.leader.election.enable";
 

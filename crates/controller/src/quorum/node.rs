@@ -430,13 +430,13 @@ impl QuorumNode {
     }
 
     /// Lets another voter lead, if this node does, and waits a moment until one is known. Does nothing
-    /// while the others could not elect one.
-    pub(crate) async fn hand_over(&self) {
+    /// while the others could not elect one. Returns whether this node has resigned.
+    pub(crate) async fn hand_over(&self) -> bool {
         let LocalQuorumNode { followers, .. } = &self.local;
         let within = self.local.timing.election_timeout_max;
         let can_go_on = followers.has_majority(&self.local.membership(), NOBODY, within);
         if !self.leadership().is_self || !can_go_on {
-            return;
+            return false;
         }
         let own = self.local.id();
         let mut metrics = self.local.metrics();
@@ -447,6 +447,7 @@ impl QuorumNode {
         };
         // No other node has to take over, and openraft may wait for the disk: the shutdown goes on all the same.
         let _in_time = timeout(HAND_OVER_MAX, taken_over).await;
+        true
     }
 
     /// The leader whose process this node found gone within the last elections, and how long ago. Told once.
@@ -454,6 +455,15 @@ impl QuorumNode {
         let ((_term, id), ago) = self.local.contact.take_gone()?;
         // An older loss was followed by another leader, and that node may have come back since.
         (ago <= self.local.timing.election_timeout_max * 4).then_some((node_id(id), ago))
+    }
+
+    /// The time since the last contact with a member, or `None` if there was none. Only meaningful on the leader.
+    pub(crate) fn silence_of(&self, member: NodeId) -> Option<Duration> {
+        let id = u64::try_from(member.0).ok()?;
+        if id == self.local.id() {
+            return Some(Duration::ZERO);
+        }
+        Some(self.local.followers.get(id).beat_at?.elapsed())
     }
 
     /// Every voter, and whether it is in contact and has caught up. Only meaningful on the leader.

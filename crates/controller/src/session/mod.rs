@@ -3,11 +3,13 @@
 //! This state is not replicated. A new active controller gives each broker a full session before it fences any;
 //! otherwise each failover would fence the whole cluster.
 
+mod faults;
 mod probe;
 mod self_check;
 mod stalls;
 mod table;
 
+pub(crate) use faults::FaultDetector;
 pub(crate) use probe::until_refused;
 pub(crate) use self_check::SelfCheck;
 pub use stalls::StallDetector;

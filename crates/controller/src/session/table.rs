@@ -33,6 +33,8 @@ struct Session {
     epoch: BrokerEpoch,
     /// The monotonic time from which the session timeout counts.
     silent_since: Duration,
+    /// The monotonic time of the last heartbeat. Unlike `silent_since`, nothing else advances it.
+    heard_at: Option<Duration>,
     stream: Stream,
     last_contact: LastContact,
     /// The metadata offset by which the partitions of a stopping broker have other leaders.
@@ -95,6 +97,7 @@ impl BrokerSessionTable {
         let session = Session {
             epoch,
             silent_since: now,
+            heard_at: None,
             stream: Stream::Unknown,
             last_contact: LastContact::NONE,
             leaving_since: None,
@@ -113,6 +116,7 @@ impl BrokerSessionTable {
         let session = Session {
             epoch,
             silent_since: now,
+            heard_at: Some(now),
             stream: Stream::Open,
             last_contact: contact,
             leaving_since: self.of(broker, epoch).and_then(|s| s.leaving_since),
@@ -217,6 +221,11 @@ impl BrokerSessionTable {
     pub(crate) fn has_session(&self, broker: NodeId, now: Duration) -> bool {
         let session = self.sessions.get(&broker);
         session.is_some_and(|it| now.saturating_sub(it.silent_since) < self.timeout)
+    }
+
+    /// The monotonic time of the broker's last heartbeat in its current session.
+    pub(crate) fn heard_at(&self, broker: NodeId) -> Option<Duration> {
+        self.sessions.get(&broker)?.heard_at
     }
 
     /// All brokers that have sent a heartbeat, by id.

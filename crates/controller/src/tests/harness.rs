@@ -243,6 +243,7 @@ pub(super) const fn state(offset: i64) -> HeartbeatState {
         offline_log_dirs: Vec::new(),
         cordoned_log_dirs: Vec::new(),
         image_hash: None,
+        health: None,
     }
 }
 

@@ -54,10 +54,14 @@ fn demotion(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvent
         && let Some(broker) = decision.after.broker(id)
         && broker.demotion.is_none()
     {
-        derived_events.add(EventCode::BrokerReinstated, EventSubject::Broker(id.0), || {
-            let details = json!({ "broker": id.0, "cause": cause.code() });
-            (format!("broker {id} is no longer demoted"), details)
-        });
+        derived_events.add(
+            EventCode::BrokerReinstated,
+            EventSubject::Broker(id.0),
+            || {
+                let details = json!({ "broker": id.0, "cause": cause.code() });
+                (format!("broker {id} is no longer demoted"), details)
+            },
+        );
     }
     if let Some((id, cause)) = after {
         derived_events.add(EventCode::BrokerDemoted, EventSubject::Broker(id.0), || {

@@ -6,7 +6,7 @@ use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
 use super::{Replay, ReplayErrorKind, convert};
 use crate::derive::{self, BrokerRestart, DerivationContext};
-use crate::{BrokerRegistration, ChangeKind, PartitionRegistration, v1};
+use crate::{BrokerRegistration, ChangeKind, DemotionCause, PartitionRegistration, v1};
 
 impl Replay {
     pub(super) fn on_register_broker(
@@ -53,6 +53,11 @@ impl Replay {
         if let Some(list) = &body.cordoned_log_dirs {
             broker.cordoned_log_dirs = convert::directories(&list.directories)?;
         }
+        if let Some(number) = body.demotion {
+            let demotion = v1::Demotion::try_from(number)
+                .map_err(|_unknown| convert::illegal("demotion", &number))?;
+            broker.demotion = DemotionCause::from_record(demotion);
+        }
         self.image.brokers.insert(id, Arc::new(broker));
         self.delta.on_broker(id, ChangeKind::Changed);
         self.on_liveness(id);
@@ -83,7 +88,7 @@ impl Replay {
             // An unfenced broker could be elected, although it may have lost data.
             return Err(convert::illegal("fenced", &body.fenced));
         }
-        // Only heartbeats report cordoned directories, so they outlast a registration.
+        // Only heartbeats change cordoned directories and demotions, so both outlast a registration.
         let known = self.image.broker(id);
         let cordoned = known.map(|known| known.cordoned_log_dirs.clone());
         Ok(BrokerRegistration {
@@ -95,6 +100,7 @@ impl Replay {
             features: convert::features(&body.features)?,
             log_dirs,
             cordoned_log_dirs: cordoned.unwrap_or_default(),
+            demotion: known.and_then(|known| known.demotion),
             fenced: body.fenced,
             in_controlled_shutdown: body.in_controlled_shutdown,
         })

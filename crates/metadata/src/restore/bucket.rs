@@ -88,6 +88,7 @@ fn awaited_broker(backup: &MetadataImage, id: NodeId) -> Arc<BrokerRegistration>
         cordoned_log_dirs: Vec::new(),
         fenced: true,
         in_controlled_shutdown: true,
+        demotion: None,
     })
 }
 

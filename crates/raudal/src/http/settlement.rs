@@ -110,6 +110,7 @@ mod tests {
             cordoned_log_dirs: Vec::new(),
             fenced: false,
             in_controlled_shutdown: false,
+            demotion: None,
         };
         let waits = |edit: &dyn Fn(&mut PartitionRegistration)| {
             let mut partition = PartitionRegistration {

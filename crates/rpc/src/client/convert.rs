@@ -71,6 +71,7 @@ pub(super) fn heartbeat_from_wire(reply: wire::HeartbeatReply) -> HeartbeatResul
         should_shutdown: reply.should_shutdown,
         caught_up: reply.caught_up,
         proven_offset: reply.proven_offset,
+        cluster_time_ms: reply.cluster_time_ms,
         session_timeout: reply
             .session_timeout_ms
             .map(|ms| Duration::from_millis(ms.into())),

@@ -56,6 +56,8 @@ pub struct HeartbeatState {
     pub cordoned_log_dirs: Vec<DirectoryId>,
     /// A hash of its metadata image; sent from time to time.
     pub image_hash: Option<ImageHash>,
+    /// Absent from brokers before version 0.4.0.
+    pub health: Option<crate::BrokerHealthReport>,
 }
 
 /// A hash of the metadata image at an offset. If it is not the same on every node, something is wrong.
@@ -81,6 +83,8 @@ pub struct HeartbeatResult {
     pub proven_offset: Option<Offset>,
     /// How long a broker may send no heartbeat before the controller fences it, if the controller reports it.
     pub session_timeout: Option<Duration>,
+    /// The lower median of the nodes' wall clocks, if the controller knows enough of them.
+    pub cluster_time_ms: Option<TimestampMs>,
 }
 
 /// A Kafka request that is forwarded for a client.

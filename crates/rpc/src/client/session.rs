@@ -161,6 +161,7 @@ impl BrokerSession {
             offline_log_dirs: ids(&state.offline_log_dirs),
             cordoned_log_dirs: ids(&state.cordoned_log_dirs),
             sequence: self.sequence,
+            health: state.health.as_ref().map(Into::into),
             image_hash: state.image_hash.map(|image| wire::ImageHash {
                 offset: image.offset,
                 hash: image.hash,

@@ -103,6 +103,7 @@ impl Control for Script {
                 caught_up: true,
                 proven_offset: Some(7),
                 session_timeout_ms: None,
+                cluster_time_ms: None,
             })
         });
         Ok(Response::new(Box::pin(replies)))
@@ -523,6 +524,7 @@ const fn alive() -> HeartbeatState {
         offline_log_dirs: Vec::new(),
         cordoned_log_dirs: Vec::new(),
         image_hash: None,
+        health: None,
     }
 }
 

@@ -142,6 +142,7 @@ impl SimWorld {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: Vec::new(),
             image_hash: None,
+            health: None,
         };
         let waits_too_long = broker
             .stops_since

@@ -104,6 +104,7 @@ impl RecoveryCluster<'_> {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: Vec::new(),
             image_hash: None,
+            health: None,
         };
         let epoch = self.sender(id).epoch;
         let decision = decide::heartbeat(&self.image, id, epoch, &state);

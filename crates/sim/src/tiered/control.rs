@@ -160,6 +160,7 @@ impl TieringWorld<'_> {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: Vec::new(),
             image_hash: None,
+            health: None,
         };
         let decision = decide::heartbeat(&newest.image, id, newest.broker_epoch(id), &state);
         self.commit(&decision.expect("the broker is registered").records);

@@ -31,6 +31,7 @@ mod lost_folder;
 mod model;
 mod moved_logs;
 mod parallel;
+mod probe;
 mod recovery;
 mod reopen;
 mod set_aside;
@@ -52,10 +53,11 @@ use dir::LogDirectory;
 
 pub use cleaning::LogToClean;
 pub use future_log::FutureLog;
-pub use housekeeping::{HousekeepingIntervals, HousekeepingReport};
+pub use housekeeping::{HousekeepingIntervals, HousekeepingReport, HousekeepingRound};
 pub use identity::{format, renew, write as write_identity};
 pub use load::{LoadDecision, LoadReport};
 pub use model::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, RestartKind, SharedLog};
+pub use probe::DiskProbe;
 
 /// An open log and its directory.
 #[derive(Debug, Clone)]

@@ -181,6 +181,7 @@ async fn live(shared: Arc<Shared>, number: u8) -> Result<()> {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: Vec::new(),
             image_hash: None,
+            health: None,
         };
         let pause = match session.heartbeat(&state, TIMEOUT).await?.fenced {
             true => IMPATIENT_INTERVAL,

@@ -106,8 +106,7 @@ impl ShutdownPermits {
         if let Some(epoch) = request.broker_epoch {
             self.broker_permits.insert(node, epoch);
         } else if context.is_voter(node) {
-            self.controller_permits
-                .insert(node, now + self.notice_time);
+            self.controller_permits.insert(node, now + self.notice_time);
         }
         Ok(verdict)
     }

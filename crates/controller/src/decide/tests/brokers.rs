@@ -21,6 +21,7 @@ fn state(metadata_offset: i64) -> HeartbeatState {
         offline_log_dirs: Vec::new(),
         cordoned_log_dirs: Vec::new(),
         image_hash: None,
+        health: None,
     }
 }
 
@@ -62,6 +63,7 @@ fn a_broker_starts_fenced_and_is_unfenced_once_it_has_seen_its_registration() {
         caught_up: false,
         proven_offset: None,
         session_timeout: None,
+        cluster_time_ms: None,
     };
     assert_eq!(behind.response, fenced);
 
@@ -74,6 +76,7 @@ fn a_broker_starts_fenced_and_is_unfenced_once_it_has_seen_its_registration() {
             caught_up: true,
             proven_offset: None,
             session_timeout: None,
+            cluster_time_ms: None
         }
     );
     cluster.commit(&level.records);

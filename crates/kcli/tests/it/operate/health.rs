@@ -21,7 +21,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         "a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first",
         removed_voter,
     ),
-    ("cluster_snapshot_has_the_condition_of_a_real_broker", condition),
+    (
+        "cluster_snapshot_has_the_condition_of_a_real_broker",
+        condition,
+    ),
 ];
 
 /// The default of `offsets.topic.num.partitions`.

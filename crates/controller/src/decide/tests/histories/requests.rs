@@ -209,6 +209,7 @@ impl Cluster {
                     offline_log_dirs: vec![],
                     cordoned_log_dirs: Vec::new(),
                     image_hash: None,
+                    health: None,
                 };
                 heartbeat(image, broker, epoch, &state).map_or(vec![], |decision| decision.records)
             }
@@ -260,6 +261,7 @@ impl Cluster {
                     offline_log_dirs: vec![disk(*broker, 1)],
                     cordoned_log_dirs: Vec::new(),
                     image_hash: None,
+                    health: None,
                 };
                 heartbeat(image, id, epoch, &state).map_or(vec![], |decision| decision.records)
             }

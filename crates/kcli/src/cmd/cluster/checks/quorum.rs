@@ -135,9 +135,7 @@ pub(super) async fn clock(
         )];
     }
     let before_ms = context.now_ms();
-    let Ok(Ok(quorum)) =
-        tokio::time::timeout(CLOCK_TIMEOUT, admin.describe_quorum()).await
-    else {
+    let Ok(Ok(quorum)) = tokio::time::timeout(CLOCK_TIMEOUT, admin.describe_quorum()).await else {
         return vec![DoctorFinding::unknown(
             CHECK,
             "the active controller did not report its time",

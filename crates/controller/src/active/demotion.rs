@@ -1,0 +1,128 @@
+//! Carries out the verdicts of the [`FaultDetector`] (ADR 32). Heartbeats drive it, so it needs no timer.
+
+use std::time::Duration;
+
+use metadata::{DemotionCause, MetadataOffset};
+use rpc::HeartbeatState;
+use types::{BrokerEpoch, NodeId};
+
+use super::batch::DecisionBatch;
+use super::engine::{ControllerEngine, record};
+use crate::decide::demotion;
+use crate::session::FaultDetector;
+
+/// A controller that is still or again active within this time of its resignation decides about its own node.
+const RESIGNATION_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The state of demotions in one term.
+#[derive(Debug)]
+pub(super) struct DemotionProgress {
+    pub(super) detector: FaultDetector,
+    /// The metadata offset and the time at which the demoted broker last lost leaderships, at the latest.
+    moved: (MetadataOffset, Duration),
+    /// The metadata offset at which its partitions were last checked.
+    checked_offset: MetadataOffset,
+    /// Whether this controller should let another voter lead.
+    pub(super) wants_resignation: bool,
+}
+
+impl DemotionProgress {
+    pub(super) const fn begin(controller: NodeId, offset: MetadataOffset, now: Duration) -> Self {
+        Self {
+            detector: FaultDetector::new(controller, now),
+            moved: (offset, now),
+            checked_offset: -1,
+            wants_resignation: false,
+        }
+    }
+}
+
+impl ControllerEngine {
+    /// Demotes or reinstates the sender of a heartbeat, and relieves it of its partitions while it is demoted.
+    pub(super) fn check_health(
+        &mut self,
+        batch: &mut DecisionBatch,
+        (broker, epoch): (NodeId, BrokerEpoch),
+        state: &HeartbeatState,
+        now: Duration,
+    ) {
+        let Some(report) = &state.health else {
+            return;
+        };
+        let (image, detector) = (batch.image(), &mut self.demotions.detector);
+        detector.on_report((broker, epoch), report, now);
+        let verdict = detector
+            .judge(image, broker, batch.wall_ms(), now)
+            .filter(|_| demotion::is_enabled(image, &self.config.settings));
+        if verdict != image.demoted() {
+            let impairs_controller = matches!(
+                verdict,
+                Some((
+                    _,
+                    DemotionCause::Network | DemotionCause::SlowDisk | DemotionCause::WrongClock
+                ))
+            );
+            if impairs_controller && self.resign_if_own(broker, now) {
+                return;
+            }
+            if let Some((_, cause)) = verdict {
+                tracing::warn!(%broker, %cause, "broker demoted");
+            }
+            let records = demotion::set_demoted(image, verdict);
+            record(batch, records, "comparing the health of the brokers");
+            self.demotions.moved = (batch.offset(), now);
+            self.demotions.checked_offset = -1;
+        }
+        if verdict.is_some_and(|(demoted, _)| demoted == broker) {
+            self.relieve(batch, broker, state.metadata_offset, now);
+        }
+    }
+
+    /// The session of a live broker has timed out.
+    pub(super) fn on_session_timeout(&mut self, broker: NodeId, now: Duration) {
+        self.demotions.detector.on_session_timeout(broker, now);
+        // A disk that blocks this node's broker would also block the commit of its fencing.
+        if self.demotions.detector.has_reported(broker) {
+            self.resign_if_own(broker, now);
+        }
+    }
+
+    /// Returns whether this controller resigns, because the sick broker runs on its own node.
+    fn resign_if_own(&mut self, sick: NodeId, now: Duration) -> bool {
+        let resigns = sick == self.node_id && now >= self.next_resignation;
+        if resigns {
+            self.next_resignation = now + RESIGNATION_INTERVAL;
+            self.demotions.wants_resignation = true;
+        }
+        resigns
+    }
+
+    fn relieve(
+        &mut self,
+        batch: &mut DecisionBatch,
+        broker: NodeId,
+        applied_offset: MetadataOffset,
+        now: Duration,
+    ) {
+        const REASON: &str = "relieving a demoted broker";
+        let progress = &mut self.demotions;
+        if progress.checked_offset == batch.base_offset() {
+            return;
+        }
+        // While its lease holds, a broker that has not applied the move still answers as the leader.
+        let (moved_offset, moved_at) = progress.moved;
+        if applied_offset >= moved_offset || now >= moved_at + self.config.session_timeout {
+            let shrunk = demotion::leave_isrs(batch.image(), broker);
+            record(batch, shrunk, REASON);
+            progress.checked_offset = batch.base_offset();
+        }
+        let moved = demotion::move_leaderships(batch.image(), broker);
+        if !moved.is_empty() {
+            record(batch, moved, REASON);
+            progress.moved = (batch.offset(), now);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,323 @@
+//! The engine with three brokers whose reports a test scripts.
+
+use std::sync::Arc;
+
+use metadata::DemotionCause::{Flapping, FullDisk, Network, SlowDisk, WrongClock};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use rpc::BrokerHealthReport;
+
+use super::*;
+use crate::active::{BatchRequirement, ControllerEvent, DecisionTime, EngineConfig, reply};
+use crate::decide::testing::{Cluster, nodes};
+
+const SECOND: Duration = Duration::from_secs(1);
+const DAY_MS: i64 = 86_400_000;
+
+struct Scene {
+    cluster: Cluster,
+    engine: ControllerEngine,
+    now: Duration,
+    silent: Vec<i32>,
+    /// The metadata offset at which the brokers are stuck.
+    applied_offset: Option<MetadataOffset>,
+}
+
+impl Scene {
+    fn new(controller: i32) -> Self {
+        let mut cluster = Cluster::of(3);
+        cluster.create("t", &[&[1, 2, 3], &[2, 3, 1], &[3, 1, 2]]);
+        cluster.create("alone", &[&[1]]);
+        let config = EngineConfig {
+            settings: cluster.settings.clone(),
+            cluster_id: None,
+            new_cluster_id: None,
+            session_timeout: 3 * SECOND,
+        };
+        let now = Duration::ZERO;
+        let mut engine = ControllerEngine::new(NodeId(controller), config, [1; 32], now);
+        engine.begin_term(&cluster.image, now);
+        let mut scene = Self {
+            cluster,
+            engine,
+            now,
+            silent: Vec::new(),
+            applied_offset: None,
+        };
+        scene.run(3, healthy);
+        scene
+    }
+
+    /// Returns the broker that is demoted afterwards.
+    fn run(
+        &mut self,
+        seconds: u32,
+        fault: impl Fn(i32, &mut BrokerHealthReport),
+    ) -> Option<(i32, DemotionCause)> {
+        for _ in 0..seconds * 2 {
+            self.now += SECOND / 2;
+            for broker in 1..=3 {
+                let mut report = BrokerHealthReport {
+                    disk_latency: Some(SECOND / 500),
+                    ..BrokerHealthReport::default()
+                };
+                fault(broker, &mut report);
+                if !self.silent.contains(&broker) {
+                    self.heartbeat(NodeId(broker), report);
+                }
+            }
+        }
+        self.cluster
+            .image
+            .demoted()
+            .map(|(id, cause)| (id.0, cause))
+    }
+
+    fn heartbeat(&mut self, broker: NodeId, report: BrokerHealthReport) {
+        let Self {
+            cluster,
+            engine,
+            now,
+            ..
+        } = self;
+        let offset = cluster.image.offset();
+        let mut batch = engine
+            .open_batch(&cluster.image, offset + 1, 1, *now)
+            .unwrap()
+            .unwrap();
+        let event = ControllerEvent::Heartbeat {
+            broker,
+            epoch: cluster.epoch(broker),
+            state: HeartbeatState {
+                metadata_offset: self.applied_offset.unwrap_or(offset),
+                want_fence: false,
+                want_shutdown: false,
+                offline_log_dirs: Vec::new(),
+                cordoned_log_dirs: Vec::new(),
+                image_hash: None,
+                health: Some(report),
+            },
+            reply: reply().0,
+        };
+        engine.decide(
+            &mut batch,
+            event,
+            DecisionTime {
+                monotonic: *now,
+                wall_ms: 0,
+            },
+        );
+        if let BatchRequirement::Commit(records) = engine.close_batch(&mut batch, true, *now) {
+            cluster.commit(&records);
+            cluster.check_snapshot();
+        }
+        engine.on_committed(batch, &Arc::new(cluster.image.clone()), true, *now);
+    }
+
+    #[track_caller]
+    fn expect(&self, topic: &str, leader: i32, isr: &[i32]) {
+        let partition = self.cluster.partition(topic, 0);
+        assert_eq!(
+            (partition.leader, partition.isr),
+            (Some(NodeId(leader)), nodes(isr))
+        );
+    }
+}
+
+fn healthy(_: i32, _: &mut BrokerHealthReport) {}
+
+fn stalled(links: &[(i32, i32)]) -> impl Fn(i32, &mut BrokerHealthReport) {
+    move |broker, report| {
+        for (_, to) in links.iter().filter(|(from, _)| *from == broker) {
+            report.peer_stalls.insert(NodeId(*to), 3 * SECOND);
+        }
+    }
+}
+
+fn cut_off() -> impl Fn(i32, &mut BrokerHealthReport) {
+    stalled(&[(1, 2), (1, 3)])
+}
+
+fn disks(ms: [u64; 3]) -> impl Fn(i32, &mut BrokerHealthReport) {
+    move |broker, report| {
+        report.disk_latency = Some(Duration::from_millis(
+            ms[usize::try_from(broker - 1).unwrap()],
+        ));
+    }
+}
+
+#[test]
+fn a_leader_without_followers_is_demoted_and_keeps_what_only_it_has() {
+    let mut scene = Scene::new(100);
+    assert_eq!(scene.run(1, cut_off()), Some((1, Network)));
+    scene.expect("t", 2, &[2, 3]);
+    scene.expect("alone", 1, &[1]);
+    scene.cluster.create("new", &[&[1, 2, 3]]);
+    assert_eq!(scene.run(60, cut_off()), Some((1, Network)));
+    scene.expect("new", 2, &[2, 3]);
+}
+
+#[test]
+fn a_demoted_leader_stays_in_the_isr_while_it_may_still_hold_its_lease() {
+    let mut scene = Scene::new(100);
+    scene.applied_offset = Some(scene.cluster.image.offset());
+    scene.run(3, cut_off());
+    scene.expect("t", 2, &[1, 2, 3]);
+    scene.run(1, cut_off());
+    scene.expect("t", 2, &[2, 3]);
+}
+
+#[test]
+fn only_a_replica_with_all_acknowledged_records_succeeds_a_demoted_leader() {
+    for (min_isr, leader, isr) in [("2", 3, &[1, 3][..]), ("1", 1, &[1])] {
+        let mut scene = Scene::new(100);
+        scene.cluster.set_min_isr("t", min_isr);
+        scene.cluster.set_isr("t", 0, &[1, 3]);
+        scene.cluster.set_isr("t", 0, &[1]);
+        scene.run(5, cut_off());
+        scene.expect("t", leader, isr);
+    }
+}
+
+#[test]
+fn a_leader_is_not_demoted_for_followers_that_are_dead_or_reconnecting() {
+    let mut scene = Scene::new(100);
+    scene.silent = vec![2, 3];
+    scene.run(2, healthy);
+    assert_eq!(scene.run(3, cut_off()), None);
+    scene.silent.clear();
+    assert_eq!(scene.run(2, cut_off()), None);
+}
+
+#[test]
+fn no_broker_is_demoted_when_all_are_equally_overloaded() {
+    let mut scene = Scene::new(100);
+    let all_links = stalled(&[(1, 2), (2, 3), (3, 1)]);
+    scene.run(1, |broker, report| {
+        all_links(broker, report);
+        report
+            .peer_stalls
+            .values_mut()
+            .for_each(|stall| *stall = SECOND);
+        report.disk_latency = Some(SECOND);
+    });
+    let overloaded = |broker, report: &mut BrokerHealthReport| {
+        all_links(broker, report);
+        disks([5000, 1000, 2000])(broker, report);
+    };
+    assert_eq!(scene.run(60, overloaded), None);
+}
+
+#[test]
+fn a_slow_disk_is_demoted_after_thirty_seconds_and_a_hanging_or_full_one_at_once() {
+    let mut scene = Scene::new(100);
+    assert_eq!(scene.run(29, disks([2, 100, 5])), None);
+    assert_eq!(scene.run(1, disks([2, 100, 5])), Some((2, SlowDisk)));
+    assert_eq!(
+        Scene::new(100).run(1, disks([2, 2, 4000])),
+        Some((3, SlowDisk))
+    );
+    let full = Scene::new(100).run(1, |broker, report| report.is_disk_full = broker == 1);
+    assert_eq!(full, Some((1, FullDisk)));
+}
+
+#[test]
+fn a_wrong_clock_is_demoted_and_does_not_move_the_cluster_time() {
+    for skew_ms in [-DAY_MS, DAY_MS] {
+        let mut scene = Scene::new(3);
+        let demoted = scene.run(1, |broker, report| {
+            report.wall_ms = skew_ms * i64::from(broker == 2)
+        });
+        assert_eq!(demoted, Some((2, WrongClock)));
+        let detector = &scene.engine.demotions.detector;
+        assert_eq!(
+            detector.cluster_time_ms(&scene.cluster.image, 0, scene.now),
+            Some(0)
+        );
+    }
+}
+
+#[test]
+fn each_relapse_doubles_the_time_until_a_broker_is_reinstated() {
+    let mut scene = Scene::new(100);
+    for probation in [10, 20, 40] {
+        scene.run(1, cut_off());
+        assert_eq!(scene.run(probation - 1, healthy), Some((1, Network)));
+        assert_eq!(scene.run(1, healthy), None);
+    }
+}
+
+#[test]
+fn a_flapping_broker_stays_demoted_from_its_second_timeout_on() {
+    let mut scene = Scene::new(100);
+    for flap in 1..=4 {
+        scene.silent = vec![1];
+        scene.run(5, healthy);
+        scene.silent.clear();
+        assert_eq!(scene.run(25, healthy), (flap > 1).then_some((1, Flapping)));
+    }
+    assert_eq!(scene.run(25, healthy), None);
+}
+
+#[test]
+fn switching_demotion_off_reinstates_the_broker() {
+    let mut scene = Scene::new(100);
+    assert!(scene.run(1, cut_off()).is_some());
+    scene
+        .cluster
+        .configure_broker("", "raudal.demotion.enable", "false")
+        .unwrap();
+    assert_eq!(scene.run(1, cut_off()), None);
+}
+
+#[test]
+fn a_controller_resigns_for_its_own_broker_and_demotes_it_if_no_voter_takes_over() {
+    for controller in [1, 2] {
+        let mut scene = Scene::new(controller);
+        assert_eq!(scene.run(1, cut_off()), Some((1, Network)));
+        assert_eq!(scene.engine.demotions.wants_resignation, controller == 1);
+    }
+}
+
+#[test]
+fn after_any_history_of_stalls_no_isr_spans_a_stalled_link_of_one_machine() {
+    for seed in 0..40 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut scene = Scene::new(random.random_range(1..=4));
+        for _ in 0..5 {
+            let sick = random.random_range(1..=3);
+            let peers = (1..=3).filter(|peer| *peer != sick);
+            let mut links: Vec<_> = peers
+                .flat_map(|peer| [(sick, peer), (peer, sick)])
+                .collect();
+            links.retain(|_| random.random());
+            for _ in 0..5 {
+                let demoted = scene.run(1, stalled(&links)).map(|(id, _)| id);
+                let brokers = scene.cluster.image.brokers();
+                assert!(brokers.filter(|broker| broker.demotion.is_some()).count() <= 1);
+                for index in 0..3 {
+                    let partition = scene.cluster.partition("t", index);
+                    assert!(partition.isr.len() >= 2, "seed {seed}");
+                    let leader = partition.leader.unwrap().0;
+                    let joins = |id: i32| Some(id) != demoted && !links.contains(&(leader, id));
+                    let isr: Vec<_> = (1..=3)
+                        .filter(|id| partition.isr.contains(&NodeId(*id)) || joins(*id))
+                        .collect();
+                    if isr.len() > partition.isr.len() {
+                        scene.cluster.set_isr("t", index, &isr);
+                    }
+                }
+            }
+            for index in 0..3 {
+                let isr = scene.cluster.partition("t", index).isr;
+                let spans = |(from, to): &(i32, i32)| {
+                    isr.contains(&NodeId(*from)) && isr.contains(&NodeId(*to))
+                };
+                assert!(
+                    !links.iter().any(spans),
+                    "seed {seed}: {isr:?} with {links:?}"
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The demotion of a broker that sends heartbeats but cannot do its work (ADR 32).
+
+use std::fmt;
+
+use types::{NodeId, TopicId};
+
+use crate::{MetadataImage, PartitionRegistration, v1};
+
+/// Why a broker is demoted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DemotionCause {
+    /// Replication or requests between it and other brokers stall.
+    Network,
+    /// Its disk hangs, or is far slower than those of the other brokers.
+    SlowDisk,
+    /// Its disk is full.
+    FullDisk,
+    /// Its wall clock disagrees with those of the other nodes.
+    WrongClock,
+    /// Its session has timed out repeatedly.
+    Flapping,
+}
+
+impl DemotionCause {
+    /// The stable name in metrics, events and JSON.
+    #[must_use]
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::Network => "network",
+            Self::SlowDisk => "slowDisk",
+            Self::FullDisk => "fullDisk",
+            Self::WrongClock => "wrongClock",
+            Self::Flapping => "flapping",
+        }
+    }
+
+    /// The value in a `BrokerChange` record.
+    #[must_use]
+    pub const fn to_record(self) -> v1::Demotion {
+        match self {
+            Self::Network => v1::Demotion::Network,
+            Self::SlowDisk => v1::Demotion::SlowDisk,
+            Self::FullDisk => v1::Demotion::FullDisk,
+            Self::WrongClock => v1::Demotion::WrongClock,
+            Self::Flapping => v1::Demotion::Flapping,
+        }
+    }
+
+    pub(crate) const fn from_record(demotion: v1::Demotion) -> Option<Self> {
+        match demotion {
+            v1::Demotion::None => None,
+            v1::Demotion::Network => Some(Self::Network),
+            v1::Demotion::SlowDisk => Some(Self::SlowDisk),
+            v1::Demotion::FullDisk => Some(Self::FullDisk),
+            v1::Demotion::WrongClock => Some(Self::WrongClock),
+            v1::Demotion::Flapping => Some(Self::Flapping),
+        }
+    }
+}
+
+impl fmt::Display for DemotionCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Network => "its network connections with other brokers stall",
+            Self::SlowDisk => "its disk is far slower than those of the other brokers",
+            Self::FullDisk => "its disk is full",
+            Self::WrongClock => "its clock disagrees with those of the other nodes",
+            Self::Flapping => "it has repeatedly lost contact with the controller",
+        })
+    }
+}
+
+impl MetadataImage {
+    /// The demoted broker. There is at most one.
+    #[must_use]
+    pub fn demoted(&self) -> Option<(NodeId, DemotionCause)> {
+        self.brokers()
+            .find_map(|broker| Some((broker.id, broker.demotion?)))
+    }
+
+    fn is_demoted(&self, id: NodeId) -> bool {
+        self.broker(id)
+            .is_some_and(|broker| broker.demotion.is_some())
+    }
+
+    /// Whether the broker is draining or demoted, and so should lead no partition that another broker can lead.
+    #[must_use]
+    pub fn avoids_leadership(&self, id: NodeId) -> bool {
+        self.is_demoted(id) || self.is_draining(id)
+    }
+
+    /// Whether the broker is demoted, and the partition has `min.insync.replicas` without it.
+    #[must_use]
+    pub fn keeps_out_of_isr(
+        &self,
+        topic_id: TopicId,
+        partition: &PartitionRegistration,
+        id: NodeId,
+    ) -> bool {
+        self.is_demoted(id)
+            && self.topic_by_id(topic_id).is_some_and(|topic| {
+                let others = partition.isr.iter().filter(|node| **node != id);
+                others.count()
+                    >= self.min_insync_replicas(topic.name(), partition.replication_factor())
+            })
+    }
+}
