@@ -48,6 +48,12 @@ fn the_sound_code_breaks_no_promise() {
 }
 
 #[test]
+fn the_last_in_sync_replica_leads_on_a_disk_that_stays_full() {
+    let (options, outcome) = outcome(2288, SimScene::Topics);
+    assert_eq!(outcome.violation, None, "{options}");
+}
+
+#[test]
 fn sound_voters_break_no_promise() {
     let (one, other) = on_two_threads(|half| {
         let mut acked = 0;

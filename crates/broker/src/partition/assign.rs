@@ -34,7 +34,7 @@ pub(crate) struct LocalPartitionAssignment<'a> {
 /// When a new leader writes its epoch to the log's file of epochs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EpochWrite {
-    /// Before it leads, which also shows that it can write.
+    /// Before it leads, which also shows that it can write. On a full disk, the last in-sync replica leads without it.
     AtOnce,
     /// Right before its first records. If it cannot write, it finds out with them.
     WithFirstRecords,
@@ -116,7 +116,16 @@ impl Partition {
             let mut log = self.log.lock();
             let log_end_offset = log.log_end_offset();
             match assignment.epoch_write {
-                EpochWrite::AtOnce => log.assign_epoch_start(leader_epoch, log_end_offset)?,
+                EpochWrite::AtOnce => match log.assign_epoch_start(leader_epoch, log_end_offset) {
+                    // No other replica can take over, and reads need no space. An append writes the epoch first.
+                    Err(error)
+                        if error.is_disk_full() && assignment.registration.isr.len() == 1 =>
+                    {
+                        self.shared.disk_space.on_failed_write(&error);
+                        log.assign_epoch_start_in_memory(leader_epoch, log_end_offset)?;
+                    }
+                    result => result?,
+                },
                 EpochWrite::WithFirstRecords => {
                     log.assign_epoch_start_in_memory(leader_epoch, log_end_offset)?;
                 }

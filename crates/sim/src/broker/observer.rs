@@ -317,13 +317,16 @@ impl SimWorld {
     ) {
         let (is_durable, has_room) = (self.plan.is_durable, self.fits(id, 1));
         let epoch = partition.leader_epoch;
+        if !has_room {
+            self.on_failed_write(id);
+        }
         let Some((replica, log)) = self.replica(id, key) else {
             return;
         };
-        if !has_room {
+        // The last in-sync replica keeps its epoch in memory instead.
+        if !has_room && partition.isr.len() > 1 {
             // It was elected and cannot write down since when it leads: it serves no client until it can.
             let _former = replica.state.cannot_lead(epoch);
-            self.on_failed_write(id);
             self.broker(id).unled.insert(key);
             return self.on_left(id, key);
         }
