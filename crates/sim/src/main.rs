@@ -56,6 +56,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
             "--tiering" => arguments.options.scene = SimScene::Tiering,
             "--balance" => arguments.options.scene = SimScene::Balance,
             "--whatif" => arguments.options.scene = SimScene::WhatIf,
+            "--links" => arguments.options.scene = SimScene::Links,
             "--mutants" => arguments.all_mutants = true,
             "--seed" => arguments.seed = Some(number(&value()?)?),
             "--runs" => arguments.runs = Some(number(&value()?)?),

@@ -9,6 +9,7 @@ mod accidents;
 mod balancing;
 mod drill;
 mod fault;
+mod links;
 mod transactions;
 mod traps;
 
@@ -24,6 +25,7 @@ use crate::random::{SimRandom, ms};
 pub use balancing::{BalancingPlan, LARGE_DISK};
 pub use drill::{DrillPlan, HISTORY_END};
 pub use fault::{MoveInterference, OutageKind, SimFault};
+pub use links::BrokenLinksPlan;
 pub use transactions::{IdPlan, TransactionPlan};
 use traps::TRAPS;
 
@@ -87,6 +89,8 @@ pub struct RunPlan {
     pub balancing: Option<BalancingPlan>,
     /// The drill, in a run with a what-if forecast.
     pub drill: Option<DrillPlan>,
+    /// The settings of a run with links that never heal.
+    pub broken_links: Option<BrokenLinksPlan>,
     /// The faults with their times, in order.
     pub faults: Vec<(Duration, SimFault)>,
 }
@@ -147,6 +151,7 @@ impl RunPlan {
             transactions: None,
             balancing: None,
             drill: None,
+            broken_links: None,
             faults: Vec::new(),
         };
         plan.draw_faults(&mut random);

@@ -107,6 +107,7 @@ impl RunOptions {
             SimScene::Transactions => RunPlan::with_transactions(self.seed),
             SimScene::Balance => RunPlan::with_balancer(self.seed),
             SimScene::WhatIf => RunPlan::with_drill(self.seed),
+            SimScene::Links => RunPlan::with_broken_links(self.seed),
             SimScene::Topics
             | SimScene::Voters
             | SimScene::Recovery
@@ -174,6 +175,7 @@ impl fmt::Display for RunOptions {
             SimScene::Tiering => write!(f, " --tiering")?,
             SimScene::Balance => write!(f, " --balance")?,
             SimScene::WhatIf => write!(f, " --whatif")?,
+            SimScene::Links => write!(f, " --links")?,
         }
         if !self.without.is_empty() {
             let list: Vec<String> = self.without.iter().map(usize::to_string).collect();

@@ -22,4 +22,6 @@ pub enum SimScene {
     Balance,
     /// A what-if forecast, followed by the failure itself.
     WhatIf,
+    /// Links between one broker and its peers that never heal.
+    Links,
 }

@@ -330,6 +330,10 @@ impl SimWorld {
             self.is_over = self.check_forecast(&drill);
             return;
         }
+        if let Some(links) = self.plan.broken_links {
+            self.is_over = self.check_availability(links.cut_at);
+            return;
+        }
         if self.now < FAULTS_END + ms(6000) {
             return;
         }

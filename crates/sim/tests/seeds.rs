@@ -3,7 +3,10 @@
 mod common;
 
 use common::{assert_repeats, on_two_threads, outcome};
+use sim::invariants::availability;
+use sim::plan::RunPlan;
 use sim::scene::SimScene;
+use sim::world::SimWorld;
 
 /// Seeds of the sound code.
 const SEEDS: u64 = 60;
@@ -19,6 +22,8 @@ const TIERING_SEEDS: u64 = 100;
 const BALANCE_SEEDS: u64 = 8;
 /// And with a what-if forecast.
 const WHAT_IF_SEEDS: u64 = 30;
+/// And with links that never heal.
+const LINKS_SEEDS: u64 = 12;
 
 #[test]
 fn one_seed_twice_gives_identical_bytes() {
@@ -150,6 +155,24 @@ fn the_balancer_moves_replicas_safely_and_comes_to_rest() {
         "broker empty after its outage",
     ];
     assert_reaches(SimScene::Balance, BALANCE_SEEDS, &paths);
+}
+
+#[test]
+fn writes_resume_while_links_stay_broken() {
+    assert_reaches(SimScene::Links, LINKS_SEEDS, &["writes during a demotion"]);
+}
+
+#[test]
+fn writes_do_not_resume_without_health_reports() {
+    let violation = (1..=LINKS_SEEDS).find_map(|seed| {
+        let mut plan = RunPlan::with_broken_links(seed);
+        plan.broken_links.as_mut()?.reports_health = false;
+        let mut world = SimWorld::new(plan, false);
+        world.run();
+        world.truth.violation.take()
+    });
+    let invariant = violation.map(|violation| violation.invariant);
+    assert_eq!(invariant, Some(availability::NAME));
 }
 
 #[test]

@@ -105,7 +105,10 @@ impl SimWorld {
             let (Some(leading), Some(known)) = (leading, image.partition(key.0, key.1)) else {
                 continue;
             };
-            let is_eligible = |node, epoch| image.may_join_isr(known, node, epoch);
+            let is_eligible = |node, epoch| {
+                image.may_join_isr(known, node, epoch)
+                    && !image.keeps_out_of_isr(key.0, known, node)
+            };
             let fresh = leading.leader.check_isr(now, limits, &is_eligible);
             let proposal = fresh.or_else(|| leading.leader.in_flight().cloned());
             if let Some(proposal) = proposal.filter(|_| !outstanding.contains(&key)) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use metadata::feature::FEATURES;
 use metadata::{RegisteredListener, SecurityProtocol, SupportedLevels};
-use rpc::{HeartbeatResult, HeartbeatState, RegistrationParams};
+use rpc::{BrokerHealthReport, HeartbeatResult, HeartbeatState, RegistrationParams};
 use types::{BrokerEpoch, NodeId, Uuid};
 
 use super::SimBroker;
@@ -126,6 +126,7 @@ impl SimWorld {
         let now = self.now;
         self.check_free_space(id);
         let want_fence = self.wants_fencing(id);
+        let health = self.health_report(id);
         let broker = self.broker(id);
         let Some(epoch) = broker.epoch else {
             return;
@@ -142,7 +143,7 @@ impl SimWorld {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: Vec::new(),
             image_hash: None,
-            health: None,
+            health,
         };
         let waits_too_long = broker
             .stops_since
@@ -161,6 +162,19 @@ impl SimWorld {
         if waits_too_long {
             self.stop_cleanly(id);
         }
+    }
+
+    /// A probe needs both directions of a link, so both ends of a one-way link report a stall.
+    fn health_report(&self, id: NodeId) -> Option<BrokerHealthReport> {
+        let links = self.plan.broken_links.filter(|plan| plan.reports_health)?;
+        let stall = self.now.saturating_sub(links.cut_at);
+        let peers = self.plan.brokers();
+        let stalled = peers.filter(|peer| self.net.is_cut(id, *peer) || self.net.is_cut(*peer, id));
+        Some(BrokerHealthReport {
+            peer_stalls: stalled.map(|peer| (peer, stall)).collect(),
+            wall_ms: self.wall_ms(id),
+            ..BrokerHealthReport::default()
+        })
     }
 
     /// The controller answered.

@@ -36,6 +36,7 @@ impl SimWorld {
                 sequence: 0,
                 outstanding: None,
                 has_acked_after: false,
+                acked_at: Duration::ZERO,
             };
             self.clients.producers.insert(number, producer);
             self.queue.push(ms(1600), SimEvent::Client(number));
@@ -83,7 +84,7 @@ impl SimWorld {
             clients.next_attempt += 1;
             outstanding.attempt = clients.next_attempt;
             outstanding.sent_at = now;
-        } else if now < LAST_RECORD || !producer.has_acked_after {
+        } else if now < LAST_RECORD || !producer.has_acked_after || self.plan.broken_links.is_some() {
             clients.next_attempt += 1;
             clients.next_value += 1;
             let record = SimRecord {
@@ -270,6 +271,7 @@ impl SimWorld {
                 producer.sequence += 1;
                 producer.outstanding = None;
                 producer.has_acked_after |= now > FAULTS_END;
+                producer.acked_at = now;
                 if producer.needs_all {
                     say!(self, node_of(number), "{} acked at {offset}", record.value);
                     self.truth

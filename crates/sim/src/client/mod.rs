@@ -42,6 +42,8 @@ pub struct SimProducer {
     outstanding: Option<Outstanding>,
     /// Whether a record was acknowledged after the faults ended.
     has_acked_after: bool,
+    /// The time of the latest acknowledgement.
+    pub acked_at: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]

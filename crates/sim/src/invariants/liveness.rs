@@ -100,6 +100,11 @@ impl SimWorld {
                 if partition.is_none_or(|partition| !partition.replicas.contains(id)) {
                     continue;
                 }
+                // A replica behind a broken link cannot catch up.
+                let is_in_sync = partition.is_some_and(|partition| partition.isr.contains(id));
+                if self.plan.broken_links.is_some() && !is_in_sync {
+                    continue;
+                }
                 let Some(log) = self
                     .machines
                     .get(id)

@@ -21,12 +21,14 @@
 //! | [`reassignments`] | an operator's reassignment is never changed, a stale proposal is dropped, and no move reduces redundancy | at each decision and commit |
 //! | [`convergence`] | dead and leaving brokers are emptied, replicas are spread, and the balancer comes to rest | after the faults |
 //! | [`forecast`] | a what-if forecast names exactly the partitions that become offline or read-only | after the drill |
+//! | [`availability`] | writes with `acks=all` resume while a broker's links stay broken | from 10 s after the fault on |
 //! | [`liveness`] | everything is well a while after the faults ended | at the end |
 //!
 //! To add one: a module with a function on [`GroundTruth`] (what was observed) or
 //! [`SimWorld`](crate::world::SimWorld) (everything), a line in this table, and a mutant that it catches.
 
 pub mod acked;
+pub mod availability;
 pub mod candidates;
 pub mod convergence;
 pub mod decided;
