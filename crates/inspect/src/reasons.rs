@@ -201,7 +201,7 @@ fn incomplete(missing: &[ReplicaDataLoss]) -> Vec<HealthReason> {
         } = &missing[0];
         let message = format!(
             "broker {broker}: partition {partition} lacks offsets {ranges} because segment files \
-             are missing"
+             are missing or damaged"
         );
         HealthReason::new("recordsMissing", message).blames([*broker])
     };
@@ -467,8 +467,8 @@ mod tests {
             told,
             [
                 "broker 1: partition t-3 lacks offsets 0-9, 20-20 because segment files are \
-                 missing",
-                "broker 2: partition t-3 lacks offsets 5-6 because segment files are missing",
+                 missing or damaged",
+                "broker 2: partition t-3 lacks offsets 5-6 because segment files are missing or damaged",
             ]
         );
     }

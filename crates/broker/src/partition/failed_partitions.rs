@@ -84,9 +84,11 @@ impl RetryState {
 
     /// Whether to ask now for another leader than this one, which serves although records are missing. Only until one
     /// has led: if the others lack records as well, each of them asks once, and then the leader stays.
-    pub(crate) fn may_hand_over(&mut self, now: Duration) -> bool {
+    ///
+    /// A damaged replica asks whenever it leads, because consumers cannot skip damage.
+    pub(crate) fn may_hand_over(&mut self, now: Duration, is_damaged: bool) -> bool {
         let is_early = self.asked_at.is_some_and(|at| now < at + HANDOVER_BACKOFF);
-        if is_early || self.has_handed_over {
+        if is_early || (self.has_handed_over && !is_damaged) {
             return false;
         }
         self.asked_at = Some(now);
@@ -121,6 +123,17 @@ mod tests {
         let mut retry = RetryState::default();
         let asked = (100..112).filter(|second| retry.is_overdue(*second * SECOND));
         assert_eq!(asked.collect::<Vec<_>>(), [105, 110]);
+    }
+
+    #[test]
+    fn only_a_damaged_replica_hands_over_again_after_the_backoff() {
+        for is_damaged in [false, true] {
+            let mut retry = RetryState::default();
+            assert!(retry.may_hand_over(Duration::ZERO, is_damaged));
+            retry.on_other_leader();
+            assert!(!retry.may_hand_over(SECOND, is_damaged));
+            assert_eq!(retry.may_hand_over(HANDOVER_BACKOFF, is_damaged), is_damaged);
+        }
     }
 
     #[test]

@@ -103,6 +103,11 @@ impl Partition {
         self.ask_log(|log| log.lost()).unwrap_or_default()
     }
 
+    /// Whether reads have found a damaged segment.
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.ask_log(|log| log.is_damaged()).unwrap_or_default()
+    }
+
     /// The missing offsets, if reads have found another damaged segment since the last call.
     pub(crate) fn take_unreported_damage(&self) -> Option<Vec<Range<Offset>>> {
         self.ask_log(|log| log.take_unreported_damage().then(|| log.missing()))?
@@ -110,9 +115,9 @@ impl Partition {
 
     /// Verifies the files of the log. Returns whether the records that are not missing are certainly there. Waits for
     /// the disk.
-    pub(crate) fn verify_segment_files(&self) -> bool {
+    pub(crate) fn verify_segment_files(&self, may_continue: &dyn Fn() -> bool) -> bool {
         let is_cutting = self.state.lock().is_cutting;
-        !is_cutting && storage::verify_segment_files(&self.log)
+        !is_cutting && storage::verify_segment_files(&self.log, may_continue)
     }
 
     /// What the follower can get here; `None` if this broker does not lead any more, and the log is being cut. A follower

@@ -20,6 +20,12 @@ impl Log {
             .map(|(segment, end)| segment.base_offset()..end)
     }
 
+    /// Whether reads have found a damaged segment. Does not access the disk.
+    #[must_use]
+    pub fn is_damaged(&self) -> bool {
+        self.damaged().next().is_some()
+    }
+
     /// Whether reads have found another damaged segment since the last call. Does not access the disk.
     #[must_use]
     pub fn take_unreported_damage(&self) -> bool {

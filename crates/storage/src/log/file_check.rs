@@ -5,14 +5,20 @@
 //! as a possible loss too: older versions kept no list of segments, so they could not notice a missing one.
 
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use types::Offset;
 
 use super::Log;
 use super::missing_files::end_of_records;
+use crate::ReadError;
 use crate::files::names::LogFileKind;
 use crate::segment::LogSegment;
+
+/// How often a step is tried if segments change during it. A lost file looks like a change every time.
+const ATTEMPTS: usize = 4;
 
 /// The state of a segment's file.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,18 +32,70 @@ enum State {
 /// Checks the file of every segment, and removes segments without a file from the log: [`Log::missing`] then includes
 /// their offsets. Returns whether the log certainly has all records from its start on, except for those that were
 /// [lost](Log::lost) before. Reads the whole log to verify it, but does not hold the log's lock meanwhile.
-pub fn verify_segment_files(log: &Mutex<Log>) -> bool {
-    let (segments, reader, missing, mut end) = {
+///
+/// `may_continue` is called before each read, and cancels the verification by returning `false`.
+pub fn verify_segment_files(log: &Mutex<Log>, may_continue: &dyn Fn() -> bool) -> bool {
+    let lost = log.lock().lost();
+    let was_lost = |range: &Range<Offset>| {
+        lost.iter().any(|known| known.start <= range.start && range.end <= known.end)
+    };
+    let is_as_before = || {
+        let log = log.lock();
+        !log.is_damaged() && log.lost().iter().all(was_lost)
+    };
+    for _ in 0..ATTEMPTS {
+        let segments = Arc::clone(&log.lock().segments);
+        if has_all_files(log) {
+            return is_as_before() && verify_batches(log, &|_| may_continue()) && is_as_before();
+        }
+        if Arc::ptr_eq(&segments, &log.lock().segments) {
+            break;
+        }
+    }
+    false
+}
+
+/// Reads the log up to its current end, and returns whether all batches are intact. It stops at the first damage, which
+/// then counts as [missing](Log::missing). Retention and compaction may run meanwhile.
+///
+/// `may_continue` is called before each read with the size of the previous one, and cancels by returning `false`.
+fn verify_batches(log: &Mutex<Log>, may_continue: &dyn Fn(usize) -> bool) -> bool {
+    let end = log.lock().log_end_offset;
+    let (mut offset, mut read_bytes, mut attempt) = (0, 0, 1);
+    loop {
+        let reader = {
+            let log = log.lock();
+            if log.is_offline() || log.is_in_memory || log.log_end_offset < end {
+                return false;
+            }
+            log.reader()
+        };
+        offset = reader.log_start_offset().max(offset);
+        if offset >= end {
+            return true;
+        }
+        if !may_continue(read_bytes) {
+            return false;
+        }
+        match reader.verify_step(offset) {
+            Ok(step) => {
+                (offset, read_bytes) = step;
+                attempt = 1;
+            }
+            Err(ReadError::Changed) if attempt < ATTEMPTS => attempt += 1,
+            Err(_) => return false,
+        }
+    }
+}
+
+/// Whether every segment has its file, without an unexplained gap before it. Reads only the end of each file.
+fn has_all_files(log: &Mutex<Log>) -> bool {
+    let (segments, missing, mut end) = {
         let log = log.lock();
         if log.is_offline() || log.is_in_memory {
             return false;
         }
-        (
-            Arc::clone(&log.segments),
-            log.reader(),
-            log.lost(),
-            log.log_start_offset,
-        )
+        (Arc::clone(&log.segments), log.lost(), log.log_start_offset)
     };
     let states: Vec<_> = segments.iter().map(|segment| file_state(segment)).collect();
     if states.contains(&State::Gone) {
@@ -47,10 +105,6 @@ pub fn verify_segment_files(log: &Mutex<Log>) -> bool {
         log.lock().remove_lost_segments(&gone);
     }
     if states.iter().any(|state| *state != State::Exists) {
-        return false;
-    }
-    let is_damaged = log.lock().damaged().next().is_some();
-    if is_damaged || !reader.is_intact() {
         return false;
     }
     for segment in segments.iter() {

@@ -11,7 +11,7 @@ use crate::files::names::LogFileKind;
 use crate::segment::{LogSegment, ReadRequest, SegmentReadMode};
 use crate::{ReadError, RegionRead};
 
-/// [`LogReader::is_intact`] reads in steps of this size.
+/// [`LogReader::verify_step`] reads in steps of this size.
 const VERIFIED_BYTES: usize = 1024 * 1024;
 
 /// A snapshot of a log. Reads need no lock of the log, and cloning is cheap. If a segment was deleted or truncated
@@ -89,22 +89,19 @@ impl LogReader {
         self
     }
 
-    /// Reads the whole log with all checks, whatever its configuration says. Waits for the disk.
-    pub(super) fn is_intact(&self) -> bool {
-        let mut reader = self.clone().checking_epochs();
-        reader.verifies_crc = true;
-        let mut offset = self.log_start_offset;
-        for (segment, end) in self.segments_from(offset) {
-            while offset < end {
-                match reader.read(offset, VERIFIED_BYTES, end, true) {
-                    Ok(read) if read.bytes.is_empty() => offset = end,
-                    Ok(read) => offset = read.next_offset,
-                    Err(_) => return false,
-                }
-            }
+    /// Reads some batches from `offset` on with all checks, whatever the log's configuration says. Returns the next
+    /// offset and the bytes read. Waits for the disk.
+    pub(super) fn verify_step(mut self, offset: Offset) -> Result<(Offset, usize), ReadError> {
+        self.verifies_crc = true;
+        let reader = self.checking_epochs();
+        let first = reader.segments_from(offset).next();
+        let (segment, end) = first.ok_or(ReadError::Changed)?;
+        let read = reader.read(offset, VERIFIED_BYTES, end, true)?;
+        if read.bytes.is_empty() || read.next_offset >= end {
             segment.close();
+            return Ok((end, read.bytes.len()));
         }
-        true
+        Ok((read.next_offset, read.bytes.len()))
     }
 
     /// The same reader without the records below `offset`.

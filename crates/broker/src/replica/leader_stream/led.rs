@@ -187,14 +187,15 @@ impl StreamLeaderPartitions {
     }
 
     /// Has a worker look whether this broker has the records that the follower lacks, for the next opening.
+    /// The scan ends with the connection, so that reconnects do not pile up scans.
     fn check_files(&mut self, partition: &Arc<Partition>) {
         let (state, key) = (Arc::clone(&self.state), partition.key());
         let partition = Arc::clone(partition);
         if let Entry::Vacant(entry) = self.file_checks.entry(key)
             && let Ok(result) = self
                 .state
-                .workers
-                .run(move || state.verify_segment_files(&partition))
+                .verifier
+                .run_if_wanted(move |is_wanted| state.verify_segment_files(&partition, is_wanted))
         {
             entry.insert(result);
         }

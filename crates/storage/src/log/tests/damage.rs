@@ -1,5 +1,7 @@
 //! Damage in a closed segment is never served or skipped, and counts as missing. Gaps do not.
 
+use std::cell::Cell;
+
 use parking_lot::Mutex;
 
 use super::*;
@@ -74,9 +76,9 @@ fn a_truncated_closed_segment_is_missing() {
 
 #[test]
 fn verify_segment_files_verifies_checksums() {
-    assert!(verify_segment_files(&Mutex::new(damaged(|_, _| {}))));
+    assert!(verify_segment_files(&Mutex::new(damaged(|_, _| {})), &|| true));
     let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
-    assert!(!verify_segment_files(&log));
+    assert!(!verify_segment_files(&log, &|| true));
     assert_eq!(log.lock().missing(), std::slice::from_ref(&(5..10)));
 }
 
@@ -98,4 +100,30 @@ fn gaps_within_and_between_segments_are_not_damage() {
         assert_eq!(Some(read.first_offset), expected);
     }
     assert_eq!(log.missing(), []);
+    let is_read = Cell::new(false);
+    assert!(!verify_segment_files(&Mutex::new(log), &|| is_read.replace(true)));
+    assert!(!is_read.get(), "the gap is found before the log is read");
+}
+
+#[test]
+fn verify_segment_files_continues_after_a_segment_is_replaced() {
+    let log = Mutex::new(damaged(|_, _| {}));
+    let is_replaced = Cell::new(false);
+    assert!(verify_segment_files(&log, &|| {
+        if !is_replaced.replace(true) {
+            log.lock().change_segments(|segments| {
+                segments[0].mark_changed();
+                segments[0] = Arc::new(segments[0].unmarked());
+            });
+        }
+        true
+    }));
+}
+
+#[test]
+fn verify_segment_files_stops_reading_when_it_is_cancelled() {
+    let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
+    let is_wanted = Cell::new(true);
+    assert!(!verify_segment_files(&log, &|| is_wanted.replace(false)));
+    assert!(!log.lock().is_damaged());
 }
