@@ -1,4 +1,4 @@
-//! The threads that maintain the logs while the broker runs: the log cleaner, the flusher, the movers and housekeeping.
+//! The threads that maintain the logs while the broker runs: the log cleaner, the flusher, the movers, the scrubber and housekeeping.
 //! [`crate::executor`] lists all threads of the broker.
 
 pub(crate) mod cleaner;
@@ -6,6 +6,7 @@ mod disk_probes;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
 mod movers;
+mod scrubber;
 
 use std::io;
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use self::disk_probes::DiskProbeThreads;
 use self::flusher::LogFlusherThreads;
 use self::housekeeping::HousekeepingThreads;
 use self::movers::ReplicaMoverThreads;
+use self::scrubber::LogScrubberThread;
 use crate::error::BrokerError;
 use crate::executor::threads::ThreadFailureHandler;
 use crate::lifecycle::heartbeat::BrokerLifecycleState;
@@ -29,6 +31,7 @@ pub(crate) struct BackgroundThreads {
     cleaner: LogCleanerThreads,
     flusher: LogFlusherThreads,
     movers: ReplicaMoverThreads,
+    scrubber: LogScrubberThread,
     _disk_probes: DiskProbeThreads,
 }
 
@@ -48,6 +51,7 @@ impl BackgroundThreads {
             cleaner: LogCleanerThreads::start(state, on_failure.clone())?,
             flusher: LogFlusherThreads::start(state, &on_failure)?,
             _disk_probes: DiskProbeThreads::start(state)?,
+            scrubber: LogScrubberThread::start(state)?,
             movers: ReplicaMoverThreads::start(state, &on_failure)?,
         })
     }
@@ -58,6 +62,7 @@ impl BackgroundThreads {
         threads.extend(self.housekeeping.stop());
         threads.extend(self.flusher.stop());
         threads.extend(self.movers.stop());
+        threads.extend(self.scrubber.stop());
         threads
     }
 }

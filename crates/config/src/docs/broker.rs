@@ -216,6 +216,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("raudal.request.threads", "The maximum number of threads that serve connections and requests. 0 means one thread for each processor that the process may use, or a single thread if it has one or two processors."),
     ("raudal.request.threads.busy.percent", "The CPU usage of a request thread above which connections and replication streams move to another thread. A lower value shortens queueing at the cost of more CPU for each record. 0 spreads any load over all threads; any other value uses at most one thread for each processor."),
     ("raudal.safe.shutdown.timeout.ms", "The maximum time for which a node keeps serving after SIGTERM, until the controller confirms that stopping it takes no partition below min.insync.replicas and leaves the quorum its majority. 0 disables the wait."),
+    ("raudal.scrub.bytes.per.second", "The maximum rate at which a broker reads its logs in the background to find damaged segments. 0 disables the scrubber."),
     ("raudal.telemetry.max.series", "The maximum number of client metrics series that a broker keeps for all clients together. Additional series are dropped and counted."),
     ("remote.fetch.max.wait.ms", "How long a fetch waits for records from the bucket. After that, the download continues for the next fetch."),
     ("remote.list.offsets.request.timeout.ms", "How long a ListOffsets request waits for the bucket, if the request has no timeout of its own."),

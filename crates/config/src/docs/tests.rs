@@ -74,6 +74,7 @@ const FOLLOWED: &[&str] = &[
     "raudal.balance.moves.per.broker",
     "raudal.check.compressed.records",
     "raudal.demotion.enable",
+    "raudal.scrub.bytes.per.second",
     "remote.fetch.max.wait.ms",
     "remote.list.offsets.request.timeout.ms",
     "remote.log.manager.copier.thread.pool.size",

@@ -285,6 +285,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     int("raudal.request.threads").default("0").between(0, 1024),
     int("raudal.request.threads.busy.percent").default("70").between(0, 100),
     long("raudal.safe.shutdown.timeout.ms").default("0").at_least(0),
+    long("raudal.scrub.bytes.per.second").default("4194304").at_least(0).cluster_wide().since(12),
     int("raudal.telemetry.max.series").default("20000").at_least(0),
     int("remote.fetch.max.wait.ms").default("500").at_least(1).cluster_wide(),
     long("remote.list.offsets.request.timeout.ms").default("30000").at_least(1).cluster_wide(),

@@ -56,6 +56,12 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// bytes than the buffer holds if it has only some.
     fn read_cached_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize>;
 
+    /// Like [`read_at`](Self::read_at), but bypasses the page cache if the file system supports that (`O_DIRECT`). No
+    /// other thread may use this handle meanwhile.
+    fn read_direct_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        self.read_at(buffer, position)
+    }
+
     /// Whether all of `range` is known to be in the page cache.
     fn is_cached(&self, _range: &Range<u64>) -> bool {
         false

@@ -147,6 +147,31 @@ impl DiskFile for RealFile {
         }
     }
 
+    fn read_direct_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        /// `O_DIRECT` needs an address, a position and a length that are multiples of the block size.
+        const BLOCK_BYTES: usize = 4096;
+        let skip = usize::try_from(position % BLOCK_BYTES as u64).unwrap_or(0);
+        let end = skip + buffer.len();
+        let length = end.next_multiple_of(BLOCK_BYTES);
+        let mut memory = vec![0_u8; length + BLOCK_BYTES];
+        let start = BLOCK_BYTES - memory.as_ptr().addr() % BLOCK_BYTES;
+        let flags = rustix::fs::fcntl_getfl(&self.fd)?;
+        let read = uninterrupted(|| {
+            rustix::fs::fcntl_setfl(&self.fd, flags | OFlags::DIRECT)?;
+            rustix::io::pread(&self.fd, &mut memory[start..start + length], position - skip as u64)
+        });
+        rustix::fs::fcntl_setfl(&self.fd, flags)?;
+        match read {
+            Ok(read) if read >= end => {
+                buffer.copy_from_slice(&memory[start + skip..start + end]);
+                Ok(buffer.len())
+            }
+            Err(error) if error.kind() != io::ErrorKind::InvalidInput => Err(error),
+            // The read was short, or the file system does not support it.
+            Ok(_) | Err(_) => self.read_at(buffer, position),
+        }
+    }
+
     fn is_cached(&self, range: &Range<u64>) -> bool {
         super::page_cache::is_cached(self.fd.as_fd(), range)
     }

@@ -247,3 +247,17 @@ fn a_copy_holds_what_is_synced_and_what_is_not_and_goes_its_own_way() {
     assert!(!copy.exists(&after).unwrap());
     assert!(disk.list(&dir).unwrap().is_empty());
 }
+
+#[test]
+fn read_direct_at_reads_unaligned_ranges() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("file");
+    let bytes: Vec<u8> = (0..251).cycle().take(10_000).collect();
+    std::fs::write(&path, &bytes).unwrap();
+    let file = RealDisk.open_to_read(&path).unwrap();
+    for start in [0, 1, 4095, 4096, 5000, 9999] {
+        let mut buffer = vec![0; 5000];
+        let read = file.read_direct_at(&mut buffer, start as u64).unwrap();
+        assert_eq!(buffer[..read], bytes[start..bytes.len().min(start + 5000)]);
+    }
+}

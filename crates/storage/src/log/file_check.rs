@@ -56,10 +56,10 @@ pub fn verify_segment_files(log: &Mutex<Log>, may_continue: &dyn Fn() -> bool) -
 }
 
 /// Reads the log up to its current end, and returns whether all batches are intact. It stops at the first damage, which
-/// then counts as [missing](Log::missing). Retention and compaction may run meanwhile.
+/// then counts as [missing](Log::missing). Retention and compaction may run meanwhile. Bypasses the page cache.
 ///
 /// `may_continue` is called before each read with the size of the previous one, and cancels by returning `false`.
-fn verify_batches(log: &Mutex<Log>, may_continue: &dyn Fn(usize) -> bool) -> bool {
+pub fn verify_batches(log: &Mutex<Log>, may_continue: &dyn Fn(usize) -> bool) -> bool {
     let end = log.lock().log_end_offset;
     let (mut offset, mut read_bytes, mut attempt) = (0, 0, 1);
     loop {

@@ -23,6 +23,7 @@ pub struct LogReader {
     log_start_offset: Offset,
     log_end_offset: Offset,
     verifies_crc: bool,
+    is_direct: bool,
     latest_epoch: LeaderEpoch,
     /// See [`ReadRequest::epoch_max`].
     epoch_max: Option<LeaderEpoch>,
@@ -44,6 +45,7 @@ impl Log {
             log_start_offset: self.log_start_offset,
             log_end_offset: self.log_end_offset,
             verifies_crc: self.config.verify_reads,
+            is_direct: false,
             latest_epoch: self.epochs.latest(),
             epoch_max: None,
             may_have_gaps: self.config.compact,
@@ -92,7 +94,7 @@ impl LogReader {
     /// Reads some batches from `offset` on with all checks, whatever the log's configuration says. Returns the next
     /// offset and the bytes read. Waits for the disk.
     pub(super) fn verify_step(mut self, offset: Offset) -> Result<(Offset, usize), ReadError> {
-        self.verifies_crc = true;
+        self.is_direct = true;
         let reader = self.checking_epochs();
         let first = reader.segments_from(offset).next();
         let (segment, end) = first.ok_or(ReadError::Changed)?;
@@ -222,6 +224,7 @@ impl LogReader {
             min_one_batch,
             mode,
             verifies_crc: self.verifies_crc,
+            is_direct: self.is_direct,
             index_interval_bytes: self.index_interval_bytes,
             segment_end_offset: self.log_end_offset,
             epoch_max: self.epoch_max,

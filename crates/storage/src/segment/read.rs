@@ -41,6 +41,8 @@ pub(crate) struct ReadRequest {
     pub(crate) mode: SegmentReadMode,
     /// Whether the checksums of bytes that may have come from the disk are verified.
     pub(crate) verifies_crc: bool,
+    /// Whether a blocking read bypasses the page cache. It then verifies all checksums.
+    pub(crate) is_direct: bool,
     pub(crate) index_interval_bytes: u64,
     /// The next segment's base offset, or else the reader's log end offset.
     pub(crate) segment_end_offset: Offset,
@@ -306,11 +308,15 @@ impl LogSegment {
             return Err(ReadError::WouldBlock);
         }
         let mut buffer = PooledReadBuffer::new(length);
-        if wanted.mode == SegmentReadMode::Blocking {
+        if wanted.mode == SegmentReadMode::Blocking && !wanted.is_direct {
             self.on_read_from_disk(position);
         }
         let disk_reads = self.disk_reads();
         let read = match wanted.mode {
+            SegmentReadMode::Blocking if wanted.is_direct => {
+                let own = self.disk.open_to_read(&self.path(LogFileKind::Log));
+                own.and_then(|own| own.read_direct_at(buffer.as_mut(), position))
+            }
             SegmentReadMode::Blocking => file.read_at(buffer.as_mut(), position),
             SegmentReadMode::Cached => file.read_cached_at(buffer.as_mut(), position),
         };

@@ -77,6 +77,10 @@ impl LogSegment {
         disk_reads: u64,
         wanted: &ReadRequest,
     ) -> Result<Option<ValidPart>, ReadError> {
+        if wanted.is_direct {
+            // These bytes say nothing about those in the page cache.
+            return self.intact(bytes, bytes.len(), position, wanted).map(Some);
+        }
         let end = position + bytes.len() as u64;
         let (from, to) = {
             let unverified = self.unverified.lock();

@@ -127,3 +127,16 @@ fn verify_segment_files_stops_reading_when_it_is_cancelled() {
     assert!(!verify_segment_files(&log, &|| is_wanted.replace(false)));
     assert!(!log.lock().is_damaged());
 }
+
+#[test]
+fn verify_batches_finds_unread_damage_and_counts_its_bytes() {
+    let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
+    let total = Cell::new(0);
+    assert!(!verify_batches(&log, &|bytes| {
+        total.set(total.get() + bytes as u64);
+        true
+    }));
+    let log = log.lock();
+    assert_eq!(total.get(), log.segments[0].size_bytes());
+    assert!(log.take_unreported_damage());
+}
