@@ -87,7 +87,7 @@ controls: setup ## the tests that only Apache Kafka takes part in: they show tha
 	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace --ignore-default-filter -E 'not default()'
 
 .PHONY: sim
-sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery, --shares, --tiering, --balance or --whatif; crates/sim)
+sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery, --shares, --tiering, --balance, --whatif or --links; crates/sim)
 	RUSTFLAGS="--cfg tokio_unstable" $(CARGO) run --profile sim --locked -p sim -- $(SCENE) --seed $(SEED) --runs $(RUNS)
 
 .PHONY: mutants
@@ -181,6 +181,10 @@ chaos: quick ## random faults by seed against a cluster of processes (DURATION=s
 	$(CARGO) build --profile quick --locked -p cluster-tests --bin chaos --bin member
 	if [ "$${TARGET:-}" = kafka ]; then KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; fi; \
 	RAUDAL_BIN=target/quick/raudal target/quick/chaos
+
+.PHONY: faults
+faults: quick ## the outages of real clients while one node is sick; FILTER=isolated (user namespaces, nft, strace; tests/faults/README.md)
+	tests/faults/run target/quick $(FILTER)
 
 .PHONY: upgrade
 upgrade: setup ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again (FROM=0.2.0: from that version)

@@ -1,0 +1,86 @@
+"""Measures one fault and prints its row. `run` starts this program as the first process of new namespaces."""
+
+import itertools
+import logging
+import os
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import network
+from clients import TOPIC, Load
+from faults import FAULTS, SickNode
+from harness.targets import Kafka, Raudal
+from nodes import Cluster, disk
+
+FAULT_S = 20
+DIAGNOSIS_AFTER_S = 10
+AFTER_HEALING_S = 5
+PROGRESS_MAX_S = 90
+OUTAGE_MAX_S = 10
+
+
+def await_progress(load: Load) -> bool:
+    """Waits until every client has succeeded once more on every partition."""
+    start = time.monotonic()
+    while time.monotonic() < start + PROGRESS_MAX_S:
+        if all(times and times[-1] > start for client in load.successes.values() for times in client.values()):
+            return True
+        time.sleep(0.1)
+    return False
+
+
+def longest_outage(load: Load, client: str, start: float, end: float) -> float:
+    gaps = []
+    for stream, times in load.successes[client].items():
+        moments = [start, *(moment for moment in times if start < moment < end), end]
+        gap, since = max((after - before, before) for before, after in itertools.pairwise(moments))
+        logging.info("%s %s: no success for %.1f s from second %.1f of the fault", client, stream, gap, since - start)
+        gaps.append(gap)
+    return max(gaps)
+
+
+def measure(server: str, programs: Path, libs: Path, name: str) -> bool:
+    fault, _, on_controller = name.partition("@")
+    network.create()
+    cluster = Cluster(Kafka(libs) if server == "kafka" else Raudal(programs / "raudal"), programs / "kcli")
+    cluster.start_stopped_nodes()
+    cluster.await_health()
+    flush = "--config flush.messages=1" if fault == "hanging-syncs" else ""
+    cluster.kcli(f"topic create {TOPIC} --replica-assignment 1:2:3,2:3:1,3:1:2 {flush}")
+    load = Load(libs)
+    if not await_progress(load):
+        raise RuntimeError("a client did not succeed before the fault")
+    controller = cluster.await_health()
+    others = [node for node in network.NODES if node != controller]
+    sick, *peers = [controller, *others] if on_controller else [*others, controller]
+
+    logging.info("injecting %s on node %d; the active controller is %d", fault, sick, controller)
+    start = time.monotonic()
+    with FAULTS[fault](SickNode(sick, peers, cluster.servers[sick].pid, disk(sick))):
+        time.sleep(DIAGNOSIS_AFTER_S)
+        # A slow response must not prolong the fault.
+        diagnosis = ThreadPoolExecutor().submit(cluster.diagnosis)
+        time.sleep(FAULT_S - DIAGNOSIS_AFTER_S)
+        health = diagnosis.result() if diagnosis.done() else "no result during the fault"
+    logging.info("healed")
+    cluster.start_stopped_nodes()
+    time.sleep(AFTER_HEALING_S)
+    await_progress(load)
+    end = time.monotonic()
+
+    outages = [longest_outage(load, client, start, end) for client in load.successes]
+    total, lost = len(load.acknowledged), load.count_lost()
+    cells = [f"`{name}`", str(sick), *(f"{outage:.1f} s" for outage in outages), f"{lost} of {total}", health]
+    print(f"| {' | '.join(cells)} |", flush=True)
+    return server == "kafka" or (lost == 0 and max(outages) <= OUTAGE_MAX_S)
+
+
+if __name__ == "__main__":
+    if os.getpid() != 1:
+        sys.exit("this program changes mounts and links; start it through tests/faults/run")
+    logging.basicConfig(filename="clients.log", level=logging.INFO, format="%(asctime)s %(message)s")
+    has_passed = measure(sys.argv[1], Path(sys.argv[2]), Path(sys.argv[3]), sys.argv[4])
+    # An orderly exit would wait for the clients.
+    os._exit(0 if has_passed else 1)
