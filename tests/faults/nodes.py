@@ -36,7 +36,7 @@ class Cluster:
         self.servers: dict[int, subprocess.Popen[bytes]] = {}
         for node in NODES:
             disk(node).mkdir()
-            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=512m", "disk", disk(node)], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128m", "disk", disk(node)], check=True)
             Path(f"node{node}.properties").write_text(properties(node))
             target.format(node, f"node{node}.properties")
 
