@@ -42,7 +42,7 @@ fn redirect_clients(state: &BrokerState) {
     let mut stuck = state.partitions.all();
     stuck.retain(|partition| partition.lacks_in_sync_follower());
     if stuck.is_empty() {
-        return;
+        return state.redirection.end();
     }
     warn!(
         partitions = stuck.len(),

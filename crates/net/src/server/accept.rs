@@ -36,7 +36,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 static NEXT_CONNECTION_ID: AtomicU64 = AtomicU64::new(1);
 
-pub(super) fn next_connection_id() -> u64 {
+/// An ID that is higher than those of all connections so far.
+pub fn next_connection_id() -> u64 {
     NEXT_CONNECTION_ID.fetch_add(1, Ordering::Relaxed)
 }
 

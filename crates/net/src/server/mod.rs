@@ -30,7 +30,7 @@ mod stream;
 mod tls_connection;
 mod yield_budget;
 
-pub use accept::{SocketServer, serve};
+pub use accept::{SocketServer, next_connection_id, serve};
 pub use admitted_connection::{AdmittedConnection, serve_admitted};
 pub use bind::{bind, bind_everywhere};
 pub use connection::CloseReason;
