@@ -11,7 +11,7 @@ use super::engine::{ControllerEngine, record};
 use crate::decide::demotion;
 use crate::session::FaultDetector;
 
-/// A controller that is still or again active within this time of its resignation decides about its own node.
+/// A controller resigns at most once in this time, because the other nodes may be no better.
 const RESIGNATION_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The state of demotions in one term.
@@ -20,8 +20,8 @@ pub(super) struct DemotionProgress {
     pub(super) detector: FaultDetector,
     /// The metadata offset and the time at which the demoted broker last lost leaderships, at the latest.
     moved: (MetadataOffset, Duration),
-    /// The metadata offset at which its partitions were last checked.
-    checked_offset: MetadataOffset,
+    /// The metadata offset at which its partitions were last checked, and the peers that it could not reach then.
+    checked: Option<(MetadataOffset, Vec<NodeId>)>,
     /// Whether this controller should let another voter lead.
     pub(super) wants_resignation: bool,
 }
@@ -31,7 +31,7 @@ impl DemotionProgress {
         Self {
             detector: FaultDetector::new(controller, now),
             moved: (offset, now),
-            checked_offset: -1,
+            checked: None,
             wants_resignation: false,
         }
     }
@@ -55,23 +55,16 @@ impl ControllerEngine {
             .judge(image, broker, batch.wall_ms(), now)
             .filter(|_| demotion::is_enabled(image, &self.config.settings));
         if verdict != image.demoted() {
-            let impairs_controller = matches!(
-                verdict,
-                Some((
-                    _,
-                    DemotionCause::Network | DemotionCause::SlowDisk | DemotionCause::WrongClock
-                ))
-            );
-            if impairs_controller && self.resign_if_own(broker, now) {
-                return;
-            }
             if let Some((_, cause)) = verdict {
                 tracing::warn!(%broker, %cause, "broker demoted");
+                if cause != DemotionCause::FullDisk {
+                    self.resign_if_own(broker, now);
+                }
             }
             let records = demotion::set_demoted(image, verdict);
             record(batch, records, "comparing the health of the brokers");
             self.demotions.moved = (batch.offset(), now);
-            self.demotions.checked_offset = -1;
+            self.demotions.checked = None;
         }
         if verdict.is_some_and(|(demoted, _)| demoted == broker) {
             self.relieve(batch, broker, state.metadata_offset, now);
@@ -87,14 +80,11 @@ impl ControllerEngine {
         }
     }
 
-    /// Returns whether this controller resigns, because the sick broker runs on its own node.
-    fn resign_if_own(&mut self, sick: NodeId, now: Duration) -> bool {
-        let resigns = sick == self.node_id && now >= self.next_resignation;
-        if resigns {
+    fn resign_if_own(&mut self, sick: NodeId, now: Duration) {
+        if sick == self.node_id && now >= self.next_resignation {
             self.next_resignation = now + RESIGNATION_INTERVAL;
             self.demotions.wants_resignation = true;
         }
-        resigns
     }
 
     fn relieve(
@@ -106,7 +96,9 @@ impl ControllerEngine {
     ) {
         const REASON: &str = "relieving a demoted broker";
         let progress = &mut self.demotions;
-        if progress.checked_offset == batch.base_offset() {
+        let unreachable = progress.detector.unreachable_from(broker);
+        let checked = Some((batch.base_offset(), unreachable.clone()));
+        if progress.checked == checked {
             return;
         }
         // While its lease holds, a broker that has not applied the move still answers as the leader.
@@ -114,9 +106,9 @@ impl ControllerEngine {
         if applied_offset >= moved_offset || now >= moved_at + self.config.session_timeout {
             let shrunk = demotion::leave_isrs(batch.image(), broker);
             record(batch, shrunk, REASON);
-            progress.checked_offset = batch.base_offset();
+            progress.checked = checked;
         }
-        let moved = demotion::move_leaderships(batch.image(), broker);
+        let moved = demotion::move_leaderships(batch.image(), broker, &unreachable);
         if !moved.is_empty() {
             record(batch, moved, REASON);
             progress.moved = (batch.offset(), now);

@@ -20,11 +20,14 @@ use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestErro
 use super::mailbox::MailboxMessage;
 use super::task::ActiveTask;
 use crate::long_work::LongWork;
-use crate::quorum::ProposeError;
+use crate::quorum::{ProposeError, QuorumNode};
 use crate::session::until_refused;
 
 /// The pause before an activation is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
+
+/// How long a controller whose node is sick waits for its last commit.
+const LAST_COMMIT_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A batch takes no further request after this time. On two processors the same thread gives the quorum's signs of life,
 /// and the registration of one broker may change 30,000 partitions.
@@ -198,16 +201,17 @@ impl ActiveTask {
         batch.set_time(self.clock.wall_ms());
         let long_work = LongWork::on(&image);
         let needs = long_work.run(|| self.fill(&mut batch, first, now));
-        if std::mem::take(&mut self.engine.demotions.wants_resignation)
-            && self.quorum.hand_over().await
-        {
-            self.engine.on_lost(batch);
-            return Err(End::Retry);
-        }
         if !self.mailbox.is_empty() {
             tokio::task::yield_now().await;
         }
-        let done = self.provide(term, offset, needs).await;
+        let resigns = std::mem::take(&mut self.engine.demotions.wants_resignation);
+        let quorum = Arc::clone(&self.quorum);
+        let providing = self.provide(term, offset, needs);
+        let done = if resigns {
+            resign_after(&quorum, providing).await
+        } else {
+            providing.await
+        };
         match &done {
             Ok(()) => {
                 let image = self.quorum.published().image();
@@ -328,6 +332,21 @@ impl ActiveTask {
     fn still_leads(&mut self, term: u64) -> bool {
         let leadership = self.leadership.current();
         leadership.is_self && leadership.term == term
+    }
+}
+
+/// Lets another voter lead after the commit, or without it if this node's fault delays it.
+async fn resign_after(
+    quorum: &QuorumNode,
+    commit: impl Future<Output = Result<(), End>>,
+) -> Result<(), End> {
+    let mut commit = std::pin::pin!(commit);
+    let in_time = tokio::time::timeout(LAST_COMMIT_TIMEOUT, &mut commit).await;
+    let has_resigned = quorum.hand_over().await;
+    match in_time {
+        Ok(done) => done,
+        Err(_) if has_resigned => Err(End::Retry),
+        Err(_) => commit.await,
     }
 }
 

@@ -39,12 +39,22 @@ pub(crate) fn set_demoted(
 }
 
 /// Moves the broker's leaderships to replicas that have all acknowledged records. The broker stays in the ISRs.
-pub(crate) fn move_leaderships(image: &MetadataImage, broker: NodeId) -> Vec<MetadataRecord> {
+///
+/// A member of the ELR lacks records with `acks=1`, so it is elected only if it is `unreachable` and cannot catch up.
+pub(crate) fn move_leaderships(
+    image: &MetadataImage,
+    broker: NodeId,
+    unreachable: &[NodeId],
+) -> Vec<MetadataRecord> {
     let led = image
         .partitions_of(broker)
         .filter(|(_, _, partition)| partition.leader == Some(broker));
     let changes = led.filter_map(|(topic, index, partition)| {
-        let complete = partition.isr.iter().chain(&partition.elr).copied();
+        let eligible = partition
+            .elr
+            .iter()
+            .filter(|node| unreachable.contains(node));
+        let complete = partition.isr.iter().chain(eligible).copied();
         let successor = complete
             .filter(|node| *node != broker && image.is_replica_live(partition, *node))
             .min_by_key(|node| (partition.elr.contains(node), image.is_draining(*node)))?;

@@ -47,6 +47,8 @@ struct BrokerHistory {
     in_contact_since: Duration,
     /// Grows while the disk is slow, and shrinks as fast while it is not.
     slow_disk_time: Duration,
+    /// Whether the session has timed out since the last verdict.
+    has_timed_out: bool,
     is_flapping: bool,
     /// The time of the last symptom during a demotion.
     well_since: Duration,
@@ -79,6 +81,7 @@ impl FaultDetector {
             reported_at: now,
             in_contact_since: now,
             slow_disk_time: Duration::ZERO,
+            has_timed_out: false,
             is_flapping: false,
             well_since: now,
             probation: PROBATION_MIN,
@@ -87,7 +90,6 @@ impl FaultDetector {
         let elapsed = now.saturating_sub(history.reported_at);
         if elapsed >= REPORT_AGE_MAX {
             history.in_contact_since = now;
-            history.well_since = now;
         } else if is_slow {
             history.slow_disk_time = (history.slow_disk_time + elapsed).min(SLOW_DISK_TIME_MAX);
         } else {
@@ -105,6 +107,15 @@ impl FaultDetector {
         self.brokers.insert(broker, history);
     }
 
+    /// The peers to which the broker's links are faulty.
+    pub(crate) fn unreachable_from(&self, broker: NodeId) -> Vec<NodeId> {
+        let history = self.brokers.get(&broker).into_iter();
+        history
+            .flat_map(|history| &history.report.peer_stalls)
+            .filter_map(|(peer, stall)| (*stall >= LINK_STALL_MAX).then_some(*peer))
+            .collect()
+    }
+
     pub(crate) fn has_reported(&self, broker: NodeId) -> bool {
         self.brokers.contains_key(&broker)
     }
@@ -115,6 +126,7 @@ impl FaultDetector {
         let Some(history) = self.brokers.get_mut(&broker) else {
             return;
         };
+        history.has_timed_out = true;
         if let Some((former_broker, at)) = former
             && former_broker == broker
             && now <= at + FLAP_PERIOD_MAX
@@ -165,9 +177,10 @@ impl FaultDetector {
         let Some(history) = self.brokers.get_mut(&sender) else {
             return current;
         };
+        let has_timed_out = std::mem::take(&mut history.has_timed_out);
         let is_flapping = std::mem::take(&mut history.is_flapping);
         if current.is_some_and(|(demoted, _)| demoted == sender) {
-            if has_symptom || is_flapping || !image.is_live(sender) {
+            if has_symptom || has_timed_out || !image.is_live(sender) {
                 history.well_since = now;
             }
             if now < history.well_since + history.probation {
@@ -187,7 +200,7 @@ impl FaultDetector {
         }
     }
 
-    /// The fault for which the broker should be demoted, and whether it has any symptom of one.
+    /// The fault for which the broker should be demoted, and whether a symptom should prolong its demotion.
     fn diagnose(
         &self,
         image: &MetadataImage,
@@ -225,7 +238,14 @@ impl FaultDetector {
         } else {
             None
         };
-        (fault, fault.is_some() || is_slow || stall.is_some())
+        let has_symptom = match image.demoted() {
+            Some((_, DemotionCause::SlowDisk)) => {
+                is_slow && history.slow_disk_time > HANGING_DISK_LATENCY
+            }
+            Some((_, DemotionCause::Network | DemotionCause::Flapping)) => stall.is_some(),
+            _ => false,
+        };
+        (fault, fault.is_some() || has_symptom)
     }
 
     fn recent(&self, now: Duration) -> impl Iterator<Item = (NodeId, &BrokerHistory)> {

@@ -48,7 +48,7 @@ fn others(run: &Run, id: i32) -> Vec<i32> {
         .collect()
 }
 
-/// The leader keeps its session, so no other broker becomes the leader. The followers must leave the ISR.
+/// The leader keeps its session, so it is not fenced. Raudal demotes it, whereas Kafka shrinks the ISR.
 pub(super) async fn a_leader_cut_off_from_its_followers_loses_nothing(
     run: &mut Option<Run>,
     target: &ServerInstallation,

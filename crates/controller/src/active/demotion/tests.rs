@@ -180,6 +180,26 @@ fn only_a_replica_with_all_acknowledged_records_succeeds_a_demoted_leader() {
 }
 
 #[test]
+fn an_eligible_replica_that_can_catch_up_does_so_before_it_succeeds_a_demoted_leader() {
+    let mut scene = Scene::new(100);
+    scene.cluster.set_isr("t", 0, &[1]);
+    assert_eq!(scene.run(5, disks([4000, 2, 2])), Some((1, SlowDisk)));
+    scene.expect("t", 1, &[1]);
+    scene.cluster.set_isr("t", 0, &[1, 3]);
+    scene.run(1, disks([4000, 2, 2]));
+    scene.expect("t", 3, &[1, 3]);
+}
+
+#[test]
+fn one_slow_probe_does_not_prolong_a_demotion() {
+    let mut scene = Scene::new(100);
+    assert!(scene.run(1, disks([4000, 2, 2])).is_some());
+    scene.run(5, healthy);
+    scene.run(2, disks([100, 2, 2]));
+    assert_eq!(scene.run(3, healthy), None);
+}
+
+#[test]
 fn a_leader_is_not_demoted_for_followers_that_are_dead_or_reconnecting() {
     let mut scene = Scene::new(100);
     scene.silent = vec![2, 3];
@@ -226,7 +246,7 @@ fn a_wrong_clock_is_demoted_and_does_not_move_the_cluster_time() {
     for skew_ms in [-DAY_MS, DAY_MS] {
         let mut scene = Scene::new(3);
         let demoted = scene.run(1, |broker, report| {
-            report.wall_ms = skew_ms * i64::from(broker == 2)
+            report.wall_ms = skew_ms * i64::from(broker == 2);
         });
         assert_eq!(demoted, Some((2, WrongClock)));
         let detector = &scene.engine.demotions.detector;
@@ -271,7 +291,7 @@ fn switching_demotion_off_reinstates_the_broker() {
 }
 
 #[test]
-fn a_controller_resigns_for_its_own_broker_and_demotes_it_if_no_voter_takes_over() {
+fn a_controller_resigns_when_it_demotes_its_own_broker() {
     for controller in [1, 2] {
         let mut scene = Scene::new(controller);
         assert_eq!(scene.run(1, cut_off()), Some((1, Network)));
