@@ -119,6 +119,8 @@ pub(crate) struct BrokerState {
     pub(crate) client_workers: WorkerPool,
     /// For responses that list so many partitions that other clients would wait. One thread: the next finds them made.
     pub(crate) lister: WorkerPool,
+    /// Verifies whole logs before followers are repaired from them. One thread limits the load on the disks.
+    pub(crate) verifier: WorkerPool,
     pub(crate) topic_listings: TopicListingCache,
     pub(crate) sync_queues: SyncQueues,
     /// One for each log directory, in their order.
@@ -229,6 +231,7 @@ impl BrokerState {
             lease,
             metadata_cache,
             workers,
+            verifier: WorkerPool::new("verifier", 1, WORKER_JOBS_MAX),
             lister: WorkerPool::new("lister", 1, WORKER_JOBS_MAX),
             topic_listings: TopicListingCache::default(),
             client_workers: WorkerPool::new("reader", threads_max, WORKER_JOBS_MAX),

@@ -57,7 +57,7 @@ pub use files::meta_properties::MetaProperties;
 pub use log::{
     AppendInfo, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps, LogOpenOptions, LogReader,
     ProducerSnapshotJob, ReadResult, RecoveryReport, RetiredSegment, SegmentSummary, SegmentTimes,
-    TimestampOffset, ValidatedBatch, verify_segment_files,
+    TimestampOffset, ValidatedBatch, verify_batches, verify_segment_files,
 };
 pub use producers::{
     AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,

@@ -61,6 +61,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "raudal.auto.recovery.",
             "raudal.balance.",
             "raudal.broker.",
+            "raudal.demotion.",
             "raudal.memory.",
             "raudal.quorum.",
             "raudal.safe.shutdown.",

@@ -12,6 +12,8 @@
 //!  telemetry      1, started when needed                 reading the metrics that clients push
 //!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
 //!  cleaner        log.cleaner.threads                    compaction
+//!  verifier       1, started when needed                 verifying a log before a follower is repaired from it
+//!  scrubber       1                                      finding damage in records that no client reads
 //!  mover          one per directory, if several          copying replicas into that directory
 //!  housekeeping   one per directory, and one more        flushes, retention, checkpoints, failed disks
 //! ```

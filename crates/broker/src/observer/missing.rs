@@ -55,7 +55,11 @@ impl BrokerState {
 
     /// Verifies the files of a log that is in use. Returns whether its records are certainly there, but for those that
     /// were missing before. Waits for the disk.
-    pub(crate) fn verify_segment_files(self: &Arc<Self>, partition: &Partition, may_continue: &dyn Fn() -> bool) -> bool {
+    pub(crate) fn verify_segment_files(
+        self: &Arc<Self>,
+        partition: &Partition,
+        may_continue: &dyn Fn() -> bool,
+    ) -> bool {
         let before = partition.lost();
         let is_certain = partition.verify_segment_files(may_continue);
         let missing = partition.lost();

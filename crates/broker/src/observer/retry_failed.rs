@@ -7,8 +7,8 @@ use replication::PartitionKey;
 use types::PartitionIndex;
 
 use super::apply::ReplicaOpenContext;
-use crate::partition::{EpochWrite, Partition};
 use crate::partition::failed_partitions::RetryState;
+use crate::partition::{EpochWrite, Partition};
 use crate::replica::ChangedPartitions;
 use crate::state::BrokerState;
 
@@ -41,7 +41,10 @@ impl BrokerState {
                 let leader = self.partitions.get(topic_id, index);
                 let is_damaged = leader.as_deref().is_some_and(Partition::is_damaged);
                 let is_due = match leader.is_some_and(|it| it.leads_with_missing()) {
-                    true => self.is_dispensable(&image, topic, known) && retry.may_hand_over(now, is_damaged),
+                    true => {
+                        self.is_dispensable(&image, topic, known)
+                            && retry.may_hand_over(now, is_damaged)
+                    }
                     false => retry.is_overdue(now),
                 };
                 if is_due {

@@ -132,7 +132,10 @@ mod tests {
             assert!(retry.may_hand_over(Duration::ZERO, is_damaged));
             retry.on_other_leader();
             assert!(!retry.may_hand_over(SECOND, is_damaged));
-            assert_eq!(retry.may_hand_over(HANDOVER_BACKOFF, is_damaged), is_damaged);
+            assert_eq!(
+                retry.may_hand_over(HANDOVER_BACKOFF, is_damaged),
+                is_damaged
+            );
         }
     }
 

@@ -83,6 +83,26 @@ async fn a_broker_that_could_not_begin_to_lead_does_so_once_it_can() {
 }
 
 #[tokio::test]
+async fn only_the_last_in_sync_replica_leads_without_space_for_its_epoch() {
+    for (isr, leads) in [(&[1][..], true), (&[1, 2][..], false)] {
+        let broker = TestBroker::start().await;
+        let id = topic_id("t");
+        let created = vec![topic("t", id), partition(id, 0, &[1, 2], isr, 1)];
+        broker.apply(created).await;
+        let client = broker.client().await;
+        client.produce_at(13, "t", 1, batch(&["a"])).await;
+        let no_space = DiskFault::Error(std::io::ErrorKind::StorageFull);
+        broker.disk.plan(None, 0, 100, no_space);
+        broker.apply(vec![elect(id, 1, 1)]).await;
+        let replica = broker.state.partitions.get(id, 0).expect("a replica");
+        assert!(broker.state.disk_space.is_full());
+        assert_eq!(replica.elected_epoch().is_some(), leads, "{isr:?}");
+        assert_eq!(replica.is_waiting_to_lead(), !leads, "{isr:?}");
+        broker.disk.heal();
+    }
+}
+
+#[tokio::test]
 async fn a_second_try_to_lead_rests_on_the_newest_decision() {
     let broker = TestBroker::start().await;
     let id = topic_id("t");
@@ -106,13 +126,12 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
         }
         .into()
     };
-    let no_room = DiskFault::Error(std::io::ErrorKind::StorageFull);
-    broker.disk.plan(None, 0, 100, no_room);
+    broker.disk.plan(None, 0, 100, NO_DESCRIPTORS);
     let elected = [0, 1].map(|index| change(index, 1, &[1, 2], Some(1)));
     broker.apply(elected.to_vec()).await;
-    // There is room again in the middle of the next decision, between its two partitions.
+    // There are descriptors again in the middle of the next decision, between its two partitions.
     broker.disk.heal();
-    broker.disk.plan(None, 0, 1, no_room);
+    broker.disk.plan(None, 0, 1, NO_DESCRIPTORS);
     let (state, tried) = (Arc::clone(&broker.state), Arc::new(Mutex::new(None)));
     let (disk, trying) = (broker.disk.clone(), Arc::clone(&tried));
     let first = state.partitions.get(id, 0).expect("a replica");

@@ -84,7 +84,8 @@ impl SimWorld {
             clients.next_attempt += 1;
             outstanding.attempt = clients.next_attempt;
             outstanding.sent_at = now;
-        } else if now < LAST_RECORD || !producer.has_acked_after || self.plan.broken_links.is_some() {
+        } else if now < LAST_RECORD || !producer.has_acked_after || self.plan.broken_links.is_some()
+        {
             clients.next_attempt += 1;
             clients.next_value += 1;
             let record = SimRecord {

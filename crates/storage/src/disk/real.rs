@@ -158,7 +158,11 @@ impl DiskFile for RealFile {
         let flags = rustix::fs::fcntl_getfl(&self.fd)?;
         let read = uninterrupted(|| {
             rustix::fs::fcntl_setfl(&self.fd, flags | OFlags::DIRECT)?;
-            rustix::io::pread(&self.fd, &mut memory[start..start + length], position - skip as u64)
+            rustix::io::pread(
+                &self.fd,
+                &mut memory[start..start + length],
+                position - skip as u64,
+            )
         });
         rustix::fs::fcntl_setfl(&self.fd, flags)?;
         match read {

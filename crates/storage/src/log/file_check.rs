@@ -37,7 +37,8 @@ enum State {
 pub fn verify_segment_files(log: &Mutex<Log>, may_continue: &dyn Fn() -> bool) -> bool {
     let lost = log.lock().lost();
     let was_lost = |range: &Range<Offset>| {
-        lost.iter().any(|known| known.start <= range.start && range.end <= known.end)
+        lost.iter()
+            .any(|known| known.start <= range.start && range.end <= known.end)
     };
     let is_as_before = || {
         let log = log.lock();

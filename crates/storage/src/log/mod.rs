@@ -75,7 +75,7 @@ pub use cleaning::CleanableBytes;
 pub(crate) use cleaning::CleaningView;
 use cleaning::LogCleaningState;
 pub(crate) use copy::LogCopy;
-pub use file_check::verify_segment_files;
+pub use file_check::{verify_batches, verify_segment_files};
 pub(crate) use flush::CloseMode;
 pub use flush::FlushJob;
 use known_segments::MissingRanges;

@@ -188,7 +188,7 @@ fn a_log_that_was_created_again_elsewhere_is_not_synced_by_its_former_directory(
     append(&log, 1);
     let fault = DiskFault::Error(ErrorKind::Other);
     bench.disk.plan(Some(DiskOperation::Sync), 0, 1, fault);
-    dirs.housekeep_directory(0, crate::HousekeepingRound::at(NOW_MS), &no_high_watermark);
+    dirs.housekeep_directory(0, HousekeepingRound::at(NOW_MS), &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 1);
     assert_eq!(log.lock().recovery_point(), 0, "its own disk was not asked");
 }

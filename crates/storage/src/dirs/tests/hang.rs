@@ -11,8 +11,7 @@ use crate::dirs::hang::{BETWEEN_CHECKS_MAX, HANGS_AFTER};
 fn keep_the_second(bench: &Bench, dirs: &LogDirs) -> PathBuf {
     for _ in 0..100_000 {
         bench.clock.advance(BETWEEN_CHECKS_MAX);
-        let report =
-            dirs.housekeep_directory(1, crate::HousekeepingRound::at(NOW_MS), &no_high_watermark);
+        let report = dirs.housekeep_directory(1, HousekeepingRound::at(NOW_MS), &no_high_watermark);
         if let [hanging] = &report.newly_offline[..] {
             return hanging.path.clone();
         }
@@ -36,12 +35,11 @@ fn a_hanging_disk_does_not_delay_others_and_goes_offline() {
     });
     thread::scope(|scope| {
         let hanging = scope.spawn(|| {
-            dirs.housekeep_directory(0, crate::HousekeepingRound::at(NOW_MS), &no_high_watermark)
+            dirs.housekeep_directory(0, HousekeepingRound::at(NOW_MS), &no_high_watermark)
         });
         has_begun.recv().unwrap();
-        let housekeep = || {
-            dirs.housekeep_directory(1, crate::HousekeepingRound::at(NOW_MS), &no_high_watermark)
-        };
+        let housekeep =
+            || dirs.housekeep_directory(1, HousekeepingRound::at(NOW_MS), &no_high_watermark);
         assert_eq!(housekeep().flushed_logs, 1);
         assert_eq!(b.lock().recovery_point(), 1);
         // The whole process may have been stopped, which says nothing about a disk.
@@ -71,7 +69,7 @@ fn a_thread_that_waits_for_a_lock_notices_that_the_disk_behind_it_hangs() {
     thread::scope(|scope| {
         let held = a.lock();
         scope.spawn(|| {
-            dirs.housekeep_directory(0, crate::HousekeepingRound::at(NOW_MS), &no_high_watermark)
+            dirs.housekeep_directory(0, HousekeepingRound::at(NOW_MS), &no_high_watermark)
         });
         assert_eq!(keep_the_second(&bench, &dirs), Path::new("/d/a"));
         drop(held);
@@ -111,17 +109,14 @@ fn a_disk_that_fails_and_then_hangs_does_not_delay_others() {
     });
     thread::scope(|scope| {
         scope.spawn(|| {
-            dirs.housekeep_directory(0, crate::HousekeepingRound::at(NOW_MS), &no_high_watermark)
+            dirs.housekeep_directory(0, HousekeepingRound::at(NOW_MS), &no_high_watermark)
         });
         has_begun.recv().unwrap();
         let (done, is_done) = mpsc::channel();
         let dirs = &dirs;
         scope.spawn(move || {
-            let report = dirs.housekeep_directory(
-                1,
-                crate::HousekeepingRound::at(NOW_MS),
-                &no_high_watermark,
-            );
+            let report =
+                dirs.housekeep_directory(1, HousekeepingRound::at(NOW_MS), &no_high_watermark);
             done.send(report.newly_offline.len()).unwrap();
         });
         let told = is_done.recv_timeout(Duration::from_secs(5));

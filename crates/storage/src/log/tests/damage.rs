@@ -76,7 +76,10 @@ fn a_truncated_closed_segment_is_missing() {
 
 #[test]
 fn verify_segment_files_verifies_checksums() {
-    assert!(verify_segment_files(&Mutex::new(damaged(|_, _| {})), &|| true));
+    assert!(verify_segment_files(
+        &Mutex::new(damaged(|_, _| {})),
+        &|| true
+    ));
     let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
     assert!(!verify_segment_files(&log, &|| true));
     assert_eq!(log.lock().missing(), std::slice::from_ref(&(5..10)));

@@ -257,14 +257,17 @@ fn files_removed_while_the_log_is_in_use_are_noticed_by_take_stock() {
     let bases = bases(&log);
     log.close_files();
     let log = parking_lot::Mutex::new(log);
-    assert!(verify_segment_files(&log));
+    assert!(verify_segment_files(&log, &|| true));
     for lost in [0, 2] {
         lose(&bench, bases[lost]);
-        assert!(!verify_segment_files(&log), "some records are missing");
+        assert!(
+            !verify_segment_files(&log, &|| true),
+            "some records are missing"
+        );
     }
     let missing = [0..bases[1], bases[2]..bases[3]];
     assert_eq!(log.lock().missing(), missing);
-    assert!(verify_segment_files(&log), "the others are there");
+    assert!(verify_segment_files(&log, &|| true), "the others are there");
     let mut log = log.into_inner();
     let read = log.reader().read(0, 1, Offset::MAX, true).unwrap();
     assert_eq!(read.first_offset, bases[1]);
@@ -280,7 +283,7 @@ fn a_log_without_its_last_file_does_not_change_while_it_is_in_use() {
     lose(&bench, bases[1]);
     lose(&bench, *bases.last().unwrap());
     let log = parking_lot::Mutex::new(log);
-    assert!(!verify_segment_files(&log));
+    assert!(!verify_segment_files(&log, &|| true));
     assert_eq!(self::bases(&log.lock()), bases);
 }
 
@@ -295,7 +298,10 @@ fn take_stock_is_not_certain_if_there_is_an_unexplained_gap() {
     lose(&bench, bases[2]);
     let log = bench.open(log.recovery_point(), LastShutdown::Clean);
     assert_eq!(log.missing(), []);
-    assert!(!verify_segment_files(&parking_lot::Mutex::new(log)));
+    assert!(!verify_segment_files(
+        &parking_lot::Mutex::new(log),
+        &|| true
+    ));
 }
 
 impl Bench {
