@@ -1,6 +1,6 @@
 //! What Raudal's brokers report beyond Kafka's protocol: the demoted broker, a full disk, and their clocks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::Admin;
@@ -27,9 +27,10 @@ pub struct BrokerCondition {
     /// The broker's wall clock when it responded.
     pub wall_ms: i64,
     is_disk_full: bool,
-    /// The offset of the metadata that `demoted` was read from.
+    /// The offset of the metadata that `demoted` and `fenced` were read from.
     metadata_offset: i64,
     demoted: Option<DemotedBroker>,
+    fenced: Vec<i32>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -80,11 +81,23 @@ pub(crate) async fn of_brokers(
     join_all(queries).await.into_iter().flatten().collect()
 }
 
-/// The demoted broker according to the newest metadata. A broker that is cut off does not learn of its own demotion.
-pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> Option<HealthReason> {
+/// The report with the newest metadata. A broker that is cut off does not learn that it is demoted or fenced.
+fn newest(snapshot: &ClusterSnapshot) -> Option<&BrokerCondition> {
     let conditions = snapshot.conditions.values();
-    let newest = conditions.max_by_key(|condition| condition.metadata_offset)?;
-    let DemotedBroker { broker, reason } = newest.demoted.as_ref()?;
+    conditions.max_by_key(|condition| condition.metadata_offset)
+}
+
+/// The fenced brokers, even if one of them has described the cluster.
+pub(crate) fn fenced(snapshot: &ClusterSnapshot) -> BTreeSet<i32> {
+    let reported = newest(snapshot)
+        .into_iter()
+        .flat_map(|condition| &condition.fenced);
+    let running = reported.filter(|id| snapshot.conditions.contains_key(id));
+    running.copied().chain(snapshot.fenced()).collect()
+}
+
+pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> Option<HealthReason> {
+    let DemotedBroker { broker, reason } = newest(snapshot)?.demoted.as_ref()?;
     let message = format!("broker {broker} is demoted: {reason}");
     Some(HealthReason {
         remedy: Some(DEMOTED_REMEDY.to_owned()),
@@ -128,6 +141,7 @@ mod tests {
             "isDiskFull": is_disk_full,
             "metadataOffset": metadata_offset,
             "demoted": demoted,
+            "fenced": [],
         });
         serde_json::from_value(report).expect("a condition")
     }
@@ -147,6 +161,18 @@ mod tests {
 
         snapshot.conditions.insert(2, condition(10, None, false));
         assert_eq!(demoted(&snapshot), None);
+    }
+
+    #[test]
+    fn cluster_health_names_a_broker_that_does_not_know_that_it_is_fenced() {
+        let mut snapshot = snapshot(&[], Vec::new());
+        let mut newest = condition(9, None, false);
+        newest.fenced = vec![3];
+        snapshot.conditions.insert(1, newest);
+        snapshot.conditions.insert(3, condition(5, None, false));
+        let reasons = ClusterHealth::of(&snapshot, 0).reasons;
+        let messages: Vec<_> = reasons.iter().map(|reason| &*reason.message).collect();
+        assert_eq!(messages, ["broker 3 is fenced"]);
     }
 
     #[test]

@@ -32,11 +32,14 @@ fn condition(asking: &Asking) -> Option<Value> {
     let demoted = image
         .demoted()
         .map(|(broker, cause)| json!({ "broker": broker.0, "reason": cause.to_string() }));
+    let fenced = image.brokers().filter(|broker| broker.fenced);
+    let fenced: Vec<_> = fenced.map(|broker| broker.id.0).collect();
     Some(json!({
         "wallMs": state.clock.wall_ms(),
         "isDiskFull": state.disk_space.is_full(),
         "metadataOffset": image.offset(),
         "demoted": demoted,
+        "fenced": fenced,
     }))
 }
 
