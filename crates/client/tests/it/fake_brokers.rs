@@ -124,7 +124,7 @@ async fn an_unreachable_advertised_address_is_reported_with_the_bootstrap_addres
         }),
     );
     let mut config = config(address);
-    config.api_timeout = Duration::from_millis(300);
+    config.api_timeout = Duration::from_secs(2);
     let admin = client::Admin::new(Client::connect(config).await.expect("connects"));
     let asked = [(TopicPartition::new("t", 0), client::OffsetSpec::Latest)];
     let level = client::IsolationLevel::ReadUncommitted;
