@@ -171,6 +171,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "max.request.",
             "producer.",
             "raudal.check.",
+            "raudal.scrub.",
         ],
     ),
 ];

@@ -6,7 +6,7 @@ mod disk_probes;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
 mod movers;
-mod scrubber;
+pub(crate) mod scrubber;
 
 use std::io;
 use std::sync::Arc;

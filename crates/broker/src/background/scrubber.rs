@@ -58,7 +58,7 @@ impl Drop for LogScrubberThread {
     }
 }
 
-fn scrub_all(state: &BrokerState, throttler: &IoThrottler) {
+pub(crate) fn scrub_all(state: &BrokerState, throttler: &IoThrottler) {
     let may_continue = |bytes: usize| {
         let bytes = bytes.max(CHARGED_BYTES_MIN);
         rate(state).is_some_and(|rate| throttler.spend(bytes, rate).is_continue())

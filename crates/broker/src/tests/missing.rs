@@ -13,6 +13,8 @@ use types::{LeaderEpoch, Offset, TopicPartition};
 use super::offline_log::led_by_two;
 use super::pair::{Pair, change};
 use super::*;
+use crate::background::scrubber::scrub_all;
+use crate::executor::throttler::IoThrottler;
 
 /// Offsets in each segment, and how many segments there are.
 const EACH: Offset = 10;
@@ -204,6 +206,19 @@ async fn a_leader_with_a_damaged_segment_asks_for_another_leader() {
     broker.state.report_damage(&partition);
     broker.keep_house(1).await;
     assert_eq!(broker.state.replication.isr.take_given_up(), [(id, 0)]);
+}
+
+#[tokio::test]
+async fn the_scrubber_finds_damage_that_no_client_reads_unless_it_is_disabled() {
+    for (rate, expected_count) in [("1000000000000", 1), ("0", 0)] {
+        let broker = TestBroker::start_with(&[("raudal.scrub.bytes.per.second", rate)]).await;
+        leave_damaged_log(&broker.disk, 2);
+        broker.create_replicated("t", &[1, 2, 3]).await;
+        let state = &broker.state;
+        scrub_all(state, &IoThrottler::new(Arc::clone(&state.clock)));
+        broker.keep_house(1).await;
+        assert_eq!(state.replication.isr.take_given_up().len(), expected_count);
+    }
 }
 
 #[tokio::test]
