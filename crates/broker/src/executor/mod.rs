@@ -14,6 +14,7 @@
 //!  cleaner        log.cleaner.threads                    compaction
 //!  verifier       1, started when needed                 verifying a log before a follower is repaired from it
 //!  scrubber       1                                      finding damage in records that no client reads
+//!  disk-probe     one per directory                      measuring the latency of a synced write
 //!  mover          one per directory, if several          copying replicas into that directory
 //!  housekeeping   one per directory, and one more        flushes, retention, checkpoints, failed disks
 //! ```

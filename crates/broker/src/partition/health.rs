@@ -11,7 +11,7 @@
 //!  leader    ─► serves what it has, until another one is in sync: asks it to lead
 //!  follower  ─► in the ISR or the ELR? ─┬─ yes ─► keeps what it has: it may be elected
 //!                                       └─ no ──► asks whether the leader has all from the first missing offset on
-//!                                                   ├─ yes, it has verified its files  ─► cuts there, is copied anew
+//!                                                   ├─ yes, it has verified its files  ─► truncates there, and replicates again
 //!                                                   └─ no, or in doubt ────────────────► keeps what it has
 //! ```
 //!
