@@ -1,6 +1,7 @@
 //! The broker's end of the queue. Nothing here waits for the disk.
 
 use std::collections::HashMap;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -69,6 +70,11 @@ impl EventRecorder {
             Ok(_unjoined) => drop(self.started.set(Started { queue, clock })),
             Err(error) => warn!(%error, "cannot start the event thread; no events will be stored"),
         }
+    }
+
+    /// Suspends or resumes the removal of events by age, for a clock that may be wrong. The size limit always applies.
+    pub fn set_expiry_suspended(&self, is_suspended: bool) {
+        (self.shared.is_expiry_suspended).store(is_suspended, Ordering::Relaxed);
     }
 
     /// An entry of the metadata log was replayed. For a snapshot both images are the snapshot's, without records.

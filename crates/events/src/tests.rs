@@ -23,6 +23,7 @@ struct Machine {
     dir: TempDir,
     clock: Arc<ManualClock>,
     retention_bytes: u64,
+    is_expiry_suspended: bool,
 }
 
 impl Machine {
@@ -34,6 +35,7 @@ impl Machine {
             dir,
             clock,
             retention_bytes: 64 << 20,
+            is_expiry_suspended: false,
         }
     }
 
@@ -48,6 +50,7 @@ impl Machine {
             retention_bytes: self.retention_bytes,
         };
         let recorder = EventRecorder::default();
+        recorder.set_expiry_suspended(self.is_expiry_suspended);
         recorder.start(settings, Arc::clone(&self.clock) as _);
         recorder
     }
@@ -405,4 +408,19 @@ async fn a_topic_whose_events_were_summarised_says_so() {
     let about = Some("topic/t".to_owned());
     let found = find(&machine.replay(&log), EventQuery { about, ..all() }).await;
     assert!(found.events.iter().any(|it| it.code == "eventsSummarised"));
+}
+
+#[tokio::test]
+async fn a_start_with_a_wrong_clock_removes_no_events_while_expiry_is_suspended() {
+    let (mut machine, mut log) = (Machine::new(), Log::of_three());
+    log.decide("User:ana", topic(1, "t", 1));
+    let recorder = machine.replay(&log);
+    machine.stop(recorder).await;
+    machine.is_expiry_suspended = true;
+    machine.clock.advance(30 * DAY);
+    let recorder = machine.replay(&log);
+    // The worker prunes before it answers its first query.
+    find(&recorder, all()).await;
+    machine.clock.set_wall_ms(BEGIN);
+    assert_eq!(codes(&recorder).await, ["topicCreated"]);
 }

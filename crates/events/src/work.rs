@@ -1,6 +1,6 @@
 //! The queue items that the recorder sends to the worker thread, and the queue's counters.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use metadata::{Kind, MetadataRecord};
 use tokio::sync::{oneshot, watch};
@@ -46,6 +46,8 @@ pub(crate) struct EventQueueState {
     pub(crate) of_partitions: RelaxedCount,
     /// Events and entries that were dropped since the last flush.
     pub(crate) dropped: RelaxedCount,
+    /// Whether events are kept regardless of their age.
+    pub(crate) is_expiry_suspended: AtomicBool,
     /// Changes with every new event.
     pub(crate) cursor: watch::Sender<u64>,
 }

@@ -7,6 +7,7 @@
 //! A killed process loses its local events of the last second. Those of the metadata come again with the replay.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
@@ -103,7 +104,16 @@ impl EventWorker {
     fn pause(&self) -> Option<Duration> {
         match self.flush_at {
             Some(at) => Some(at.saturating_sub(self.clock.monotonic())),
-            None => Some(self.store.as_ref()?.until_pruning(self.clock.wall_ms())),
+            None => Some(self.store.as_ref()?.until_pruning(self.pruning_time())),
+        }
+    }
+
+    /// The time by which events expire. It stands still while expiry is suspended.
+    fn pruning_time(&self) -> TimestampMs {
+        let is_suspended = self.shared.is_expiry_suspended.load(Ordering::Relaxed);
+        match &self.store {
+            Some(store) if is_suspended => store.pruned_at(),
+            _ => self.clock.wall_ms(),
         }
     }
 
@@ -266,7 +276,7 @@ impl EventWorker {
             );
             self.on_local(self.own(EventCode::EventsMissed, message, json!({ "count": count })));
         }
-        let now = self.clock.wall_ms();
+        let now = self.pruning_time();
         self.with_store(|store| {
             store.flush()?;
             store.prune(now)

@@ -1,18 +1,19 @@
 //! The time by which data expires. It is checked against the other nodes, so that one wrong clock deletes nothing.
 
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::time::Duration;
 
 use metadata::feature::RaudalVersion;
+use tracing::warn;
 use types::{Clock, TimestampMs};
 
 use crate::metadata_cache::MetadataCache;
 
 /// A wall clock this close to the cluster time is used as it is, because it has none of the heartbeats' jitter.
 const TOLERANCE_MS: u64 = 10_000;
-/// How long after the start expiry waits for the cluster time. Without a limit, a lone broker's disks would fill up.
-const EXPIRY_WAIT_MAX: Duration = Duration::from_mins(10);
+/// A wait for the first cluster time is logged when it has lasted this long.
+const WARNING_DELAY: Duration = Duration::from_mins(2);
 const UNKNOWN: i64 = i64::MIN;
 
 /// The wall clock, corrected by the cluster time that the controller reports: the median of the nodes' clocks.
@@ -22,6 +23,9 @@ pub(crate) struct ClusterClock {
     metadata_cache: Arc<MetadataCache>,
     /// The cluster time at which [`Clock::uptime`] was zero, or [`UNKNOWN`].
     origin_ms: AtomicI64,
+    /// A wall clock before this time is behind: the last cluster time minus the tolerance.
+    earliest_ms: AtomicI64,
+    warning: Once,
     /// When heartbeats began, on the monotonic clock.
     awaited_since: OnceLock<Duration>,
 }
@@ -32,6 +36,8 @@ impl ClusterClock {
             local: Arc::clone(local),
             metadata_cache: Arc::clone(metadata_cache),
             origin_ms: AtomicI64::new(UNKNOWN),
+            earliest_ms: AtomicI64::new(UNKNOWN),
+            warning: Once::new(),
             awaited_since: OnceLock::new(),
         })
     }
@@ -46,6 +52,12 @@ impl ClusterClock {
         if let Some(cluster_time_ms) = cluster_time_ms {
             let origin_ms = cluster_time_ms.saturating_sub(self.uptime_ms());
             self.origin_ms.store(origin_ms, Ordering::Relaxed);
+            let earliest_ms = cluster_time_ms.saturating_sub_unsigned(TOLERANCE_MS);
+            self.earliest_ms.store(earliest_ms, Ordering::Relaxed);
+        } else if !self.is_trusted() && !self.is_awaited(WARNING_DELAY) {
+            self.warning.call_once(|| {
+                warn!("no other node confirms this broker's clock, so nothing expires by age; check NTP on all nodes");
+            });
         }
     }
 
@@ -64,19 +76,50 @@ impl ClusterClock {
 
     /// As [`now_ms`](Self::now_ms), but `None` while nothing may expire because the wall clock is still unchecked.
     pub(crate) fn expiry_ms(&self) -> Option<TimestampMs> {
-        (!self.is_awaited(EXPIRY_WAIT_MAX)).then(|| self.now_ms())
+        self.is_trusted().then(|| self.now_ms())
+    }
+
+    /// The time for appends. Only a clock that is behind is corrected, so a correct one costs a single atomic load.
+    pub(crate) fn append_ms(&self) -> TimestampMs {
+        let wall_ms = self.local.wall_ms();
+        if wall_ms < self.earliest_ms.load(Ordering::Relaxed) {
+            self.now_ms()
+        } else {
+            wall_ms
+        }
+    }
+
+    /// False from the start until the first cluster time, which does not come while only two clocks exist that disagree.
+    pub(crate) fn is_trusted(&self) -> bool {
+        if self.origin_ms.load(Ordering::Relaxed) != UNKNOWN || self.awaited_since.get().is_none() {
+            return true;
+        }
+        // Below this level the controller may be of a version that reports no time. An empty image has no level yet.
+        let image = self.metadata_cache.coming();
+        image.offset() >= 0 && !RaudalVersion::of(&image).has_demotions()
     }
 
     /// Whether the first cluster time is still to come, and heartbeats began less than `limit` ago.
     pub(crate) fn is_awaited(&self, limit: Duration) -> bool {
         let is_recent = |since: &Duration| self.local.monotonic() < *since + limit;
-        self.origin_ms.load(Ordering::Relaxed) == UNKNOWN
-            && self.awaited_since.get().is_some_and(is_recent)
-            // Below this level the controller may be of a version that reports no time.
-            && RaudalVersion::of(&self.metadata_cache.coming()).has_demotions()
+        !self.is_trusted() && self.awaited_since.get().is_some_and(is_recent)
     }
 
     fn uptime_ms(&self) -> i64 {
         i64::try_from(self.local.uptime().as_millis()).unwrap_or(i64::MAX)
+    }
+}
+
+impl Clock for ClusterClock {
+    fn wall_ms(&self) -> TimestampMs {
+        self.now_ms()
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.local.monotonic()
+    }
+
+    fn uptime(&self) -> Duration {
+        self.local.uptime()
     }
 }

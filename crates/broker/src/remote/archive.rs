@@ -199,7 +199,7 @@ impl<'a> ArchiveTurn<'a> {
     }
 
     async fn snapshot(self) -> Result<Snapshot, ArchiveError> {
-        let may_expire = self.state.cluster_clock.expiry_ms().is_some();
+        let may_expire = self.state.cluster_clock.is_trusted();
         let (epoch, now_ms) = (self.led.epoch, self.state.cluster_clock.now_ms());
         let source = self.on_disk(move |partition| partition.archive_source(epoch, now_ms));
         let source = source.await??.ok_or(ArchiveError::NotLeader)?;

@@ -53,7 +53,7 @@ pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
                 covered = Some(image);
             }
             Some(generation) => {
-                let taken_ms = state.clock.wall_ms();
+                let taken_ms = state.cluster_clock.now_ms();
                 if let Err(error) = upload(remote, &image, generation, taken_ms).await {
                     warn!(%error, "cannot back up the metadata to the bucket; retrying");
                     remote.backup.lock().error = Some(error.to_string());

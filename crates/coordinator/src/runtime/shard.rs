@@ -167,6 +167,11 @@ pub trait PartitionWriter<S: CoordinatorShard> {
     /// Whether it is certain that no other broker has become the partition's leader.
     fn has_leader_lease(&mut self) -> bool;
 
+    /// Whether state may expire by the wall clock. False while other nodes have yet to confirm that clock.
+    fn is_clock_trusted(&mut self) -> bool {
+        true
+    }
+
     /// The partition's current leader epoch, or `None` if this broker has resigned since its election.
     fn leader_epoch(&mut self) -> Option<LeaderEpoch>;
 
@@ -219,6 +224,15 @@ pub struct ShardStep<'a, S: CoordinatorShard> {
 }
 
 impl<S: CoordinatorShard> ShardStep<'_, S> {
+    /// The time from which ages are computed. Its wall clock is 0, at which nothing is old, unless that clock is trusted.
+    pub(crate) fn expiry_time(&mut self) -> CoordinatorTime {
+        let mut time = self.now;
+        if !self.writer.is_clock_trusted() {
+            time.wall_ms = 0;
+        }
+        time
+    }
+
     /// Appends one batch and returns its end offset (exclusive). Later responses for `keys` wait until it is committed.
     ///
     /// # Errors

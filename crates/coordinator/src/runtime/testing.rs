@@ -30,6 +30,7 @@ pub(crate) struct TestPartition<S: CoordinatorShard> {
     pub(crate) writable: Result<(), ErrorCode>,
     pub(crate) appends_fail: bool,
     pub(crate) has_lease: bool,
+    pub(crate) is_clock_trusted: bool,
     pub(crate) epoch: i32,
     /// The delay of each load that was requested.
     pub(crate) loads: Vec<Duration>,
@@ -49,6 +50,10 @@ impl<S: CoordinatorShard> PartitionWriter<S> for TestPartition<S> {
 
     fn has_leader_lease(&mut self) -> bool {
         self.has_lease
+    }
+
+    fn is_clock_trusted(&mut self) -> bool {
+        self.is_clock_trusted
     }
 
     fn leader_epoch(&mut self) -> Option<LeaderEpoch> {
@@ -113,6 +118,7 @@ impl<S: CoordinatorShard> TestRuntime<S> {
                 writable: Ok(()),
                 appends_fail: false,
                 has_lease: true,
+                is_clock_trusted: true,
                 epoch: 0,
                 loads: Vec::new(),
                 perform: Box::new(|_| ()),

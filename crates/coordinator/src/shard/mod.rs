@@ -283,11 +283,14 @@ impl CoordinatorShard for GroupShard {
         if let Some(delta) = self.postponed.take() {
             self.on_topics(step, &delta)?;
         }
+        let (time, expiry_time) = (step.now, step.expiry_time());
         let out = self.decide(step, |state, env| {
             for _ in 0..TIMERS_PER_STEP {
                 let Some(key) = env.timers.pop_due(now) else {
                     break;
                 };
+                let is_sweep = key.kind == GroupTimerKind::Expiration;
+                env.now = if is_sweep { expiry_time } else { time };
                 state.on_timer(&key, env);
                 // Matching one group's regular expressions may use up the time of a step.
                 if key.kind == GroupTimerKind::Regex {

@@ -24,6 +24,7 @@ struct Scene {
     owner: TestRuntime<GroupShard>,
     image: MetadataImage,
     now: Duration,
+    wall_ms: i64,
 }
 
 impl Scene {
@@ -33,6 +34,7 @@ impl Scene {
             owner: TestRuntime::new(),
             image: MetadataImage::empty(),
             now: Duration::from_secs(1),
+            wall_ms: 1,
         }
     }
 
@@ -55,7 +57,7 @@ impl Scene {
         let cx = ShardContext {
             now: CoordinatorTime {
                 monotonic: self.now,
-                wall_ms: 1,
+                wall_ms: self.wall_ms,
             },
             image: &self.image,
             settings: &GroupCoordinatorConfig::default(),
@@ -333,4 +335,18 @@ fn news_of_topics_wait_until_something_can_be_written() {
         scene.owner.partition.end() > end,
         "the group has a new target"
     );
+}
+
+#[test]
+fn offsets_expire_only_by_a_trusted_clock() {
+    let mut scene = Scene::serving();
+    assert_eq!(scene.ask(1, &commit()), Ok(()));
+    scene.commit_all();
+    let end = scene.owner.partition.end();
+    scene.wall_ms = 30 * 86_400_000;
+    for is_trusted in [false, true] {
+        scene.owner.partition.is_clock_trusted = is_trusted;
+        scene.pass(3600);
+        assert_eq!(scene.owner.partition.end() > end, is_trusted);
+    }
 }

@@ -25,6 +25,10 @@ impl EventStore {
         interval.saturating_sub(Duration::from_millis(passed_ms))
     }
 
+    pub(crate) const fn pruned_at(&self) -> TimestampMs {
+        self.mark.pruned_at
+    }
+
     /// Whether so much was written that the size should be looked at before more is.
     pub(crate) const fn has_grown(&self) -> bool {
         self.written_bytes as u64 > self.settings.retention_bytes / WRITTEN_SHARE

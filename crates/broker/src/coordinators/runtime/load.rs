@@ -134,7 +134,7 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
     }
 
     fn load_one(&self, shard: Arc<ShardHandle<S>>) {
-        // A loaded shard at once expires what is too old.
+        // What a shard stamps with a clock that is behind would expire early.
         if self.deps.cluster_clock.is_awaited(CLUSTER_TIME_WAIT_MAX) {
             return self.load([shard], CLUSTER_TIME_POLL);
         }

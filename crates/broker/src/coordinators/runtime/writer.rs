@@ -75,6 +75,10 @@ impl<S: SharedShard> PartitionWriter<S> for BrokerPartitionWriter<'_, S> {
             .has_leader_lease(&self.shard.partition)
     }
 
+    fn is_clock_trusted(&mut self) -> bool {
+        self.coordinator.deps.cluster_clock.is_trusted()
+    }
+
     fn leader_epoch(&mut self) -> Option<LeaderEpoch> {
         (self.shard.partition).coordinator_epoch(self.shard.elected_epoch)
     }

@@ -99,7 +99,7 @@ fn append(
         OFFSETS_TOPIC => state.groups.append_marker(&partition, marker),
         // No transaction has records there, and only its shard appends to it.
         TRANSACTIONS_TOPIC => Err(ErrorCode::InvalidTopicException),
-        _ => partition.append_marker(marker, LeaderEpoch::NONE, state.clock.wall_ms()),
+        _ => partition.append_marker(marker, LeaderEpoch::NONE, state.cluster_clock.append_ms()),
     };
     Ok((partition, appended?))
 }

@@ -247,3 +247,12 @@ fn an_id_expires_unless_its_transaction_is_open_and_costs_no_wakeup_before() {
         (Some(&"tombstone"), None)
     );
 }
+
+#[test]
+fn a_coordinator_with_an_untrusted_clock_counts_deadlines_from_its_load() {
+    let mut scene = Scene::open(2);
+    scene.pass(50_000);
+    scene.owner.partition.is_clock_trusted = false;
+    scene.fail_over();
+    assert_eq!(scene.due(), Some(scene.now + Duration::from_mins(1)));
+}
