@@ -81,7 +81,7 @@ impl HealthMonitor {
                 .map(|((id, _), peer)| (*id, peer.reported_stall()))
                 .collect(),
             disk_latency: online.filter_map(|(_, gauge)| gauge.latency(now)).max(),
-            is_disk_full: state.disk_space.is_full(),
+            is_disk_full: state.log_dirs.are_all_full(),
             wall_ms: state.clock.wall_ms(),
         }
     }

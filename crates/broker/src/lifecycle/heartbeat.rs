@@ -107,7 +107,7 @@ impl BrokerLifecycleState {
         let is_leaving = self.words.lock().want_shutdown;
         let waits = match *self.answer.borrow() {
             Some(answer) if is_leaving => !answer.should_shutdown,
-            Some(_) if state.disk_space.is_full() => false,
+            Some(_) if state.log_dirs.are_all_full() => false,
             Some(answer) => answer.fenced && state.image().offset() >= state.broker_epoch().0,
             None => false,
         };

@@ -59,7 +59,7 @@ impl BrokerLiveness {
     pub fn stage(&self) -> BrokerStage {
         match self.state.is_in_service() {
             // One that is not fenced then still serves reads.
-            _ if self.state.disk_space.is_full() => BrokerStage::DiskFull,
+            _ if self.state.log_dirs.are_all_full() => BrokerStage::DiskFull,
             true => BrokerStage::Serving,
             false => BrokerStage::Fenced,
         }

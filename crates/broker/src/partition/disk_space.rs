@@ -1,8 +1,9 @@
-//! Tracks whether the broker's disks are full.
+//! Tracks which log directories are full.
 //!
 //! ```text
-//!  a write fails for want of space ─► full: asks to be fenced, so that others lead; refuses to follow
-//!  space is there again            ─► not full: comes back, and catches up
+//!  a write fails for want of space ─► the directory's replicas give up their leaderships, and refuse to follow
+//!  all directories are full        ─► the broker also asks to be fenced
+//!  space is there again            ─► the replicas catch up
 //! ```
 //!
 //! A disk rejects records when less than 1 % of it is free. `storage` reserves the rest for the work that frees space.
@@ -10,17 +11,17 @@
 //! Nothing is lost by a full disk, and nothing has to be repaired afterwards. The last replica of a
 //! partition goes on serving what it has, and comes back for it if it had left that to others.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 
 use events::{EventCode, EventRecorder};
 use metadata::MetadataImage;
-use storage::DirStatus;
 use storage::disk::FileSystemSpace;
+use storage::{DirStatus, LogDirs};
 use tokio::sync::Notify;
 use tracing::{info, warn};
 use types::NodeId;
 
+use super::{Partition, State};
 use crate::local_events;
 
 /// The bounds of the free space at which a full disk is usable again. It is more than the reserve on any disk.
@@ -29,27 +30,31 @@ const FREE_SPACE_BYTES_MAX: u64 = 1 << 30;
 /// Share of a disk that has to be free before it counts as usable again.
 const FREE_SPACE_SHARE: u64 = 20;
 
-/// Whether the broker's disks take writes. Shared; a flag, no lock.
+/// Whether the broker's disks take writes.
 #[derive(Debug, Default)]
 pub(crate) struct DiskSpace {
-    /// Stored and loaded alone: it orders nothing else.
-    is_full: AtomicBool,
+    /// Weak, so that a partition does not keep the directories locked.
+    log_dirs: Weak<LogDirs>,
     news: Notify,
     /// This broker's id, and the recorder for its events.
     event_sink: Option<(NodeId, Arc<EventRecorder>)>,
 }
 
 impl DiskSpace {
-    pub(crate) fn new(broker: NodeId, events: Arc<EventRecorder>) -> Self {
+    pub(crate) fn new(broker: NodeId, events: &Arc<EventRecorder>, log_dirs: &Arc<LogDirs>) -> Self {
         Self {
-            event_sink: Some((broker, events)),
+            log_dirs: Arc::downgrade(log_dirs),
+            event_sink: Some((broker, Arc::clone(events))),
             ..Self::default()
         }
     }
 
     /// A write failed.
     pub(crate) fn on_failed_write(&self, error: &storage::Error) {
-        if error.is_disk_full() && !self.is_full.swap(true, Ordering::Relaxed) {
+        if let storage::Error::Io { path, .. } = error
+            && error.is_disk_full()
+            && self.with_log_dirs(|dirs| dirs.set_full(path, true))
+        {
             warn!(
                 %error,
                 event = %EventCode::DiskFull,
@@ -60,22 +65,29 @@ impl DiskSpace {
         }
     }
 
+    /// Whether any log directory is full.
     pub(crate) fn is_full(&self) -> bool {
-        self.is_full.load(Ordering::Relaxed)
+        self.with_log_dirs(LogDirs::is_any_full)
     }
 
-    /// Checks whether there is enough free space again. Call it while the disk is full.
+    /// Checks which directories have enough free space again. Call it while one is full.
     pub(crate) fn look(&self, spaces: &[(DirStatus, Option<FileSystemSpace>)]) {
-        // Where it is not known, the next write will tell.
-        if spaces
-            .iter()
-            .filter_map(|(_, space)| *space)
-            .all(has_free_space)
-        {
-            self.is_full.store(false, Ordering::Relaxed);
-            info!(event = %EventCode::DiskUsable, "the disk has free space again");
-            self.tell();
+        for (DirStatus { path, .. }, space) in spaces {
+            // Where it is not known, the next write will tell.
+            if space.is_none_or(has_free_space)
+                && self.with_log_dirs(|dirs| dirs.set_full(path, false))
+            {
+                let path = path.display();
+                info!(%path, event = %EventCode::DiskUsable, "the disk has free space again");
+                if !self.is_full() {
+                    self.tell();
+                }
+            }
         }
+    }
+
+    fn with_log_dirs(&self, check: impl FnOnce(&LogDirs) -> bool) -> bool {
+        self.log_dirs.upgrade().as_deref().is_some_and(check)
     }
 
     fn tell(&self) {
@@ -95,7 +107,37 @@ impl DiskSpace {
 
     /// Whether others should do this broker's work: it cannot write, and the cluster does without it.
     pub(crate) fn wants_fencing(&self, image: &MetadataImage, local: NodeId) -> bool {
-        self.is_full() && image.can_spare(local)
+        self.with_log_dirs(LogDirs::are_all_full) && image.can_spare(local)
+    }
+}
+
+impl Partition {
+    pub(crate) fn is_in_full_directory(&self) -> bool {
+        let disk_space = &self.shared.disk_space;
+        disk_space.with_log_dirs(|dirs| dirs.is_in_full_directory(&self.topic_partition))
+    }
+
+    /// As [`stand_aside`](Self::stand_aside), for a leader whose log directory is full.
+    pub(crate) fn stand_aside_if_full(&self) -> bool {
+        let is_full = self.is_in_full_directory();
+        let mut state = self.state.lock();
+        let stands_aside = is_full && state.replica.leading().is_some();
+        state.health.stands_aside |= stands_aside;
+        stands_aside
+    }
+
+    /// Tells the leader that this follower cannot write. The leader then removes it from the ISR.
+    pub(crate) fn reject_leader_session(&self) {
+        let mut state = self.state.lock();
+        let is_cutting = state.is_cutting;
+        let State { replica, syncs, .. } = &mut *state;
+        if !is_cutting
+            && let Some(follower) = replica.following_mut()
+            && let Some(session) = follower.session()
+        {
+            syncs.refuse(session);
+            follower.on_close(session);
+        }
     }
 }
 
@@ -106,45 +148,7 @@ fn has_free_space(space: FileSystemSpace) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::io;
-    use std::path::PathBuf;
-
-    use types::{DirectoryId, Uuid};
-
     use super::*;
-
-    fn failure(kind: io::ErrorKind) -> storage::Error {
-        storage::Error::Io {
-            path: PathBuf::from("/data"),
-            source: Arc::new(kind.into()),
-        }
-    }
-
-    fn size(usable_bytes: u64) -> (DirStatus, Option<FileSystemSpace>) {
-        let status = DirStatus {
-            path: PathBuf::from("/data"),
-            directory_id: DirectoryId(Uuid::ONE),
-            offline: None,
-        };
-        let space = FileSystemSpace {
-            total_bytes: 1000 << 20,
-            usable_bytes,
-        };
-        (status, Some(space))
-    }
-
-    #[test]
-    fn a_full_disk_is_full_until_there_is_more_than_a_little_room() {
-        let room = DiskSpace::default();
-        room.on_failed_write(&failure(io::ErrorKind::PermissionDenied));
-        assert!(!room.is_full());
-        room.on_failed_write(&failure(io::ErrorKind::StorageFull));
-        assert!(room.is_full());
-        room.look(&[size(60 << 20), size(10 << 20)]);
-        assert!(room.is_full());
-        room.look(&[size(60 << 20), size(50 << 20)]);
-        assert!(!room.is_full());
-    }
 
     #[test]
     fn a_disk_on_which_records_found_no_room_is_still_full() {

@@ -1,9 +1,9 @@
 //! Asks for another leader where this broker is to lead and cannot, although its disk works: see
-//! [`crate::partition::failed_partitions`].
+//! [`crate::partition::failed_partitions`] and [`crate::partition::disk_space`].
 
 use std::sync::Arc;
 
-use metadata::MetadataImage;
+use metadata::{DemotionCause, MetadataImage};
 use replication::PartitionKey;
 use rpc::alter_partitions::{AlterPartitionOutcome, IsrMember, PartitionUpdate};
 use rpc::{AlterPartitionError, Error};
@@ -12,6 +12,52 @@ use types::{BrokerEpoch, NodeId};
 
 use crate::partition::Partition;
 use crate::state::BrokerState;
+
+/// Takes the replicas in full log directories out of the ISRs that can spare them. They refuse to follow until there is
+/// space, so no preferred election brings them back. Call it about once a second while a directory is full.
+pub(crate) fn relieve_full_directories(state: &BrokerState) {
+    // A leader serves no reads while it waits for the controller, which is probably unreachable without a lease.
+    if !state.lease.is_valid(&*state.clock, &state.metadata_cache) {
+        return;
+    }
+    let (image, local) = (state.image(), state.node_id());
+    for (topic, index, known) in image.partitions_of(local) {
+        let key = (topic.id(), index);
+        if let Some(partition) = state.partitions.get(topic.id(), index)
+            && partition.is_in_full_directory()
+            && is_writable_without(&image, key, &[local])
+        {
+            if known.leader == Some(local) {
+                state.replication.isr.give_up(key);
+            } else {
+                partition.reject_leader_session();
+            }
+        }
+    }
+}
+
+/// Whether the partition has an in-sync leader and `min.insync.replicas` without these replicas. Otherwise giving up
+/// would only cost a complete replica its place in the ELR. A demoted broker counts, because it rejoins an ISR that needs it.
+fn is_writable_without(
+    image: &MetadataImage,
+    (topic_id, index): PartitionKey,
+    leaving: &[NodeId],
+) -> bool {
+    let topic = image.topic_by_id(topic_id);
+    let Some((topic, known)) = topic.zip(image.partition(topic_id, index)) else {
+        return false;
+    };
+    let remains = |node: NodeId| !leaving.contains(&node) && image.is_replica_live(known, node);
+    let in_sync = known.isr.iter().filter(|node| remains(**node)).count();
+    let demoted_can_join = image.demoted().is_some_and(|(node, cause)| {
+        cause != DemotionCause::FullDisk
+            && known.replicas.contains(&node)
+            && !known.isr.contains(&node)
+            && remains(node)
+    });
+    let min_isr = image.min_insync_replicas(topic.name(), known.replication_factor());
+    in_sync > 0 && in_sync + usize::from(demoted_can_join) >= min_isr
+}
 
 /// What the controller is asked for: that one of the others leads, and that this broker neither counts as in sync nor
 /// as eligible. `None` if it does not lead, or if no other replica could: then the partition stays where it is.
@@ -65,7 +111,7 @@ pub(crate) async fn give_up<F: Future<Output = Result<Vec<AlterPartitionOutcome>
     let answers = match send(updates).await {
         Ok(answers) => answers,
         Err(error) => {
-            warn!(%error, count = asked.len(), "no other leader yet for partitions whose logs cannot be opened, or lack records");
+            warn!(%error, count = asked.len(), "no other leader yet for partitions whose logs cannot be opened or written, or lack records");
             if !matches!(error, Error::Rejected { .. }) {
                 // It may have been done: what is told from here on rests on newer metadata.
                 state.lease.end();
@@ -85,7 +131,7 @@ pub(crate) async fn give_up<F: Future<Output = Result<Vec<AlterPartitionOutcome>
     info!(
         replaced_count,
         count = asked.len(),
-        "new leaders elected for partitions whose logs cannot be opened, or lack records"
+        "new leaders elected for partitions whose logs cannot be opened or written, or lack records"
     );
 }
 
@@ -96,14 +142,14 @@ fn prepare(
 ) -> Option<(PartitionUpdate, Option<Arc<Partition>>)> {
     let partition = state.partitions.get(key.0, key.1);
     let incomplete = partition.as_ref().map(|it| it.incomplete_replicas());
-    let update = request(
-        &state.image(),
-        state.node_id(),
-        key,
-        incomplete.unwrap_or_default(),
-    )?;
-    let serves_again = partition.as_ref().is_some_and(|it| !it.stand_aside());
-    (!serves_again).then_some((update, partition))
+    let image = state.image();
+    let update = request(&image, state.node_id(), key, incomplete.unwrap_or_default())?;
+    // The ISR may have shrunk since the partition was queued.
+    let is_spare = is_writable_without(&image, key, &update.incomplete);
+    let stands_aside =
+        |leader: &Partition| (is_spare && leader.stand_aside_if_full()) || leader.stand_aside();
+    let is_still_wanted = partition.as_deref().is_none_or(stands_aside);
+    is_still_wanted.then_some((update, partition))
 }
 
 /// Whether another replica leads by now, which the metadata are about to tell.

@@ -87,7 +87,7 @@ impl LogDirs {
 
     /// The directory for the partition's log, and whether that already has its folder. If several directories have the
     /// folder, it must be the requested one. If none has it, it is the requested one, or else the one with the fewest
-    /// logs.
+    /// logs. Cordoned and full directories come last.
     fn choose_dir(
         &self,
         topic_partition: &TopicPartition,
@@ -120,8 +120,10 @@ impl LogDirs {
             return Ok((Arc::clone(dir), false));
         }
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());
-        let emptiest =
-            online.min_by_key(|dir| (dir.is_cordoned.load(Ordering::Relaxed), dir.log_count()));
+        let emptiest = online.min_by_key(|dir| {
+            let is_cordoned = dir.is_cordoned.load(Ordering::Relaxed);
+            (is_cordoned, dir.is_full(), dir.log_count())
+        });
         let emptiest = emptiest.cloned().ok_or_else(|| Error::Offline {
             path: PathBuf::new(),
             reason: "no log directory is online".to_owned(),

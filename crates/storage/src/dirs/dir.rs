@@ -131,6 +131,7 @@ pub(super) struct LogDirectory {
     /// Held for a round of housekeeping, which relies on its logs staying in this directory.
     pub(super) housekeeping: Mutex<()>,
     pub(super) is_cordoned: AtomicBool,
+    pub(super) is_full: AtomicBool,
     /// Logs whose high watermark may differ from their line in its checkpoint, now or later without a write.
     pub(super) unsettled: Mutex<HashSet<TopicPartition>>,
     /// Deleted folders.
@@ -219,6 +220,7 @@ impl LogDirectory {
             moved: Mutex::default(),
             housekeeping: Mutex::default(),
             is_cordoned: AtomicBool::new(false),
+            is_full: AtomicBool::new(false),
             unsettled: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(has_marker),
@@ -255,6 +257,7 @@ impl LogDirectory {
             moved: Mutex::default(),
             housekeeping: Mutex::default(),
             is_cordoned: AtomicBool::new(false),
+            is_full: AtomicBool::new(false),
             unsettled: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(false),

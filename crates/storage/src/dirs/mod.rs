@@ -22,6 +22,7 @@ mod delete;
 mod dir;
 mod duplicate_logs;
 mod flush;
+mod full;
 mod future_log;
 mod hang;
 mod housekeeping;
