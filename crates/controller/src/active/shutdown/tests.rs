@@ -1,6 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use metadata::DemotionCause;
 use metadata::v1::Restart;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
@@ -11,6 +12,7 @@ use types::{NodeId, Uuid};
 use super::expected_voters;
 use super::permits::{CLUSTER_STOP_DELAY, ShutdownContext, ShutdownPermits};
 use crate::decide::BrokerHeartbeatError;
+use crate::decide::demotion::set_demoted;
 use crate::decide::testing::{Cluster, restarted};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -25,6 +27,7 @@ struct Fixture {
     down: BTreeSet<i32>,
     /// The time of each node's last heartbeat, unless it is `now`.
     heard_at: BTreeMap<i32, Duration>,
+    stalled: Option<NodeId>,
     permits: ShutdownPermits,
     now: Duration,
 }
@@ -36,6 +39,7 @@ impl Fixture {
             voters: voters.to_vec(),
             down: BTreeSet::new(),
             heard_at: BTreeMap::new(),
+            stalled: None,
             permits: ShutdownPermits::begin(SESSION, Duration::ZERO),
             now: NOTICE_TIME,
         }
@@ -62,6 +66,7 @@ impl Fixture {
             voters: &voters.collect::<Vec<_>>(),
             has_session: &|broker| !self.down.contains(&broker.0),
             heard_at: &|node| Some(self.heard_at.get(&node.0).copied().unwrap_or(self.now)),
+            stalled: self.stalled,
             now: self.now,
         };
         self.permits.decide(&context, request)
@@ -161,6 +166,22 @@ fn a_permit_does_not_rely_on_a_node_that_hung_during_the_wait() {
     fixture.catch_up("t");
     fixture.hang(1);
     assert_eq!(fixture.wait_of(3), None);
+}
+
+#[test]
+fn a_permit_does_not_rely_on_a_stalled_or_demoted_member_of_the_isr() {
+    let mut fixture = Fixture::new(3, &[100]);
+    fixture.cluster.create("t", &[&[1, 2, 3]]);
+    fixture.cluster.set_min_isr("t", "2");
+    fixture.stalled = Some(NodeId(3));
+    assert_eq!(fixture.wait_of(2), None);
+
+    fixture.stalled = None;
+    let demoted = Some((NodeId(3), DemotionCause::Network));
+    let records = set_demoted(&fixture.cluster.image, demoted);
+    fixture.cluster.commit(&records);
+    assert_eq!(fixture.wait_of(2), None);
+    assert!(fixture.may_stop(3), "the sick broker itself can stop");
 }
 
 #[test]
