@@ -9,7 +9,7 @@ use types::NodeId;
 use super::ControllerSettings;
 use super::partition_change::change;
 use super::reassignments::settle_elr;
-use super::upkeep::ROUND_MAX;
+use super::upkeep::{self, ROUND_MAX};
 
 const ENABLE_KEY: &str = "raudal.demotion.enable";
 
@@ -77,10 +77,9 @@ pub(crate) fn leave_isrs(image: &MetadataImage, broker: NodeId) -> Vec<MetadataR
             && partition.isr.contains(&broker)
             && image.keeps_out_of_isr(topic.id(), partition, broker)
     });
-    let changes = spared.filter_map(|(topic, index, partition)| {
-        let mut next = PartitionRegistration::clone(partition);
+    upkeep::changes(spared, |partition| {
+        let mut next = partition.clone();
         next.isr.retain(|node| *node != broker);
-        change(topic.id(), index, partition, &next)
-    });
-    changes.take(ROUND_MAX).collect()
+        Some(next)
+    })
 }

@@ -193,7 +193,7 @@ pub fn offline(image: &MetadataImage) -> OfflinePartitions {
 }
 
 /// The records of one round. `next` returns the new state of a partition, if it changes.
-fn changes<'a>(
+pub(super) fn changes<'a>(
     partitions: impl Iterator<
         Item = (
             &'a TopicImage,
