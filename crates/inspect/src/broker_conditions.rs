@@ -27,6 +27,8 @@ pub struct BrokerCondition {
     /// The broker's wall clock when it responded.
     pub wall_ms: i64,
     is_disk_full: bool,
+    #[serde(default)]
+    full_log_dirs: Vec<String>,
     /// The offset of the metadata that `demoted` and `fenced` were read from.
     metadata_offset: i64,
     demoted: Option<DemotedBroker>,
@@ -87,6 +89,20 @@ fn newest(snapshot: &ClusterSnapshot) -> Option<&BrokerCondition> {
     conditions.max_by_key(|condition| condition.metadata_offset)
 }
 
+/// The unfenced broker with the newest metadata, if another broker has older metadata or has not reported.
+pub(crate) fn broker_with_newer_metadata(snapshot: &ClusterSnapshot) -> Option<i32> {
+    let newest_offset = newest(snapshot)?.metadata_offset;
+    let is_current = |id: &i32| {
+        let condition = snapshot.conditions.get(id);
+        condition.is_some_and(|condition| condition.metadata_offset == newest_offset)
+    };
+    let up = snapshot.up();
+    if up.iter().chain(snapshot.conditions.keys()).all(is_current) {
+        return None;
+    }
+    up.into_iter().find(is_current)
+}
+
 /// The fenced brokers, even if one of them has described the cluster.
 pub(crate) fn fenced(snapshot: &ClusterSnapshot) -> BTreeSet<i32> {
     let reported = newest(snapshot)
@@ -112,7 +128,9 @@ pub(crate) fn full_disks(snapshot: &ClusterSnapshot, known: &[HealthReason]) -> 
     for (&id, condition) in &snapshot.conditions {
         let is_same = |reason: &HealthReason| reason.code == CODE && reason.is_about(id);
         if condition.is_disk_full && !known.iter().any(is_same) {
-            let message = format!("broker {id} has a full disk");
+            let directories = condition.full_log_dirs.join(", ");
+            let separator = if directories.is_empty() { "" } else { ": " };
+            let message = format!("broker {id} has a full disk{separator}{directories}");
             reasons.push(HealthReason {
                 remedy: Some(FULL_REMEDY.to_owned()),
                 ..HealthReason::new(CODE, message).blames([id])
@@ -173,6 +191,29 @@ mod tests {
         let reasons = ClusterHealth::of(&snapshot, 0).reasons;
         let messages: Vec<_> = reasons.iter().map(|reason| &*reason.message).collect();
         assert_eq!(messages, ["broker 3 is fenced"]);
+    }
+
+    #[test]
+    fn topics_are_read_again_only_if_a_broker_may_have_stale_metadata() {
+        let mut snapshot = snapshot(&[], Vec::new());
+        assert_eq!(broker_with_newer_metadata(&snapshot), None);
+        snapshot.conditions.insert(2, condition(9, None, false));
+        snapshot.conditions.insert(3, condition(9, None, false));
+        assert_eq!(broker_with_newer_metadata(&snapshot), Some(2));
+        snapshot.conditions.insert(1, condition(5, None, false));
+        assert_eq!(broker_with_newer_metadata(&snapshot), Some(2));
+        snapshot.conditions.insert(1, condition(9, None, false));
+        assert_eq!(broker_with_newer_metadata(&snapshot), None);
+    }
+
+    #[test]
+    fn cluster_health_names_the_full_log_directory() {
+        let mut snapshot = snapshot(&[], Vec::new());
+        let mut full = condition(9, None, true);
+        full.full_log_dirs = vec!["/b".to_owned()];
+        snapshot.conditions.insert(2, full);
+        let reasons = ClusterHealth::of(&snapshot, 0).reasons;
+        assert_eq!(reasons[0].message, "broker 2 has a full disk: /b");
     }
 
     #[test]

@@ -130,6 +130,13 @@ impl ClusterSnapshot {
             conditions,
             has_unchecked_topics,
         };
+        // A broker that is cut off still reports the former leaders and ISRs.
+        if let Some(id) = broker_conditions::broker_with_newer_metadata(&snapshot) {
+            let request = Box::pin(admin.client().all_topics_from(id));
+            if let Ok(Ok(topics)) = tokio::time::timeout(within, request).await {
+                snapshot.topics = Arc::new(topics);
+            }
+        }
         if is_undecided {
             let brokers = snapshot.silent();
             snapshot.topics = Arc::new(SilentBrokers { brokers }.corrected(&snapshot.topics));
