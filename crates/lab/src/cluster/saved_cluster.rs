@@ -223,6 +223,7 @@ impl SavedCluster {
         )?;
         let child = node.start(&self.target(), |command| {
             command.process_group(0);
+            command.env(rpc::transport::isolation::ENABLE_VARIABLE, "true");
         })?;
         let mut nodes = self.nodes.iter_mut();
         if let Some(started) = nodes.find(|node| node.id == id) {

@@ -27,6 +27,20 @@ pub enum DrillEventKind {
         /// The node.
         node: i32,
     },
+    /// A broker refused to serve a corrupt batch.
+    DamageFound {
+        /// The broker.
+        node: i32,
+        /// The partition.
+        partition: i32,
+    },
+    /// A corrupt replica is intact and in sync again.
+    ReplicaRebuilt {
+        /// The broker.
+        node: i32,
+        /// The partition.
+        partition: i32,
+    },
     /// The producer got its first error after a fault.
     FirstError {
         /// Its text.
@@ -93,6 +107,8 @@ impl DrillEventKind {
         match self {
             Self::Struck { .. } => "struck",
             Self::Restored { .. } => "restored",
+            Self::DamageFound { .. } => "damageFound",
+            Self::ReplicaRebuilt { .. } => "replicaRebuilt",
             Self::FirstError { .. } => "firstError",
             Self::LastAck { .. } => "lastAck",
             Self::FirstAck { .. } => "firstAck",
@@ -112,6 +128,8 @@ impl DrillEventKind {
         match self {
             Self::Struck { node, .. }
             | Self::Restored { node }
+            | Self::DamageFound { node, .. }
+            | Self::ReplicaRebuilt { node, .. }
             | Self::Fenced { node }
             | Self::Unfenced { node }
             | Self::Controller { node, .. } => Some(*node),
@@ -126,6 +144,8 @@ impl DrillEventKind {
         match self {
             Self::LastAck { partition }
             | Self::FirstAck { partition }
+            | Self::DamageFound { partition, .. }
+            | Self::ReplicaRebuilt { partition, .. }
             | Self::Leader { partition, .. }
             | Self::Isr { partition, .. } => Some(*partition),
             _ => None,
@@ -138,6 +158,12 @@ impl fmt::Display for DrillEventKind {
         match self {
             Self::Struck { node, how } => write!(f, "node {node} {how}"),
             Self::Restored { node } => write!(f, "node {node} restored"),
+            Self::DamageFound { node, partition } => {
+                write!(f, "partition {partition}: broker {node} found the damage")
+            }
+            Self::ReplicaRebuilt { node, partition } => {
+                write!(f, "partition {partition}: broker {node} rebuilt its log")
+            }
             Self::FirstError { text } => write!(f, "first error: {text}"),
             Self::LastAck { partition } => {
                 write!(

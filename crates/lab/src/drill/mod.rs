@@ -3,9 +3,11 @@
 
 mod analysis;
 mod event;
+mod faults;
 
 pub use analysis::{
     ChartBucket, DrillAnalysis, DrillGap, DrillRecording, InjectedFault, LatencyPercentiles,
     PartitionStatistics, PhaseLatencies, longest, ms,
 };
 pub use event::{DrillEvent, DrillEventKind};
+pub use faults::{CorruptedBatch, NodeIsolation};

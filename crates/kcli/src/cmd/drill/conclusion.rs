@@ -18,7 +18,7 @@ use crate::context::CommandContext;
 /// What the drill knows when its load has ended.
 #[derive(Debug)]
 pub(super) struct DrillConclusion {
-    /// `kill` or `rolling-restart`.
+    /// The subcommand, such as `kill`.
     pub(super) drill: &'static str,
     pub(super) run: u64,
     /// The start time, formatted for display.

@@ -30,7 +30,7 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 
 /// How long replicas may take to get back in sync after a node was restored.
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Inject a node failure while producing, and count the lost records.
 #[derive(Debug, Args)]

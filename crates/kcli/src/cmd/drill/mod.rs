@@ -29,6 +29,7 @@ mod report;
 mod rolling;
 mod session;
 mod share_group;
+mod sick_broker;
 mod topic_plan;
 mod verify;
 mod victim;
@@ -36,6 +37,7 @@ mod watch;
 
 use clap::Subcommand;
 
+use self::sick_broker::{SickBrokerArgs, SickBrokerFault};
 use crate::cmd::dev;
 use crate::context::CommandContext;
 use crate::failure::Result;
@@ -45,6 +47,11 @@ use crate::failure::Result;
 pub(crate) enum Command {
     /// Inject a node failure while producing, and count the lost records
     Kill(Box<kill::DrillKillArgs>),
+    /// Cut a broker of a dev cluster off from the other nodes while producing
+    Isolate(Box<SickBrokerArgs>),
+    /// Corrupt a replica of a temporary topic in a dev cluster, and verify that it is rebuilt
+    #[command(mut_arg("topic", |topic| topic.hide(true)))]
+    Corrupt(Box<SickBrokerArgs>),
     /// Restart the brokers one at a time while producing
     RollingRestart(Box<rolling::DrillRollingRestartArgs>),
     /// Verify that the records acknowledged in an earlier drill can still be read
@@ -56,6 +63,7 @@ impl Command {
     fn cluster_dir(&self) -> dev::DevClusterDir {
         match self {
             Self::Kill(kill) => kill.cluster_dir().clone(),
+            Self::Isolate(args) | Self::Corrupt(args) => args.dev_dir.clone(),
             Self::RollingRestart(rolling) => rolling.cluster_dir().clone(),
             Self::Verify(verify) => verify.place.clone(),
         }
@@ -70,6 +78,12 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     }
     match command {
         Command::Kill(kill) => kill::run(*kill, context).await,
+        Command::Isolate(args) => {
+            Box::pin(sick_broker::run(SickBrokerFault::Isolation, &args, context)).await
+        }
+        Command::Corrupt(args) => {
+            Box::pin(sick_broker::run(SickBrokerFault::Corruption, &args, context)).await
+        }
         Command::RollingRestart(rolling) => rolling::run(*rolling, context).await,
         Command::Verify(verify) => verify::run(&verify, context).await,
     }

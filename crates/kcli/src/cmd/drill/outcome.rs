@@ -22,7 +22,7 @@ const VERSION: u32 = 1;
 /// Everything about one drill.
 #[derive(Debug)]
 pub(super) struct DrillOutcome {
-    /// `kill` or `rolling-restart`.
+    /// The subcommand, such as `kill`.
     pub(super) drill: &'static str,
     pub(super) cluster_id: String,
     pub(super) topic: String,

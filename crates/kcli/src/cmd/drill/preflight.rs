@@ -91,9 +91,19 @@ pub(super) fn preflight(
     victims: &[i32],
     acks: Acks,
 ) -> PreflightReport {
+    replica_preflight(cluster_state, victims, victims, acks)
+}
+
+/// Predicts the effect of losing the votes of `lost_voters` and the replicas on `victims`.
+pub(super) fn replica_preflight(
+    cluster_state: &DrillClusterState,
+    lost_voters: &[i32],
+    victims: &[i32],
+    acks: Acks,
+) -> PreflightReport {
     let mut findings = Vec::new();
     let mut found = |weight, text: String| findings.push(PreflightFinding { weight, text });
-    quorum(cluster_state, victims, &mut found);
+    quorum(cluster_state, lost_voters, &mut found);
     partitions(cluster_state, victims, acks, &mut found);
     match acks {
         Acks::All => {}

@@ -12,6 +12,7 @@ mod options;
 mod remote;
 mod scenarios;
 mod share_consume;
+mod sick_broker;
 mod topic_restore;
 mod transactions;
 mod whatif;

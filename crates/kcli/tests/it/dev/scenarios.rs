@@ -159,6 +159,14 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         "schemas_keep_their_ids_and_never_replace_those_of_the_target",
         mirror_status::schemas_keep_their_ids_and_never_replace_those_of_the_target,
     ),
+    (
+        "drill_isolate_fails_over_and_heals",
+        super::sick_broker::isolate,
+    ),
+    (
+        "drill_corrupt_is_found_and_rebuilt",
+        super::sick_broker::corrupt,
+    ),
     ("a_drill_asks_first_and_respects_protection", drill_asks),
     (
         "a_drill_that_met_another_process_does_not_pass_and_leaves_no_topic",

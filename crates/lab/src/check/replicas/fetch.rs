@@ -1,6 +1,7 @@
 //! Reads the batches of one replica with ordinary Fetch requests. Kafka brokers since 2.4 answer them on followers,
 //! too.
 
+use bytes::Bytes;
 use client::{Admin, Error, Result};
 use protocol::Str;
 use protocol::frame;
@@ -30,6 +31,26 @@ pub(super) struct ReplicaFetchClient {
 pub(super) struct FetchedLogRange {
     pub(super) log_start_offset: Offset,
     pub(super) high_watermark: Offset,
+}
+
+/// Fetches the batch at offset 0 from one broker, without a retry. Empty if that batch is not committed yet.
+///
+/// # Errors
+/// The broker does not respond, or responds with an error.
+pub async fn fetch_first_batch(
+    admin: &Admin,
+    broker: i32,
+    topic: &str,
+    partition: PartitionIndex,
+) -> Result<Bytes> {
+    let replica = ReplicaFetchClient {
+        admin: admin.clone(),
+        broker,
+        topic: topic.to_owned(),
+        partition,
+    };
+    let records = replica.fetch_once(0, 1).await?.records;
+    Ok(records.map(|set| set.to_bytes()).unwrap_or_default())
 }
 
 impl ReplicaFetchClient {

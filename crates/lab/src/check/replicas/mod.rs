@@ -18,6 +18,7 @@ mod retention;
 mod source;
 
 pub use difference::{BatchVariant, ReplicaDifference, first};
+pub use fetch::fetch_first_batch;
 pub use partition::{AuditProgress, PartitionAudit, ReplicaAuditState, audit};
 pub use retention::AuditRetention;
 pub use source::AuditBroker;

@@ -112,6 +112,8 @@ fn marks(outcome: &DrillOutcome) -> Vec<Mark> {
         let (class, label) = match &event.what {
             DrillEventKind::Struck { node, .. } => ("bad", format!("fault on node {node}")),
             DrillEventKind::Restored { node } => ("good", format!("node {node} restored")),
+            DrillEventKind::DamageFound { .. } => ("warn", "damage found".to_owned()),
+            DrillEventKind::ReplicaRebuilt { .. } => ("good", "replica rebuilt".to_owned()),
             DrillEventKind::FirstError { .. } => ("warn", "first error".to_owned()),
             DrillEventKind::LastAck { .. } => ("plain", "last ack".to_owned()),
             DrillEventKind::FirstAck { .. } => ("good", "first ack".to_owned()),

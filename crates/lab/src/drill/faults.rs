@@ -1,0 +1,104 @@
+//! Faults that leave a node of `kcli dev` running: isolation, and a corrupt replica.
+
+use std::io::{self, IoSlice};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use rpc::transport::isolation::SOCKET_NAME;
+use storage::disk::{Disk as _, RealDisk};
+use tokio::io::AsyncReadExt as _;
+use tokio::net::UnixStream;
+use tokio::time::timeout;
+
+use crate::cluster::LabNode;
+
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
+const FIRST_SEGMENT: &str = "00000000000000000000.log";
+/// The highest byte of a batch's length. Every read checks the length, whereas a broker does not verify the checksum
+/// of a batch that it has written and that is still in the page cache.
+const FLIPPED_BYTE: u8 = 8;
+const FLIPPED_BIT: u8 = 0x40;
+
+/// Keeps a node cut off from all other nodes, until this value is dropped or this process ends.
+#[derive(Debug)]
+pub struct NodeIsolation {
+    _connection: UnixStream,
+}
+
+impl NodeIsolation {
+    /// Returns when the node has confirmed that it is isolated.
+    ///
+    /// # Errors
+    /// The node is down, has no isolation socket, or is isolated by another drill.
+    pub async fn begin(node: &LabNode) -> io::Result<Self> {
+        let process = node.process.as_ref().ok_or(io::ErrorKind::NotFound)?;
+        let mut connection = match UnixStream::connect(node.home().join(SOCKET_NAME)).await {
+            // The path of a socket is limited to 107 bytes.
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+                UnixStream::connect(format!("/proc/{}/cwd/{SOCKET_NAME}", process.pid)).await?
+            }
+            connected => connected?,
+        };
+        timeout(CONFIRMATION_TIMEOUT, connection.read_u8()).await??;
+        Ok(Self {
+            _connection: connection,
+        })
+    }
+}
+
+/// The first batch of a replica, in which one bit was flipped.
+#[derive(Debug)]
+pub struct CorruptedBatch {
+    segment: PathBuf,
+    original: Bytes,
+}
+
+impl CorruptedBatch {
+    /// Flips a bit in the replica in `partition_dir`, whose log must begin with the batch `original`.
+    ///
+    /// # Errors
+    /// The log begins with other bytes, or cannot be written. It is then unchanged.
+    pub fn inject(partition_dir: &Path, original: Bytes) -> io::Result<Self> {
+        let segment = partition_dir.join(FIRST_SEGMENT);
+        let batch = Self { segment, original };
+        let is_expected = batch.matches_file()?;
+        let byte = batch.original.get(usize::from(FLIPPED_BYTE)).copied();
+        let byte = byte
+            .filter(|_| is_expected)
+            .ok_or_else(|| io::Error::other("the log does not begin with the drill's records"))?;
+        let file = RealDisk.open(&batch.segment)?;
+        file.write_at(&[IoSlice::new(&[byte ^ FLIPPED_BIT])], FLIPPED_BYTE.into())?;
+        Ok(batch)
+    }
+
+    /// Whether the file has the original batch again.
+    #[must_use]
+    pub fn is_repaired(&self) -> bool {
+        self.matches_file().unwrap_or(false)
+    }
+
+    fn matches_file(&self) -> io::Result<bool> {
+        let mut stored = vec![0; self.original.len()];
+        let file = RealDisk.open_to_read(&self.segment)?;
+        Ok(file.read_at(&mut stored, 0)? == stored.len() && self.original == stored)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn corrupted_batch_changes_only_the_expected_log_and_notices_its_repair() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let segment = dir.path().join(FIRST_SEGMENT);
+        std::fs::write(&segment, [1; 100]).expect("written");
+        assert!(CorruptedBatch::inject(dir.path(), Bytes::from_static(&[2; 70])).is_err());
+        let batch = CorruptedBatch::inject(dir.path(), Bytes::from_static(&[1; 70]));
+        let batch = batch.expect("the refusal has changed nothing");
+        assert!(!batch.is_repaired());
+        std::fs::write(&segment, [1; 100]).expect("written");
+        assert!(batch.is_repaired());
+    }
+}
