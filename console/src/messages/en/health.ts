@@ -13,6 +13,11 @@ const reasons: Record<
       'The controller receives no heartbeats from a fenced broker and moves its leadership to other replicas.',
     remedy: 'Restart the broker. Its replicas catch up automatically.',
   },
+  brokerDemoted: {
+    title: (_, nodes) => `Broker ${nodes || '?'} is demoted`,
+    meaning: 'The broker is running but cannot do its work, so other replicas lead its partitions.',
+    remedy: 'Repair the cause that the details name. The broker is then reinstated automatically.',
+  },
   brokerUnreachable: {
     title: (_, nodes) =>
       nodes.includes(',') ? `Brokers ${nodes} are unreachable` : `Broker ${nodes || '?'} is unreachable`,
@@ -115,7 +120,7 @@ const reasons: Record<
       'Export the records that you need with “kcli debug dump-log --events”, then remove the directory “discarded” from the broker’s log directories.',
   },
   recordsMissing: {
-    title: () => 'Log files are missing',
+    title: () => 'Log files are missing or damaged',
     meaning: 'A replica has lost records that it had stored.',
     remedy: 'The details below list the missing records. Other replicas may still have them.',
   },

@@ -26,10 +26,12 @@ const PLURALS: Record<string, string> = {
 export default {
   aclCreated: (_, __, it) => `ACL created: ${rule(it)}`,
   aclDeleted: (_, __, it) => `ACL deleted: ${rule(it)}`,
+  brokerDemoted: name => `Broker ${name} was demoted`,
   brokerFenced: name => `Broker ${name} was fenced`,
   brokerInSync: name => `All replicas on broker ${name} are in sync again`,
   brokerLost: name => `Broker ${name} stopped responding`,
   brokerRegistered: name => `Broker ${name} started and registered`,
+  brokerReinstated: name => `Broker ${name} is no longer demoted`,
   brokerStopped: name => `Broker ${name} completed a controlled shutdown`,
   brokerStopping: name => `Broker ${name} began a controlled shutdown`,
   brokerUnfenced: name => `Broker ${name} was unfenced and is active`,
@@ -68,7 +70,7 @@ export default {
   partitionsAdded: (name, _, it) => `${name}: partitions ${it.before} → ${it.after}`,
   quotaChanged: change,
   reassignmentStarted: (name, count) => `Reassignment started for ${each(name, count)}`,
-  recordsMissing: (name, count) => `${each(name, count)}: log files of a replica are missing`,
+  recordsMissing: (name, count) => `${each(name, count)}: log files of a replica are missing or damaged`,
   replicasChanged: (name, count) => `Replica assignment changed for ${each(name, count)}`,
   schemaDeleted: (name, _, it) => {
     const how = it.isPermanent ? 'permanently deleted' : 'soft-deleted';

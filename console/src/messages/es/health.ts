@@ -10,6 +10,11 @@ const es: typeof en = {
       meaning: 'El controlador no recibe heartbeats de un broker caído y pasa su liderazgo a otras réplicas.',
       remedy: 'Vuelve a arrancar el broker. Sus réplicas se ponen al día automáticamente.',
     },
+    brokerDemoted: {
+      title: (_, nodes) => `El broker ${nodes || '?'} está relegado (demoted)`,
+      meaning: 'El broker está en marcha pero no funciona bien, y otras réplicas lideran sus particiones.',
+      remedy: 'Corrige la causa que indican los detalles. El broker se reincorpora automáticamente.',
+    },
     brokerUnreachable: {
       title: (_, nodes) =>
         nodes.includes(',') ? `Los brokers ${nodes} no responden` : `El broker ${nodes || '?'} no responde`,
@@ -121,7 +126,7 @@ const es: typeof en = {
         'Exporta los registros que necesites con «kcli debug dump-log --events» y borra el directorio «discarded» de los directorios de logs del broker.',
     },
     recordsMissing: {
-      title: () => 'Faltan archivos de log',
+      title: () => 'Hay archivos de log perdidos o dañados',
       meaning: 'Una réplica ha perdido registros que tenía guardados.',
       remedy: 'Los detalles indican qué registros faltan. Puede que otras réplicas aún los tengan.',
     },
