@@ -92,6 +92,12 @@ impl Error {
         matches!(self, Self::Io { source, .. } if disk::is_device_failure(source))
     }
 
+    /// Whether it is `EIO`, which a single bad sector can cause.
+    pub(crate) fn is_media_error(&self) -> bool {
+        let code = Some(rustix::io::Errno::IO.raw_os_error());
+        matches!(self, Self::Io { source, .. } if source.raw_os_error() == code)
+    }
+
     /// Whether the log refuses all calls until it is opened again.
     #[must_use]
     pub fn is_offline(&self) -> bool {

@@ -56,6 +56,10 @@ impl SegmentBatches {
         throttler: &mut CleanerThrottler<'_>,
     ) -> Result<Option<Batch>, CleaningAborted> {
         if self.position >= self.end {
+            if self.segment.known_end() > Some(self.next_offset) {
+                // A rewrite would turn the lost records into an ordinary gap.
+                return Err(self.bad("the file has lost its last batches"));
+            }
             return Ok(None);
         }
         let batch = match Batch::parse(&self.buffer) {
@@ -114,8 +118,11 @@ impl SegmentBatches {
             .map_err(|error| self.bad(&error.to_string()))
     }
 
-    /// The error for a damaged batch at the current position.
+    /// Marks the segment as damaged, and returns the error for the batch at the current position.
     pub(super) fn bad(&self, reason: &str) -> CleaningAborted {
+        if !self.segment.is_changed() {
+            self.segment.damage.mark_found();
+        }
         self.bad_at(self.position, self.next_offset, reason)
     }
 

@@ -4,7 +4,7 @@ use std::io::{self, IoSlice};
 use std::sync::Arc;
 
 use protocol::records::BatchHeader;
-use types::TimestampMs;
+use types::{Offset, TimestampMs};
 
 use super::throttler::{CleanerThrottler, CleaningAborted};
 use crate::disk::{DiskFile, write_all_at};
@@ -34,6 +34,8 @@ pub(super) struct CleanedSegment {
     /// Bytes of the batches so far, and how many of them are in the file.
     size_bytes: u64,
     written_bytes: u64,
+    /// The offset after the last batch so far.
+    end_offset: Offset,
     buffer: Vec<u8>,
     buffer_bytes: usize,
 }
@@ -52,6 +54,7 @@ impl CleanedSegment {
             aborts: Vec::new(),
             size_bytes: 0,
             written_bytes: 0,
+            end_offset: group.base_offset(),
             buffer: Vec::new(),
             buffer_bytes,
         }
@@ -115,6 +118,7 @@ impl CleanedSegment {
             self.indexes.push(entries);
         }
         self.size_bytes += bytes.len() as u64;
+        self.end_offset = header.next_offset();
         if self.is_unchanged() {
             return Ok(());
         }
@@ -187,6 +191,7 @@ impl CleanedSegment {
             like.modified_ms(),
             indexes,
         );
+        segment.set_known_end(self.end_offset);
         segment.trust_aborts(&self.aborts);
         segment
     }

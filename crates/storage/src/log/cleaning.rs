@@ -85,7 +85,7 @@ impl Log {
         self.cleaning.clean_offset
     }
 
-    /// Why the log cannot be compacted until it is opened again; `None` if it can.
+    /// Why the log cannot be compacted until it is truncated or opened again; `None` if it can.
     #[must_use]
     pub fn uncleanable(&self) -> Option<&str> {
         self.cleaning.uncleanable.as_deref()
@@ -112,8 +112,10 @@ impl Log {
         self.cleaning.clean_offset = Some(offset.min(max)).filter(|offset| *offset >= 0);
     }
 
-    /// Lowers the clean offset after the log was truncated to `end`.
+    /// Lowers the clean offset after the log was truncated to `end`. That may also have removed a damaged segment, so
+    /// compaction is tried again.
     pub(super) fn lower_clean_offset(&mut self, end: Offset) {
+        self.cleaning.uncleanable = None;
         if let Some(offset) = &mut self.cleaning.clean_offset {
             *offset = end.min(*offset);
         }
@@ -133,7 +135,7 @@ impl Log {
             || cleaning.uncleanable.is_some()
             || cleaning.pause.strong_count() > 0
             // A rewrite would turn a truncated segment into an ordinary gap.
-            || (self.config.compact && self.damaged().next().is_some());
+            || (self.config.compact && self.is_damaged());
         if !self.config.compact || is_excluded || self.is_offline() || self.may_lack_markers() {
             return None;
         }

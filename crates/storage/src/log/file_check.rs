@@ -3,6 +3,7 @@
 //! A follower removes records of its own if the leader says that it has these offsets. So the leader checks its files
 //! first, because they may have been removed or damaged since the log was opened. An unexplained gap between two segments counts
 //! as a possible loss too: older versions kept no list of segments, so they could not notice a missing one.
+//! The compacted part of a log is exempt, because Kafka's compaction leaves such gaps.
 
 use std::io::ErrorKind;
 use std::ops::Range;
@@ -64,12 +65,12 @@ pub fn verify_batches(log: &Mutex<Log>, may_continue: &dyn Fn(usize) -> bool) ->
     let end = log.lock().log_end_offset;
     let (mut offset, mut read_bytes, mut attempt) = (0, 0, 1);
     loop {
-        let reader = {
+        let (reader, epochs) = {
             let log = log.lock();
             if log.is_offline() || log.is_in_memory || log.log_end_offset < end {
                 return false;
             }
-            log.reader()
+            (log.reader(), log.epochs.clone())
         };
         offset = reader.log_start_offset().max(offset);
         if offset >= end {
@@ -78,7 +79,7 @@ pub fn verify_batches(log: &Mutex<Log>, may_continue: &dyn Fn(usize) -> bool) ->
         if !may_continue(read_bytes) {
             return false;
         }
-        match reader.verify_step(offset) {
+        match reader.verify_step(offset, &epochs) {
             Ok(step) => {
                 (offset, read_bytes) = step;
                 attempt = 1;
@@ -91,12 +92,13 @@ pub fn verify_batches(log: &Mutex<Log>, may_continue: &dyn Fn(usize) -> bool) ->
 
 /// Whether every segment has its file, without an unexplained gap before it. Reads only the end of each file.
 fn has_all_files(log: &Mutex<Log>) -> bool {
-    let (segments, missing, mut end) = {
+    let (segments, missing, mut end, compacted_end) = {
         let log = log.lock();
         if log.is_offline() || log.is_in_memory {
             return false;
         }
-        (Arc::clone(&log.segments), log.lost(), log.log_start_offset)
+        let compacted_end = log.clean_offset().unwrap_or(0);
+        (Arc::clone(&log.segments), log.lost(), log.log_start_offset, compacted_end)
     };
     let states: Vec<_> = segments.iter().map(|segment| file_state(segment)).collect();
     if states.contains(&State::Gone) {
@@ -110,7 +112,7 @@ fn has_all_files(log: &Mutex<Log>) -> bool {
     }
     for segment in segments.iter() {
         let base = segment.base_offset();
-        if end < base && !missing.iter().any(|it| it.start <= end && base <= it.end) {
+        if end.max(compacted_end) < base && !missing.iter().any(|it| it.start <= end && base <= it.end) {
             return false;
         }
         let end_of_segment = end_of_records(segment);

@@ -3,12 +3,16 @@
 //!
 //! ```text
 //! 0            version
-//! 4            lines
+//! 5            lines
 //! 0            base offset of a segment
 //! 100
 //! 200
+//! 200          repeated: the segment before ends exactly here
 //! 300 400      the leader lacked these records when they were copied from it
 //! ```
+//!
+//! A repeated offset reveals a truncated segment. Unlike a file size, it stays true in an outdated list, because compaction
+//! keeps the last batch of each segment that it writes. Older versions accept the repetition, and drop it.
 
 use std::io::ErrorKind;
 use std::ops::Range;
@@ -39,6 +43,8 @@ pub(super) struct MissingRanges {
 pub(super) struct KnownSegments {
     /// Base offsets, ascending.
     pub(super) bases: Vec<Offset>,
+    /// Those of `bases` at which the segment before ends without a gap, ascending.
+    pub(super) ends: Vec<Offset>,
     pub(super) at_leader: Vec<Range<Offset>>,
 }
 
@@ -70,15 +76,19 @@ impl KnownSegments {
         for (from, to) in lines {
             match to {
                 Some(to) => known.at_leader.push(from..to),
+                None if known.bases.last() == Some(&from) => known.ends.push(from),
                 None => known.bases.push(from),
             }
         }
         known.bases.sort_unstable();
+        known.ends.sort_unstable();
         Some(known)
     }
 
     pub(super) fn format(&self) -> Vec<u8> {
-        let bases = self.bases.iter().map(|base| (*base, None));
+        let mut bases: Vec<_> = self.bases.iter().chain(&self.ends).collect();
+        bases.sort_unstable();
+        let bases = bases.into_iter().map(|base| (*base, None));
         let at_leader = self.at_leader.iter().map(|it| (it.start, Some(it.end)));
         let lines: Vec<_> = bases.chain(at_leader).collect();
         checkpoint::format_segments(&lines)

@@ -2,8 +2,8 @@
 //!
 //! Offsets alone prove nothing: compaction and Kafka leave gaps between segments, a truncated log may begin anywhere,
 //! and all of this stays when `cleanup.policy` changes. So a log with several segments lists them in `known-segments`:
-//! a small file in the partition's folder, replaced at each roll and not synced. Kafka and older versions of Raudal
-//! ignore it.
+//! a small file in the partition's folder, replaced at each roll or compaction and not synced. Kafka and older versions
+//! of Raudal ignore it.
 //!
 //! The list may be lost, or older than the log: an older version has worked on the log, or a power failure or a backup
 //! has brought the list back. So a segment counts as missing only if there is no other explanation:
@@ -98,10 +98,22 @@ impl Log {
                 self.missing.at_leader.push(range.clone());
             }
         }
+        self.restore_known_ends(&known);
         if self.list().unwrap_or_default() != known {
             self.note_segments();
         }
         Ok(())
+    }
+
+    /// Gives each closed segment the end offset that the list has for it, unless that is the end of a missing segment.
+    pub(super) fn restore_known_ends(&self, known: &KnownSegments) {
+        let missing = self.ends_of_missing();
+        for (segment, next) in self.segments.iter().zip(self.segments.iter().skip(1)) {
+            let end = next.base_offset();
+            if known.ends.binary_search(&end).is_ok() && !missing.contains(&end) {
+                segment.set_known_end(end);
+            }
+        }
     }
 
     fn has_records_in(&self, range: &Range<Offset>) -> Result<bool, Error> {
@@ -116,20 +128,23 @@ impl Log {
         Ok(false)
     }
 
-    /// The contents for the list. Empty segments are left out, because nothing is lost with them. A log with a single
-    /// segment needs no list.
+    /// The contents for the list. Segments that never had records are left out, because nothing is lost with them. A
+    /// log with a single segment needs no list.
     fn list(&self) -> Option<KnownSegments> {
         let last = self.segments.len().saturating_sub(1);
         let segments = self.segments.iter().enumerate();
-        let there = segments.filter(|(i, segment)| *i == last || !segment.is_empty());
+        let there = segments.filter(|(i, segment)| *i == last || !segment.is_empty() || segment.known_end().is_some());
         let missing = self.missing.files.iter();
         let missing = missing.filter(|it| it.end > self.log_start_offset);
         let mut bases: Vec<_> = there.map(|(_, segment)| segment.base_offset()).collect();
         bases.extend(missing.map(|it| it.start));
         bases.sort_unstable();
+        bases.dedup();
+        let ends = self.segments.iter().filter_map(|segment| segment.known_end());
+        let ends = ends.filter(|end| bases.binary_search(end).is_ok()).collect();
         let at_leader = self.missing.at_leader.clone();
         let is_needed = bases.len() > 1 || !at_leader.is_empty();
-        is_needed.then_some(KnownSegments { bases, at_leader })
+        is_needed.then_some(KnownSegments { bases, ends, at_leader })
     }
 
     /// Adds the offsets of segments whose files were removed while the log was in use.

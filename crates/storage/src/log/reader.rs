@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use protocol::records::split_batches;
 use types::{LeaderEpoch, Offset};
 
 use super::{Log, ReadResult};
 use crate::dir_state::DirState;
+use crate::epochs::LeaderEpochCache;
 use crate::files::names::LogFileKind;
 use crate::segment::{LogSegment, ReadRequest, SegmentReadMode};
-use crate::{ReadError, RegionRead};
+use crate::{Error, ReadError, RegionRead};
 
 /// [`LogReader::verify_step`] reads in steps of this size.
 const VERIFIED_BYTES: usize = 1024 * 1024;
@@ -93,12 +95,22 @@ impl LogReader {
 
     /// Reads some batches from `offset` on with all checks, whatever the log's configuration says. Returns the next
     /// offset and the bytes read. Waits for the disk.
-    pub(super) fn verify_step(mut self, offset: Offset) -> Result<(Offset, usize), ReadError> {
+    pub(super) fn verify_step(mut self, offset: Offset, epochs: &LeaderEpochCache) -> Result<(Offset, usize), ReadError> {
         self.is_direct = true;
         let reader = self.checking_epochs();
         let first = reader.segments_from(offset).next();
         let (segment, end) = first.ok_or(ReadError::Changed)?;
         let read = reader.read(offset, VERIFIED_BYTES, end, true)?;
+        for batch in split_batches(read.bytes.clone()).flatten() {
+            // No checksum covers the epoch. Batches that were converted from the formats v0 and v1 have none.
+            let (last, epoch) = (batch.header.last_offset(), batch.header.partition_leader_epoch);
+            let expected = epochs.at(last);
+            if epoch.is_known() && expected.is_known() && epoch != expected {
+                segment.damage.mark_found();
+                let reason = format!("offset {last} has leader epoch {epoch}, not {expected}");
+                return Err(Error::Invalid(reason).into());
+            }
+        }
         if read.bytes.is_empty() || read.next_offset >= end {
             segment.close();
             return Ok((end, read.bytes.len()));
@@ -248,7 +260,7 @@ impl LogReader {
             wanted.segment_end_offset = end;
             let found = segment
                 .read(&wanted)
-                .map_err(|error| self.on_error(error))?;
+                .map_err(|error| self.on_segment_error(segment, error))?;
             if let Some(found) = found {
                 // Without compaction each segment reaches to the next one.
                 if skipped_count > 0 && !self.may_have_gaps {
@@ -266,6 +278,17 @@ impl LogReader {
             first_offset: offset,
             next_offset: offset,
         })
+    }
+
+    /// A bad sector in a closed segment damages only this replica. If the whole disk is failing, the next write shows it.
+    fn on_segment_error(&self, segment: &LogSegment, error: ReadError) -> ReadError {
+        let active_base = self.segments.last().map(|active| active.base_offset());
+        let is_closed = active_base != Some(segment.base_offset());
+        if is_closed && matches!(&error, ReadError::Storage(cause) if cause.is_media_error()) {
+            segment.damage.mark_found();
+            return error;
+        }
+        self.on_error(error)
     }
 
     /// A disk that fails to read takes its directory offline, like one that fails to write.

@@ -140,6 +140,7 @@ impl Log {
         self.write_producer_snapshot(base_offset)?;
         let now_ms = self.now_ms();
         let segment = LogSegment::create(self.disk(), &self.dir, base_offset, now_ms)?;
+        self.active_segment().set_known_end(self.log_end_offset);
         self.change_segments(|segments| segments.push(Arc::new(segment)));
         self.log_end_offset = base_offset;
         self.mark_names();

@@ -11,6 +11,7 @@ use bytes::{Buf, BufMut};
 use twox_hash::XxHash3_64;
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId, Uuid};
 
+use super::known_segments::KnownSegments;
 use super::listing::LogFolderListing;
 use super::{EpochsFile, LastShutdown, Log, LogDeps, LogOpenOptions};
 use crate::dir_state::DirState;
@@ -139,7 +140,7 @@ impl Log {
             && self.missing.at_leader.is_empty()
     }
 
-    /// Opens a log without the disk. The summary must [fit](LogStateSummary::fits).
+    /// Opens a log without reading more than its list of segments. The summary must [fit](LogStateSummary::fits).
     pub(crate) fn of_summary(
         summary: LogStateSummary,
         options: LogOpenOptions,
@@ -167,6 +168,11 @@ impl Log {
         let segments =
             listed.map(|(base, it)| Arc::new(it.to_segment(log.disk(), &log.dir, *base)));
         log.segments = segments.collect();
+        if log.segments.len() > 1
+            && let Some(known) = KnownSegments::read(log.disk(), &log.dir)
+        {
+            log.restore_known_ends(&known);
+        }
         let active = Arc::clone(log.active_segment());
         let mut indexes = active.indexes.write();
         let (offset, time) = summary.index_ends;

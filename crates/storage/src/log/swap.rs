@@ -217,6 +217,7 @@ impl Log {
         });
         self.cleaning.pending = None;
         self.mark_names();
+        self.note_segments();
         self.remove_surplus_snapshots();
         self.try_to_vouch_for_aborts(self.log_end_offset);
         Ok(true)

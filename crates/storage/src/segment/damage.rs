@@ -1,10 +1,10 @@
 //! Detects damage that no checksum covers: wrong offsets, wrong leader epochs, and a file that has lost its end.
 //!
 //! A gap alone proves nothing, because compaction leaves gaps, which stay when `cleanup.policy` changes. Only a
-//! contradiction counts: batches that overlap, or an index entry for a record that the file lacks.
+//! contradiction counts: batches that overlap, or a file that ends before an index entry or its known end offset.
 
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use protocol::records::{BatchHeader, HEADER_LEN};
 use types::{LeaderEpoch, Offset};
@@ -19,6 +19,8 @@ use crate::{Error, ReadError};
 pub(crate) struct SegmentDamage {
     is_found: AtomicBool,
     is_reported: AtomicBool,
+    /// See [`LogSegment::known_end`].
+    known_end: AtomicI64,
 }
 
 impl SegmentDamage {
@@ -63,6 +65,17 @@ impl PreviousBatch {
 }
 
 impl LogSegment {
+    /// The offset after the last batch that this closed segment was written with; `None` if it was empty, or if Kafka or
+    /// an older version closed it.
+    pub(crate) fn known_end(&self) -> Option<Offset> {
+        let end = self.damage.known_end.load(Ordering::Relaxed);
+        (end > self.base_offset).then_some(end)
+    }
+
+    pub(crate) fn set_known_end(&self, end: Offset) {
+        self.damage.known_end.store(end, Ordering::Relaxed);
+    }
+
     /// Whether the batch at `position` fits between its neighbours. `rest` has the bytes that were read from there on.
     /// The next header is only examined after a gap or a change of the epoch.
     pub(super) fn is_in_order(
@@ -119,8 +132,8 @@ impl LogSegment {
         Ok(BatchHeader::parse(&bytes).ok())
     }
 
-    /// Fails if an index names a record between the file's last one and `end_offset`, where the next segment begins.
-    /// Call it before the indexes are rebuilt, which destroys that evidence. Waits for the disk.
+    /// Fails if an index or the known end names a record between the file's last one and `end_offset`, where the next
+    /// segment begins. Call it before the indexes are rebuilt, which destroys evidence. Waits for the disk.
     pub(crate) fn check_end(&self, end_offset: Offset) -> Result<(), ReadError> {
         let (by_offset, by_time) = {
             let indexes = self.indexes.read();
@@ -139,6 +152,7 @@ impl LogSegment {
         ];
         let absolute = |relative: i32| self.base_offset.saturating_add(i64::from(relative));
         let offsets = relative.into_iter().flatten().map(absolute);
+        let offsets = offsets.chain(self.known_end().map(|end| end - 1));
         let Some(indexed) = offsets.filter(|offset| *offset < end_offset).max() else {
             return Ok(());
         };
@@ -151,7 +165,7 @@ impl LogSegment {
                     path: self.path(LogFileKind::Log),
                     position: scan.position(),
                     offset: scan.next_offset(),
-                    reason: format!("the file ends before offset {indexed}, which is in its index"),
+                    reason: format!("the file ends before offset {indexed}, which it once had"),
                 }));
             }
         }

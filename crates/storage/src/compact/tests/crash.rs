@@ -319,3 +319,31 @@ fn a_truncation_into_a_gap_ends_where_the_last_batch_does() {
         assert_eq!(bench.rows().last().unwrap().0, end);
     }
 }
+
+#[test]
+fn a_compacted_log_is_verified_with_an_outdated_segment_list() {
+    let mut bench = dirty();
+    let path = Path::new(DIR).join("known-segments");
+    let outdated = bench.disk.contents(&path).unwrap();
+    bench.try_clean().unwrap().unwrap();
+    bench.disk.overwrite(&path, &outdated);
+    bench.reopen(LastShutdown::Clean);
+    assert!(crate::verify_segment_files(&bench.log, &|| true));
+    assert_eq!(bench.log.lock().missing(), []);
+}
+
+#[test]
+fn compaction_does_not_hide_a_truncated_segment_and_resumes_after_its_repair() {
+    let mut bench = dirty();
+    bench.try_clean().unwrap().unwrap();
+    let first_bytes = bench.headers()[0].size_in_bytes();
+    let path = Path::new(DIR).join("00000000000000000000.log");
+    let bytes = bench.disk.contents(&path).unwrap();
+    bench.disk.overwrite(&path, &bytes[..first_bytes]);
+    bench.reopen(LastShutdown::Clean);
+    bench.try_clean().unwrap_err();
+    let mut log = bench.log.lock();
+    assert!(log.is_damaged());
+    log.truncate_to(0).unwrap();
+    assert_eq!(log.uncleanable(), None);
+}

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use parking_lot::Mutex;
 
 use super::*;
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 const SECOND: &str = "00000000000000000005.log";
 const END: Offset = 15;
@@ -104,8 +105,12 @@ fn gaps_within_and_between_segments_are_not_damage() {
     }
     assert_eq!(log.missing(), []);
     let is_read = Cell::new(false);
-    assert!(!verify_segment_files(&Mutex::new(log), &|| is_read.replace(true)));
+    let log = Mutex::new(log);
+    assert!(!verify_segment_files(&log, &|| is_read.replace(true)));
     assert!(!is_read.get(), "the gap is found before the log is read");
+    log.lock().flush().unwrap();
+    log.lock().restore_clean_offset(7);
+    assert!(verify_segment_files(&log, &|| true), "compaction explains it");
 }
 
 #[test]
@@ -142,4 +147,52 @@ fn verify_batches_finds_unread_damage_and_counts_its_bytes() {
     let log = log.lock();
     assert_eq!(total.get(), log.segments[0].size_bytes());
     assert!(log.take_unreported_damage());
+}
+
+/// A closed segment with one batch in each of these leader epochs. All have the same timestamp.
+fn closed_segment(bench: &Bench, epochs: &[i32]) -> Log {
+    let mut log = bench.create();
+    for epoch in epochs {
+        log.append_as_leader(&[batch(1)], LeaderEpoch(*epoch)).unwrap();
+    }
+    log.roll_active().unwrap();
+    log
+}
+
+#[test]
+fn a_segment_that_is_truncated_behind_its_index_entries_is_damaged() {
+    for kept_count in [0, 1] {
+        let bench = Bench::new();
+        closed_segment(&bench, &[0, 0]).close().unwrap();
+        let path = bench.path("00000000000000000000.log");
+        let bytes = bench.disk.contents(&path).unwrap();
+        bench.disk.overwrite(&path, &bytes[..kept_count * bytes.len() / 2]);
+        let log = bench.reopen(bench.open(2, LastShutdown::Clean));
+        log.reader().read(1, 1000, 2, true).unwrap_err();
+        assert!(log.is_damaged());
+    }
+}
+
+#[test]
+fn a_read_error_in_a_closed_segment_damages_only_that_replica() {
+    let bench = Bench::new();
+    let mut log = closed_segment(&bench, &[0]);
+    bench.disk.plan(Some(DiskOperation::Read), 0, 1, DiskFault::Errno(5));
+    log.reader().read(0, 1000, 1, true).unwrap_err();
+    assert!(log.is_damaged());
+    append(&mut log, 1);
+}
+
+#[test]
+fn verify_batches_finds_a_wrong_leader_epoch_that_is_in_order() {
+    let bench = Bench::new();
+    let log = Mutex::new(closed_segment(&bench, &[0, 0, 2]));
+    assert!(verify_batches(&log, &|_| true));
+    let path = bench.path("00000000000000000000.log");
+    let mut bytes = bench.disk.contents(&path).unwrap();
+    let second = bytes.len() / 3;
+    bytes[second + 15] ^= 1;
+    bench.disk.overwrite(&path, &bytes);
+    assert!(!verify_batches(&log, &|_| true));
+    assert!(log.lock().is_damaged());
 }
