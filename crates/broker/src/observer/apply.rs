@@ -293,12 +293,17 @@ impl BrokerState {
             }
         };
         let settings = settings();
-        let created = self.log_dirs.create_log(
-            &topic_partition,
-            topic.id(),
-            settings.log.clone(),
-            directory,
-        );
+        let create = || {
+            self.log_dirs
+                .create_log(&topic_partition, topic.id(), settings.log.clone(), directory)
+        };
+        let created = match create() {
+            Err(storage::Error::Corrupt { path, .. }) if self.may_rebuild(image, registration) => {
+                let set_aside = self.log_dirs.set_aside_corrupt(&topic_partition, &path);
+                set_aside.and_then(|()| create())
+            }
+            created => created,
+        };
         let log = created
             .inspect_err(|error| {
                 error!(partition = %topic_partition, %error, "cannot open the log");

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use events::EventCode;
+use metadata::{MetadataImage, PartitionRegistration};
 use tracing::error;
 use types::Offset;
 
@@ -15,42 +16,44 @@ impl BrokerState {
     /// Names what a replica lacks, and looks after it from now on.
     pub(super) fn tell_of_missing(&self, partition: &Partition, missing: &[Range<Offset>]) {
         if !missing.is_empty() {
-            error!(
-                partition = %partition.topic_partition(),
-                ?missing,
-                event = %EventCode::RecordsMissing,
-                "files of this replica are gone, with the records at these offsets; put them back, or see whether \
-                 another replica has them"
-            );
-            self.events
-                .record(local_events::missing(partition.topic_partition(), missing));
-            self.failed_partitions.add(partition.key());
+            let message = "files of this replica are gone, with the records at these offsets; put them back, or see \
+                           whether another replica has them";
+            self.report_missing(partition, missing, message);
         }
     }
 
     /// Reports the damaged segments that reads have found, once. The next retry of failed partitions then asks for
-    /// another leader.
+    /// another leader, or for a repair.
     pub(crate) fn report_damage(&self, partition: &Partition) {
-        let Some(missing) = partition.take_unreported_damage() else {
-            return;
-        };
+        if let Some(missing) = partition.take_unreported_damage() {
+            let message = "a segment of this replica is damaged; its records have to be copied from another replica";
+            self.report_missing(partition, &missing, message);
+        }
+    }
+
+    fn report_missing(&self, partition: &Partition, missing: &[Range<Offset>], message: &str) {
         let name = partition.topic_partition();
-        error!(
-            partition = %name,
-            ?missing,
-            event = %EventCode::RecordsMissing,
-            "a segment of this replica is damaged; its records have to be copied from another replica"
-        );
-        self.events.record(local_events::missing(name, &missing));
+        error!(partition = %name, ?missing, event = %EventCode::RecordsMissing, "{message}");
+        self.events.record(local_events::missing(name, missing));
         self.failed_partitions.add(partition.key());
     }
 
-    /// Whether enough other replicas are in sync to serve the partition instead of this one.
+    /// Whether another replica is in sync, and could lead instead of this one.
     pub(crate) fn has_substitute(&self, partition: &Partition) -> bool {
         let (image, (topic_id, index)) = (self.image(), partition.key());
-        let topic = image.topic_by_id(topic_id);
-        let found = topic.zip(image.partition(topic_id, index));
-        found.is_some_and(|(topic, known)| self.is_dispensable(&image, topic, known))
+        let known = image.partition(topic_id, index);
+        known.is_some_and(|known| self.other_in_sync_count(&image, known) > 0)
+    }
+
+    /// Whether this replica may start again with an empty log: another broker leads, and it cannot be elected. Metadata
+    /// from before this process registered prove neither.
+    pub(super) fn may_rebuild(&self, image: &MetadataImage, known: &PartitionRegistration) -> bool {
+        let local = self.node_id();
+        known.leader.is_some()
+            && !known.isr.contains(&local)
+            && !known.elr.contains(&local)
+            && image.broker(local).is_some_and(|own| own.epoch == self.broker_epoch())
+            && self.lease.is_valid(&*self.clock, &self.metadata_cache)
     }
 
     /// Verifies the files of a log that is in use. Returns whether its records are certainly there, but for those that

@@ -37,21 +37,30 @@ impl BrokerState {
             if self.retry_partition(&image, topic, index, &mut retry, now, &mut touched) {
                 continue;
             }
-            if known.leader == Some(self.node_id()) {
-                let leader = self.partitions.get(topic_id, index);
-                let is_damaged = leader.as_deref().is_some_and(Partition::is_damaged);
-                let is_due = match leader.is_some_and(|it| it.leads_with_missing()) {
-                    true => {
-                        self.is_dispensable(&image, topic, known)
-                            && retry.may_hand_over(now, is_damaged)
-                    }
-                    false => retry.is_overdue(now),
-                };
-                if is_due {
-                    self.replication.isr.give_up(partition);
-                }
-            } else {
+            let replica = self.partitions.get(topic_id, index);
+            let damaged = replica.as_deref().filter(|replica| replica.is_damaged());
+            let is_dispensable = self.is_dispensable(&image, topic, known);
+            let leads = known.leader == Some(self.node_id());
+            let gives_up = if !leads {
                 retry.on_other_leader();
+                false
+            } else if replica.as_deref().is_some_and(Partition::leads_with_missing) {
+                // Consumers cannot skip damage, which justifies a short pause of writes.
+                let is_urgent = damaged.is_some() && self.other_in_sync_count(&image, known) > 0;
+                (is_dispensable || is_urgent) && retry.may_hand_over(now, damaged.is_some())
+            } else {
+                retry.is_overdue(now)
+            };
+            if let Some(damaged) = damaged {
+                self.report_damage(damaged);
+                damaged.postpone_repair(!is_dispensable && retry.has_just_asked(now));
+                let is_in_sync = known.isr.contains(&self.node_id());
+                if !leads && is_in_sync && is_dispensable && retry.may_leave_isr(now) {
+                    damaged.leave_isr();
+                }
+            }
+            if gives_up {
+                self.replication.isr.give_up(partition);
             }
             self.failed_partitions.put_back(partition, retry);
         }
@@ -86,16 +95,23 @@ impl BrokerState {
     }
 
     /// Whether writes with `acks=all` continue while this broker replicates the partition again.
-    pub(super) fn is_dispensable(
+    fn is_dispensable(
         &self,
         image: &MetadataImage,
         topic: &TopicImage,
         known: &PartitionRegistration,
     ) -> bool {
-        let others = known.isr.iter().filter(|node| **node != self.node_id());
-        let others = others.filter(|node| image.is_replica_live(known, **node));
         let min_isr = image.min_insync_replicas(topic.name(), known.replicas.len());
-        others.count() >= min_isr.max(1)
+        self.other_in_sync_count(image, known) >= min_isr.max(1)
+    }
+
+    pub(super) fn other_in_sync_count(
+        &self,
+        image: &MetadataImage,
+        known: &PartitionRegistration,
+    ) -> usize {
+        let others = known.isr.iter().filter(|node| **node != self.node_id());
+        others.filter(|node| image.is_replica_live(known, **node)).count()
     }
 
     /// Returns whether the partition needs no further retry.

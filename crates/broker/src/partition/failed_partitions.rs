@@ -26,6 +26,27 @@ const OPENING_BACKOFF_MAX: Duration = Duration::from_secs(64);
 /// The interval between two requests for another leader because records are missing.
 const HANDOVER_BACKOFF: Duration = Duration::from_secs(60);
 
+/// The backoff between two attempts to repair a follower. Each one shrinks the ISR, and has the leader read its log.
+const REPAIR_BACKOFF_MIN: Duration = Duration::from_secs(30);
+const REPAIR_BACKOFF_MAX: Duration = Duration::from_hours(1);
+
+/// When the next attempt is due, and the backoff before it.
+#[derive(Clone, Copy, Debug, Default)]
+struct AttemptSchedule(Option<(Duration, Duration)>);
+
+impl AttemptSchedule {
+    /// `true` counts as an attempt, and doubles the backoff.
+    fn is_due(&mut self, now: Duration, backoff_min: Duration, backoff_max: Duration) -> bool {
+        let backoff = match self.0 {
+            Some((due, _)) if now < due => return false,
+            Some((_, backoff)) => (2 * backoff).min(backoff_max),
+            None => backoff_min,
+        };
+        self.0 = Some((now + backoff, backoff));
+        true
+    }
+}
+
 /// The failed partitions, nearly always none. No other lock is taken while this one is held.
 #[derive(Debug, Default)]
 pub(crate) struct FailedPartitions {
@@ -37,8 +58,8 @@ pub(crate) struct FailedPartitions {
 pub(crate) struct RetryState {
     /// When this broker was first seen failing as the leader, or last asked for another one.
     since: Option<Duration>,
-    /// When its log may be opened again, and the backoff before that.
-    opening: Option<(Duration, Duration)>,
+    opening: AttemptSchedule,
+    repair: AttemptSchedule,
     /// When another replica was last asked to lead because records are missing here.
     asked_at: Option<Duration>,
     /// Whether another replica has led since then.
@@ -73,13 +94,17 @@ impl FailedPartitions {
 impl RetryState {
     /// Whether to try now to open the log.
     pub(crate) fn may_open(&mut self, now: Duration) -> bool {
-        let backoff = match self.opening {
-            Some((due, _)) if now < due => return false,
-            Some((_, backoff)) => (2 * backoff).min(OPENING_BACKOFF_MAX),
-            None => OPENING_BACKOFF_MIN,
-        };
-        self.opening = Some((now + backoff, backoff));
-        true
+        self.opening.is_due(now, OPENING_BACKOFF_MIN, OPENING_BACKOFF_MAX)
+    }
+
+    /// Whether a damaged follower should leave the ISR now, in order to be repaired.
+    pub(crate) fn may_leave_isr(&mut self, now: Duration) -> bool {
+        self.repair.is_due(now, REPAIR_BACKOFF_MIN, REPAIR_BACKOFF_MAX)
+    }
+
+    /// Whether another leader was requested within the last [`HANDOVER_BACKOFF`].
+    pub(crate) fn has_just_asked(&self, now: Duration) -> bool {
+        self.asked_at.is_some_and(|at| now < at + HANDOVER_BACKOFF)
     }
 
     /// Whether to ask now for another leader than this one, which serves although records are missing. Only until one
@@ -87,8 +112,7 @@ impl RetryState {
     ///
     /// A damaged replica asks whenever it leads, because consumers cannot skip damage.
     pub(crate) fn may_hand_over(&mut self, now: Duration, is_damaged: bool) -> bool {
-        let is_early = self.asked_at.is_some_and(|at| now < at + HANDOVER_BACKOFF);
-        if is_early || (self.has_handed_over && !is_damaged) {
+        if self.has_just_asked(now) || (self.has_handed_over && !is_damaged) {
             return false;
         }
         self.asked_at = Some(now);

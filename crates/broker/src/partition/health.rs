@@ -16,7 +16,7 @@
 //! ```
 //!
 //! So the only copy of a record stays where it is. Whatever keeps a hole stays named. A broker that starts is not in the
-//! ISR, so its replicas are copied then, unless too few others are in sync.
+//! ISR, so its replicas are copied then, unless too few others are in sync. A damaged follower leaves the ISR by itself.
 
 use std::ops::Range;
 
@@ -28,6 +28,18 @@ use storage::Log;
 use types::{NodeId, Offset};
 
 use super::{FollowPartitionError, Partition, State};
+
+impl State {
+    /// Ends a follower's session with a storage error, upon which the leader removes it from the ISR.
+    fn refuse_session(&mut self) {
+        if let Some(follower) = self.replica.following_mut()
+            && let Some(session) = follower.session()
+        {
+            self.syncs.refuse(session);
+            follower.on_close(session);
+        }
+    }
+}
 
 impl Partition {
     /// Tries whether the replica can do its work now, and returns whether it can and lacks no records. A follower that
@@ -47,15 +59,26 @@ impl Partition {
             let is_out_of_service = log.is_offline() || state.health.is_unfit;
             (is_out_of_service, log.missing().is_empty())
         };
-        let State { replica, syncs, .. } = &mut *state;
-        if is_out_of_service
-            && let Some(follower) = replica.following_mut()
-            && let Some(session) = follower.session()
-        {
-            syncs.refuse(session);
-            follower.on_close(session);
+        if is_out_of_service {
+            state.refuse_session();
         }
+        state.health.postpones_repair &= !is_complete;
         !is_out_of_service && is_complete
+    }
+
+    /// Has the leader remove this follower from the ISR. When it opens the partition again, the log can be repaired.
+    pub(crate) fn leave_isr(&self) {
+        self.state.lock().refuse_session();
+    }
+
+    /// Sets whether the replica rejoins the ISR with its damage, because writes would have to wait for the repair.
+    pub(crate) fn postpone_repair(&self, is_postponed: bool) {
+        self.state.lock().health.postpones_repair = is_postponed;
+    }
+
+    /// Has the next retry of failed partitions report the damage that a read may have found.
+    pub(crate) fn on_failed_read(&self) {
+        self.shared.failed_partitions.add(self.key());
     }
 
     /// Another leader is about to be asked for. Until the answer is here that one may lead already, and this log may
@@ -165,6 +188,9 @@ impl Partition {
     /// From where on the log is to be copied anew, if records are missing here that the leader has, with all that
     /// follow them. What it has deleted is not missing.
     pub(crate) fn recopy_offset(&self, leader: &LeaderRanges) -> Option<Offset> {
+        if self.state.lock().health.postpones_repair {
+            return None;
+        }
         let missing = self.missing();
         let first = missing.iter().find(|it| it.end > leader.log_start_offset)?;
         let from = first.start.max(leader.log_start_offset);

@@ -15,6 +15,7 @@ use super::pair::{Pair, change};
 use super::*;
 use crate::background::scrubber::scrub_all;
 use crate::executor::throttler::IoThrottler;
+use crate::partition::Partition;
 
 /// Offsets in each segment, and how many segments there are.
 const EACH: Offset = 10;
@@ -246,6 +247,106 @@ async fn a_damaged_follower_is_copied_again_only_from_an_intact_leader() {
         assert_eq!(follower.missing().is_empty(), is_intact);
         assert_eq!((is_readable(1), is_readable(3)), (is_intact, true));
     }
+}
+
+/// Reads the log as a coordinator does, which fails at the damage.
+fn find_damage(partition: &Partition) {
+    let scanned = partition.scan::<Box<dyn std::error::Error>>(0..END, 1000, |_, _| Ok(()));
+    scanned.expect_err("damaged");
+}
+
+#[tokio::test]
+async fn a_damaged_follower_leaves_the_isr_and_is_repaired() {
+    let mut pair = Pair::on_disks(|leader, follower| {
+        leave_log(leader, &[]);
+        leave_damaged_log(follower, 1);
+    })
+    .await;
+    let min_isr = v1::Config {
+        resource_type: v1::ResourceType::Topic.into(),
+        resource_name: "t".to_owned(),
+        key: "min.insync.replicas".to_owned(),
+        value: Some("1".to_owned()),
+    };
+    pair.apply(&[min_isr.into()]).await;
+    pair.follower.receive();
+    pair.ends_at(END).await;
+    let (leader, follower) = (pair.leader.partition(), pair.follower.partition());
+    find_damage(&follower);
+    pair.follower.state.retry_failed_partitions();
+    let deadline = Duration::from_secs(20);
+    let has_left = async || leader.lacks_in_sync_follower().then_some(()).ok_or("follows");
+    testkit::eventually_async(deadline, has_left).await;
+    pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
+    pair.leader.produce(&batch(&["new"]));
+    pair.agrees_at(END + 1).await;
+    assert_eq!(follower.missing(), []);
+}
+
+#[tokio::test]
+async fn a_damaged_leader_at_min_isr_hands_over_and_postpones_its_repair() {
+    let broker = TestBroker::start().await;
+    leave_damaged_log(&broker.disk, 2);
+    let id = broker.create_replicated("t", &[1, 2]).await;
+    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    find_damage(&partition);
+    broker.keep_house(1).await;
+    assert_eq!(broker.state.replication.isr.take_given_up(), [(id, 0)]);
+    broker.apply(vec![led_by_two(id).1]).await;
+    broker.keep_house(1).await;
+    let intact = replication::LeaderRanges {
+        log_start_offset: 0,
+        missing: Vec::new(),
+        is_certain: Some(true),
+    };
+    assert_eq!(partition.recopy_offset(&intact), None);
+    broker.apply(vec![change(2, &[1, 2, 3], &[1, 2, 3], None)]).await;
+    broker.keep_house(1).await;
+    assert_eq!(partition.recopy_offset(&intact), Some(2 * EACH));
+}
+
+#[tokio::test]
+async fn replicas_that_are_damaged_in_different_places_discard_nothing_whichever_leads() {
+    for (at_leader, at_follower) in [(0, 2), (0, 4), (2, 0), (2, 4), (4, 0), (4, 2)] {
+        let mut pair = Pair::on_disks(|leader, follower| {
+            leave_damaged_log(leader, at_leader);
+            leave_damaged_log(follower, at_follower);
+        })
+        .await;
+        pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
+        find_damage(&pair.follower.partition());
+        pair.follower.receive();
+        pair.leader.produce(&batch(&["new"]));
+        pair.ends_at(END + 1).await;
+        for (node, damaged) in [(&pair.leader, at_leader), (&pair.follower, at_follower)] {
+            assert!(node.partition().is_damaged());
+            let reader = node.partition().log().lock().reader();
+            for segment in (0..COUNT).filter(|segment| *segment != damaged) {
+                let read = reader.read(segment * EACH, 1, END, true).expect("readable");
+                assert_eq!(read.first_offset..read.next_offset, of(segment..segment + 1));
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_log_that_does_not_open_is_set_aside_and_rebuilt_once_it_cannot_be_elected() {
+    let name = format!("{EACH:020}.log");
+    let mut pair = Pair::on_disks(|leader, follower| {
+        leave_log(leader, &[]);
+        leave_log(follower, &[]);
+        let folder = Path::new("/data/t-0");
+        follower.overwrite(&folder.join(&name), &[7; 100]);
+        // Without this file, opening the log reads the first header of each segment.
+        follower.remove(&folder.join("leader-epoch-checkpoint")).expect("removed");
+    })
+    .await;
+    assert!(pair.follower.state.partitions.get_by_name("t", 0).is_none());
+    pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
+    pair.follower.receive();
+    pair.agrees_at(END).await;
+    let kept = Path::new("/data/t-0-stray").join(name);
+    assert_eq!(pair.follower.disk.contents(&kept), Some(vec![7; 100]));
 }
 
 #[tokio::test]
