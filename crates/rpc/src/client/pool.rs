@@ -1,9 +1,10 @@
 //! The known controllers, and which of them is believed to be active.
 
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::RwLock;
+use tokio::sync::watch;
 use tonic::Status;
 use tonic::service::interceptor::InterceptedService;
 use types::{NodeId, Offset};
@@ -40,9 +41,16 @@ pub(super) struct ControllerPool {
     active: AtomicUsize,
     /// The client's cluster, once it is known.
     cluster: OnceLock<TargetCluster>,
-    /// The last metadata offset (inclusive) that an active controller has confirmed, -1 before the first. Relaxed,
-    /// because it orders nothing else.
-    proven_offset: AtomicI64,
+    proof: watch::Sender<CommitProof>,
+}
+
+/// What the response to a heartbeat has last confirmed.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CommitProof {
+    /// The last committed metadata offset (inclusive), -1 before the first response.
+    pub(super) offset: Offset,
+    /// The active controller that responded.
+    pub(super) peer_index: usize,
 }
 
 #[derive(Debug)]
@@ -65,7 +73,7 @@ impl ControllerPool {
             peers: RwLock::new(peers.collect()),
             active: AtomicUsize::new(0),
             cluster: OnceLock::new(),
-            proven_offset: AtomicI64::new(-1),
+            proof: watch::Sender::new(CommitProof { offset: -1, peer_index: 0 }),
         }
     }
 
@@ -78,14 +86,12 @@ impl ControllerPool {
         self.cluster.get_or_init(|| TargetCluster::new(cluster_id));
     }
 
-    /// Notes that an active controller has confirmed the metadata up to `offset`.
-    pub(super) fn on_proven(&self, offset: Offset) {
-        self.proven_offset.fetch_max(offset, Ordering::Relaxed);
+    pub(super) fn on_proof(&self, proof: CommitProof) {
+        self.proof.send_replace(proof);
     }
 
-    /// Whether heartbeats have confirmed that there is committed metadata at `offset`.
-    pub(super) fn is_proven(&self, offset: Offset) -> bool {
-        offset <= self.proven_offset.load(Ordering::Relaxed)
+    pub(super) fn proofs(&self) -> watch::Receiver<CommitProof> {
+        self.proof.subscribe()
     }
 
     /// The controller believed to be active.

@@ -12,7 +12,7 @@ use types::{BrokerEpoch, DirectoryId, NodeId};
 use super::attempts::ControllerAttempts;
 use super::convert;
 use super::model::{HeartbeatResult, HeartbeatState};
-use super::pool::{ControllerCallKind, ControllerPeer, ControllerPool};
+use super::pool::{CommitProof, ControllerCallKind, ControllerPeer, ControllerPool};
 use crate::Error;
 use crate::proto::control::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
@@ -42,6 +42,7 @@ impl fmt::Debug for OnEnd {
 
 #[derive(Debug)]
 struct OpenStream {
+    peer_index: usize,
     heartbeats: mpsc::Sender<wire::Heartbeat>,
     replies: Streaming<wire::HeartbeatReply>,
 }
@@ -143,7 +144,8 @@ impl BrokerSession {
             let reply = open.replies.message().await?.ok_or_else(gone)?;
             if reply.sequence == sequence {
                 if let Some(offset) = reply.proven_offset {
-                    self.pool.on_proven(offset);
+                    let peer_index = open.peer_index;
+self.pool.on_proof(CommitProof { offset, peer_index });
                 }
                 return Ok(convert::heartbeat_from_wire(reply));
             }
@@ -176,6 +178,7 @@ impl OpenStream {
         let mut stub = peer.stub(ControllerCallKind::Session, pool).await?;
         let replies = stub.session(ReceiverStream::new(receiver)).await?;
         Ok(Self {
+ peer_index: peer.index(),
             heartbeats,
             replies: replies.into_inner(),
         })

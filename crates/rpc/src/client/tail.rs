@@ -1,21 +1,23 @@
 //! Committed metadata as one stream without gaps or repetitions, also when connections break.
 //!
 //! Any controller can serve it. But a controller may stop receiving new entries while it still answers: its disk hangs,
-//! or it is cut off from the others. Heartbeats show what the active controller has. If a stream does not bring that
-//! within a while, the stream is opened at another controller.
+//! or it is cut off from the others. Heartbeats show what the active controller has. A stream that lacks it is
+//! opened again: at once if it comes from another controller, and otherwise after a while, because an address may lead to
+//! several controllers.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use metadata::MetadataRecord;
+use tokio::sync::watch;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout};
 use tonic::{Status, Streaming};
 use types::{NodeId, Offset};
 
 use super::attempts::ControllerAttempts;
-use super::pool::{ControllerCallKind, ControllerPeer, ControllerPool};
+use super::pool::{CommitProof, ControllerCallKind, ControllerPeer, ControllerPool};
 use crate::proto::control::v1::{self as wire, tail_response::Event};
 use crate::{Error, batch};
 
@@ -62,6 +64,7 @@ pub struct MetadataTail {
 struct OpenStream {
     peer: Arc<ControllerPeer>,
     events: Streaming<wire::TailResponse>,
+    proofs: watch::Receiver<CommitProof>,
     /// Since when the controller has lacked entries that the active one has.
     behind_since: Option<Instant>,
 }
@@ -158,12 +161,19 @@ impl MetadataTail {
                 none.insert(OpenStream {
                     events: attempts.bound(opening).await?.into_inner(),
                     peer: Arc::clone(attempts.peer()),
-                    behind_since: None,
+                    proofs: self.pool.proofs(),
+behind_since: None,
                 })
             }
         };
-        let message = timeout(silence_max, open.events.message())
-            .await
+        let message = tokio::select! {
+            biased;
+            message = timeout(silence_max, open.events.message()) => message,
+            true = is_overtaken(&mut open.proofs, &open.peer, self.next_offset), if self.snapshot.bytes.is_empty() => {
+                return Err(Status::unavailable("another controller has newer metadata"));
+            }
+        };
+        let message = message
             .map_err(|_elapsed| Status::deadline_exceeded("the metadata stream timed out"))??;
         let event = message
             .and_then(|m| m.event)
@@ -172,10 +182,8 @@ impl MetadataTail {
             Event::Position(position) => position.high_watermark < self.next_offset,
             Event::Entries(_) | Event::Snapshot(_) => false,
         };
-        open.behind_since = match has_nothing_more && self.pool.is_proven(self.next_offset) {
-            true => open.behind_since.or_else(|| Some(Instant::now())),
-            false => None,
-        };
+        let is_behind = has_nothing_more && open.proofs.borrow().offset >= self.next_offset;
+        open.behind_since = is_behind.then(|| open.behind_since.unwrap_or_else(Instant::now));
         match open.behind_since {
             Some(since) if since.elapsed() >= silence_max => Err(Status::unavailable(
                 "this controller has been lagging behind the active controller for too long",
@@ -261,6 +269,22 @@ impl MetadataTail {
         self.ready
             .push_back(TailEvent::HighWatermark(high_watermark));
     }
+}
+
+/// Waits until a controller other than `peer` confirms `next_offset`. Earlier proofs do not count, because their
+/// controller may have failed since.
+async fn is_overtaken(
+    proofs: &mut watch::Receiver<CommitProof>,
+    peer: &ControllerPeer,
+    next_offset: Offset,
+) -> bool {
+    while proofs.changed().await.is_ok() {
+        let proof = *proofs.borrow();
+        if proof.peer_index != peer.index() && proof.offset >= next_offset {
+            return true;
+        }
+    }
+    false
 }
 
 fn decode(bytes: Bytes, offset: Offset) -> Result<Vec<MetadataRecord>, Error> {

@@ -383,7 +383,7 @@ async fn a_tail_leaves_a_controller_that_lags_behind_the_active_one() {
     assert_eq!(answer.expect("answered").proven_offset, Some(7));
     let since = Instant::now();
     assert_eq!(read(&mut tail, 4).await, [4, 5, 6, 7]);
-    assert!(since.elapsed() < Duration::from_secs(5));
+    assert!(since.elapsed() <= ClientConfig::default().backoff_max);
     // The client still believes that the controller that answers heartbeats is the active one.
     client.forward(request(), TIMEOUT).await.expect("answered");
     assert_eq!(*hung.forward_count.lock(), 0);
