@@ -56,6 +56,7 @@ const fn needs_leader(api_key: ApiKey) -> bool {
         ApiKey::Produce
             | ApiKey::Fetch
             | ApiKey::ShareFetch
+            | ApiKey::FindCoordinator
             | ApiKey::JoinGroup
             | ApiKey::Heartbeat
             | ApiKey::ConsumerGroupHeartbeat
@@ -85,6 +86,8 @@ mod tests {
         let earlier = next_connection_id();
         redirection.begin_round();
         assert!(closes(earlier, ApiKey::Produce));
+        // librdkafka looks for its coordinator on a connection that may carry nothing else.
+        assert!(closes(earlier, ApiKey::FindCoordinator));
         assert!(!closes(earlier, ApiKey::DescribeCluster));
         assert!(!closes(next_connection_id(), ApiKey::Produce));
         redirection.end();

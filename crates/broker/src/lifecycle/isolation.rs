@@ -12,29 +12,36 @@ use crate::state::BrokerState;
 
 /// Longer than the failover of a controller, which also interrupts the lease.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// The pause doubles up to this, so that clients that have no other broker are rarely disturbed.
+/// A client may choose this broker again, so the first rounds follow each other quickly. Then the pause grows up to this,
+/// so that clients that have no other broker are rarely disturbed.
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// The heartbeat task's schedule for redirecting clients.
 #[derive(Debug, Default)]
 pub(super) struct IsolationCheck {
-    /// While there is no lease: the time of the last check, and the pause until the next.
-    last: Option<(Duration, Duration)>,
+    /// While there is no lease: since when, and the time of the next check.
+    schedule: Option<(Duration, Duration)>,
 }
 
 impl IsolationCheck {
     pub(super) fn run(&mut self, state: &Arc<BrokerState>) {
         if state.lease.is_valid(&*state.clock, &state.metadata_cache) {
-            self.last = None;
+            self.schedule = None;
             return state.redirection.end();
         }
-        let now = state.clock.monotonic();
-        let (checked_at, pause) = *self.last.get_or_insert((now, FIRST_PAUSE));
-        if now >= checked_at + pause {
-            self.last = Some((now, (pause * 2).min(PAUSE_MAX)));
+        if self.is_due(state.clock.monotonic()) {
             let own = Arc::clone(state);
             drop(state.workers.run(move || redirect_clients(&own)));
         }
+    }
+
+    fn is_due(&mut self, now: Duration) -> bool {
+        let (since, due) = self.schedule.get_or_insert((now, now + FIRST_PAUSE));
+        let is_due = now >= *due;
+        if is_due {
+            *due = now + (now.saturating_sub(*since) / 5).clamp(FIRST_PAUSE, PAUSE_MAX);
+        }
+        is_due
     }
 }
 
@@ -51,5 +58,21 @@ fn redirect_clients(state: &BrokerState) {
     state.redirection.begin_round();
     for partition in stuck {
         partition.expire_acks();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rounds_are_frequent_at_first_and_rare_later() {
+        let mut check = IsolationCheck::default();
+        let mut rounds = |seconds: std::ops::Range<u64>| {
+            let due = seconds.filter(|second| check.is_due(Duration::from_secs(*second)));
+            due.collect::<Vec<_>>()
+        };
+        assert_eq!(rounds(0..9), [1, 2, 3, 4, 5, 6, 8]);
+        assert_eq!(rounds(300..361), [300, 330, 360]);
     }
 }
