@@ -176,7 +176,7 @@ impl BrokerState {
         let metadata_cache = Arc::<MetadataCache>::default();
         let lease = Arc::<MetadataLease>::default();
         let events = Arc::<EventRecorder>::default();
-        let disk_space = DiskSpace::new(options.config.node_id, Arc::clone(&events));
+        let disk_space = DiskSpace::new(options.config.node_id, &events, &options.log_dirs);
         let threads_max = WORKER_THREADS_PER_DISK * options.log_dirs.directory_count();
         let threads_max = threads_max.min(WORKER_THREADS_MAX);
         let workers = Arc::new(WorkerPool::new("worker", threads_max, WORKER_JOBS_MAX));
@@ -343,7 +343,9 @@ impl BrokerState {
             retention: config.events.retention,
             retention_bytes: config.events.retention_bytes.unsigned_abs(),
         };
-        self.events.start(settings, Arc::clone(&self.clock));
+        let clock = Arc::clone(&self.cluster_clock);
+        self.events.set_expiry_suspended(!clock.is_trusted());
+        self.events.start(settings, clock);
     }
 
     /// The configuration that holds for a topic, over all layers.

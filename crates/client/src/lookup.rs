@@ -155,6 +155,20 @@ impl Client {
         Ok(cluster)
     }
 
+    /// Requests all topics from one broker, once. The response is not stored.
+    ///
+    /// # Errors
+    /// The broker is unknown, does not respond, or rejects the request.
+    pub async fn all_topics_from(&self, node_id: i32) -> Result<Cluster> {
+        let connection = self.broker(node_id).await?;
+        let request = |version: i16| MetadataRequest {
+            topics: (version == 0).then(Vec::new),
+            allow_auto_topic_creation: version < 4,
+            ..MetadataRequest::default()
+        };
+        Ok(request_on(&connection, &request).await?.cluster)
+    }
+
     async fn request_metadata(
         &self,
         topics: Option<&[&str]>,

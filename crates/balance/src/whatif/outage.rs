@@ -29,7 +29,7 @@ const SERVICES: [(&str, &str); 4] = [
 /// The effects of a lost quorum that the state of the partitions does not show.
 const NO_QUORUM_NOTES: [&str; 2] = [
     "without a quorum, producers, consumer groups and transactions continue only on partitions whose in-sync replicas \
-     are all up",
+     are all up, and a consumer whose offset is out of range waits",
     "without a quorum, share groups cannot start on new partitions, schemas cannot be changed or checked, and new idempotent \
      or transactional producers may have to wait for a producer ID",
 ];

@@ -16,6 +16,7 @@ use crate::broker_metrics::ChartSampler;
 use crate::error::BrokerError;
 use crate::executor::threads::{StopSignal, ThreadFailureHandler, ThreadGroup};
 use crate::lifecycle::heartbeat::BrokerLifecycleState;
+use crate::replica::relieve_full_directories;
 use crate::state::BrokerState;
 
 /// How often the logs are looked after.
@@ -105,6 +106,7 @@ fn keep_house(
         }
         if state.disk_space.is_full() {
             state.disk_space.look(&state.log_dirs.spaces());
+            relieve_full_directories(state);
         }
         state.retry_failed_partitions();
         state.sync_queues.try_again();

@@ -84,7 +84,7 @@ impl Partition {
         leader_epoch: LeaderEpoch,
         route: AckRoute,
     ) -> Result<LogExtent, FollowPartitionError> {
-        if self.shared.disk_space.is_full() {
+        if self.is_in_full_directory() {
             return Err(FollowPartitionError::OutOfService);
         }
         let mut state = self.state.lock();

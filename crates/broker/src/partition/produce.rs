@@ -331,7 +331,7 @@ impl Partition {
         &self,
         elected_epoch: LeaderEpoch,
     ) -> Result<(), AppendPrecheckError> {
-        if self.shared.disk_space.is_full() {
+        if self.is_in_full_directory() {
             return Err(AppendPrecheckError::DiskFull);
         }
         let state = self.state.lock();

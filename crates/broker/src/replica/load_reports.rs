@@ -161,7 +161,7 @@ impl LoadSampler {
         let header = LoadReportHeader {
             broker: state.node_id(),
             broker_epoch: state.broker_epoch(),
-            is_disk_full: state.disk_space.is_full(),
+            is_disk_full: state.log_dirs.are_all_full(),
             directories: directory_moves::directory_models(state),
         };
         let traffic = state.partitions.traffic();

@@ -37,6 +37,7 @@ use crate::partition::TailBudget;
 pub(crate) use directories::assign_directories;
 #[cfg(test)]
 pub(crate) use giving_up::give_up;
+pub(crate) use giving_up::relieve_full_directories;
 pub(crate) use isr::keep_isrs;
 #[cfg(test)]
 pub(crate) use isr::unfit_heirs;

@@ -114,7 +114,7 @@ async fn write_all(
     check_target(state, &state.image(), topic)?;
     let (target, now_ms) = (
         state.topic_config(&state.image(), topic),
-        state.clock.wall_ms(),
+        state.cluster_clock.append_ms(),
     );
     let mut builder = DeadLetterBuilder {
         state: Arc::clone(state),
@@ -323,7 +323,7 @@ fn append(
         .as_ref()
         .ok_or(ErrorCode::InvalidRecord)?
         .to_bytes();
-    let appended = partition.append(None, &records, true, true, state.clock.wall_ms());
+    let appended = partition.append(None, &records, true, true, state.cluster_clock.append_ms());
     let appended = appended.map_err(|error| match error {
         PartitionAppendError::NotLeader => ErrorCode::NotLeaderOrFollower,
         PartitionAppendError::TooFewInSync => ErrorCode::NotEnoughReplicas,

@@ -83,13 +83,13 @@ async fn after_a_start_records_expire_only_if_the_cluster_confirms_the_time() {
 }
 
 #[tokio::test]
-async fn records_expire_under_a_controller_that_reports_no_time() {
-    for (level, wait) in [(11, Duration::ZERO), (12, Duration::from_mins(10))] {
+async fn without_a_cluster_time_records_expire_only_below_level_12() {
+    for (level, wait, start_offset) in [(11, Duration::ZERO, 1), (12, MONTH, 0)] {
         let (broker, _client) = broker_with_record().await;
         broker.clock.advance(MONTH);
         start_heartbeats(&broker, level).await;
         broker.clock.advance(wait);
-        assert_eq!(housekeep(&broker).await, Some(1));
+        assert_eq!(housekeep(&broker).await, Some(start_offset));
     }
 }
 
@@ -116,4 +116,19 @@ async fn a_full_disk_removes_a_deleted_topic_at_once() {
     report_full_disk(&broker);
     housekeep(&broker).await;
     assert!(!has_deleted_entries(&broker, "/data"));
+}
+
+#[tokio::test]
+async fn what_was_written_while_the_clock_was_behind_survives_its_correction() {
+    let (broker, client) = broker_with_record().await;
+    broker.set_topic_config("t", "message.timestamp.type", "LogAppendTime").await;
+    broker.state.cluster_clock.on_heartbeat(Some(START_MS));
+    broker.clock.set_wall_ms(START_MS - MONTH_MS);
+    let produced = client.produce("t", sequenced(7, 0, 1, &["b"])).await;
+    assert_eq!(produced.log_append_time_ms, START_MS);
+    broker.clock.set_wall_ms(START_MS);
+    broker.clock.advance(Duration::from_hours(1));
+    assert_eq!(housekeep(&broker).await, Some(0));
+    let retried = client.produce("t", sequenced(7, 0, 1, &["b"])).await;
+    assert_eq!((retried.error_code, retried.base_offset), (0, 1));
 }

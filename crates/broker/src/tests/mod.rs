@@ -17,6 +17,7 @@ mod fairness;
 mod fetch;
 mod former_leader;
 mod frames;
+mod full_directory;
 mod groups;
 mod housekeeping;
 mod life;

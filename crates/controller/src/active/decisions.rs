@@ -29,6 +29,9 @@ use crate::decide::{
 };
 use crate::session::LastContact;
 
+/// A wall clock this close to the cluster time is used as it is.
+const CLOCK_TOLERANCE_MS: u64 = 10_000;
+
 /// The time at which an event is decided.
 #[derive(Clone, Copy, Debug)]
 pub struct DecisionTime {
@@ -112,18 +115,29 @@ impl ControllerEngine {
         None
     }
 
+    /// The wall clock, or the cluster time if they disagree. `None` while there is no cluster time.
+    fn trusted_time_ms(&self, batch: &DecisionBatch, now: DecisionTime) -> Option<TimestampMs> {
+        let detector = &self.demotions.detector;
+        let cluster_ms = detector.cluster_time_ms(batch.image(), now.wall_ms, now.monotonic)?;
+        let agrees = cluster_ms.abs_diff(now.wall_ms) <= CLOCK_TOLERANCE_MS;
+        Some(if agrees { now.wall_ms } else { cluster_ms })
+    }
+
     /// Heartbeats come all the time, so this needs no timer.
     fn remove_expired_tokens(&mut self, batch: &mut DecisionBatch, now: DecisionTime) {
         if now.monotonic < self.next_tokens || batch.image().token_count() == 0 {
             return;
         }
+        let Some(now_ms) = self.trusted_time_ms(batch, now) else {
+            return;
+        };
         let interval = self
             .config
             .settings
             .tokens
             .delegation_token_expiry_check_interval;
         self.next_tokens = now.monotonic.saturating_add(interval);
-        let removed = decide::remove_expired_tokens(batch.image(), now.wall_ms);
+        let removed = decide::remove_expired_tokens(batch.image(), now_ms);
         record(batch, removed, "removing expired delegation tokens");
     }
 
@@ -271,6 +285,8 @@ impl ControllerEngine {
             .and_then(|user| quotas.of_client(Kind::Mutations, user.name(), &request.client_id));
         let principal = user.unwrap_or_else(Principal::anonymous);
         let saved = self.config.settings.mutations_saved_seconds;
+        // The lifetimes of tokens and of a deleted topic's objects are counted from this time.
+        let now_ms = self.trusted_time_ms(batch, now).unwrap_or(now.wall_ms);
         let context = AdminRequestContext {
             settings: &self.config.settings,
             controller: self.node_id,
@@ -279,7 +295,7 @@ impl ControllerEngine {
             via: None,
             seed: self.random.random(),
             principal: &principal,
-            now_ms: now.wall_ms,
+            now_ms,
             mutation_quota: share.as_ref().map(|share| ControllerMutationQuota {
                 bucket: self
                     .mutations

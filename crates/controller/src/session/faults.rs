@@ -107,6 +107,12 @@ impl FaultDetector {
         self.brokers.insert(broker, history);
     }
 
+    /// The broker that is to blame for stalled links, however short the stalls are.
+    pub(crate) fn stalled_broker(&self, image: &MetadataImage, now: Duration) -> Option<NodeId> {
+        let mut brokers = self.brokers.keys().copied();
+        brokers.find(|broker| self.stall_caused_by(image, *broker, now).is_some())
+    }
+
     /// The peers to which the broker's links are faulty.
     pub(crate) fn unreachable_from(&self, broker: NodeId) -> Vec<NodeId> {
         let history = self.brokers.get(&broker).into_iter();
@@ -144,7 +150,7 @@ impl FaultDetector {
         own_ms: TimestampMs,
         now: Duration,
     ) -> Option<TimestampMs> {
-        let clocks = self.clocks(own_ms, now);
+        let mut clocks = self.clocks(own_ms, now);
         let is_alone = || {
             let has_waited = now >= self.began_at + SECOND_CLOCK_WAIT;
             let mut others = image.brokers().filter(|other| other.id != self.controller);
@@ -152,10 +158,11 @@ impl FaultDetector {
         };
         let is_reliable = match clocks[..] {
             [_] => is_alone(),
-            [earlier, later] => earlier.abs_diff(later) <= CLOCK_SKEW_MAX_MS,
+            [other, own] => other.abs_diff(own) <= CLOCK_SKEW_MAX_MS,
             _ => true,
         };
-        is_reliable.then(|| clocks[(clocks.len() - 1) / 2])
+        let middle = (clocks.len() - 1) / 2;
+        is_reliable.then(|| *clocks.select_nth_unstable(middle).1)
     }
 
     /// The broker that should be demoted from now on. Only `sender`, which has just reported, is judged: a silent broker
@@ -260,16 +267,18 @@ impl FaultDetector {
 
     /// The present time on each node, in ascending order. Never empty.
     fn clocks(&self, own_ms: TimestampMs, now: Duration) -> Vec<TimestampMs> {
-        let others = self.others(self.controller, now).map(|history| {
+        // Older reports count too: with long heartbeat intervals, brokers would otherwise never get a cluster time.
+        let others = self.brokers.iter().filter(|(id, history)| {
+            **id != self.controller && now < history.reported_at + SECOND_CLOCK_WAIT
+        });
+        let others = others.map(|(_, history)| {
             let age_ms = now.saturating_sub(history.reported_at).as_millis();
             history
                 .report
                 .wall_ms
                 .saturating_add(age_ms.try_into().unwrap_or(0))
         });
-        let mut clocks: Vec<_> = others.chain([own_ms]).collect();
-        clocks.sort_unstable();
-        clocks
+        others.chain([own_ms]).collect()
     }
 
     fn has_slow_disk(&self, broker: NodeId, report: &BrokerHealthReport, now: Duration) -> bool {

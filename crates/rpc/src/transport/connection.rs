@@ -13,6 +13,7 @@ use tonic::transport::server::Connected;
 
 use super::first_bytes::FirstBytes;
 use super::idle_timer::IdleTimer;
+use super::isolation;
 
 /// A bidirectional byte stream between two nodes.
 #[derive(Debug)]
@@ -129,6 +130,14 @@ impl RpcConnection {
         self
     }
 
+    /// Pending while a drill isolates this process.
+    fn poll_connected(&self, cx: &Context<'_>) -> Poll<()> {
+        match self.socket {
+            Socket::Pipe(_) => Poll::Ready(()),
+            Socket::Tcp(_) | Socket::Encrypted(_) => isolation::poll_connected(cx),
+        }
+    }
+
     fn on_bytes(&mut self, count: usize) {
         if let Some(idle) = &mut self.idle {
             idle.on_bytes(count);
@@ -150,6 +159,7 @@ impl AsyncRead for RpcConnection {
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let connection = self.get_mut();
+        ready!(connection.poll_connected(cx));
         let read = &mut connection.read;
         if read.has_remaining() {
             if let Some(expected) = connection.first_bytes.take() {
@@ -190,6 +200,7 @@ impl AsyncWrite for RpcConnection {
         buf: &[u8],
     ) -> Poll<io::Result<usize>> {
         let connection = self.get_mut();
+        ready!(connection.poll_connected(cx));
         let polled = match &mut connection.socket {
             Socket::Tcp(s) => Pin::new(s).poll_write(cx, buf),
             Socket::Pipe(s) => Pin::new(s).poll_write(cx, buf),
@@ -223,6 +234,7 @@ impl AsyncWrite for RpcConnection {
         bufs: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let connection = self.get_mut();
+        ready!(connection.poll_connected(cx));
         let polled = match &mut connection.socket {
             Socket::Tcp(s) => Pin::new(s).poll_write_vectored(cx, bufs),
             Socket::Pipe(s) => Pin::new(s).poll_write_vectored(cx, bufs),

@@ -18,6 +18,7 @@ mod first_bytes;
 mod handshake;
 mod idle_timer;
 mod incoming;
+pub mod isolation;
 mod log_throttle;
 mod server;
 

@@ -201,7 +201,9 @@ impl ProducerStateManager {
     pub fn expire(&mut self, now_ms: TimestampMs, expiration_ms: i64) {
         self.by_id.retain(|_, producer| {
             let stays = producer.transaction_start.is_some()
-                || now_ms.saturating_sub(producer.last_seen_ms) < expiration_ms;
+                || now_ms.saturating_sub(producer.last_seen_ms) < expiration_ms
+                // The broker's clock may have been behind at the last write. A timestamp far in the future does not count.
+                || now_ms.saturating_sub(producer.last_timestamp).saturating_abs() < expiration_ms;
             if !stays {
                 self.forgotten_markers_end = self.forgotten_markers_end.max(producer.markers_end);
             }

@@ -34,9 +34,12 @@ fn condition(asking: &Asking) -> Option<Value> {
         .map(|(broker, cause)| json!({ "broker": broker.0, "reason": cause.to_string() }));
     let fenced = image.brokers().filter(|broker| broker.fenced);
     let fenced: Vec<_> = fenced.map(|broker| broker.id.0).collect();
+    let full = state.log_dirs.full_directories().into_iter();
+    let full: Vec<_> = full.map(|path| path.display().to_string()).collect();
     Some(json!({
         "wallMs": state.clock.wall_ms(),
         "isDiskFull": state.disk_space.is_full(),
+        "fullLogDirs": full,
         "metadataOffset": image.offset(),
         "demoted": demoted,
         "fenced": fenced,

@@ -31,7 +31,7 @@ pub(super) fn append(
     let mut appender = BatchAppender {
         ctx,
         acks,
-        now_ms: ctx.state.clock.wall_ms(),
+        now_ms: ctx.state.cluster_clock.append_ms(),
         hints: ResponseLeaderHints::new(
             &ctx.state.metadata_cache,
             &image,

@@ -39,7 +39,7 @@ pub(super) fn recompress(
             if growth_bytes > GROWTH_BYTES_MAX || !needs_recompression(batch) {
                 continue;
             }
-            let (records, now_ms) = (batch.records.clone(), state.clock.wall_ms());
+            let (records, now_ms) = (batch.records.clone(), state.cluster_clock.append_ms());
             let rules = batch.partition.settings().rules(is_zstd_allowed, now_ms);
             let job = state
                 .compressors

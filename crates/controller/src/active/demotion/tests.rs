@@ -341,3 +341,29 @@ fn after_any_history_of_stalls_no_isr_spans_a_stalled_link_of_one_machine() {
         }
     }
 }
+
+#[test]
+fn delegation_tokens_expire_by_the_cluster_time() {
+    for (brokers_ms, token_count) in [(-DAY_MS, 1), (0, 0)] {
+        let mut scene = Scene::new(100);
+        scene.run(1, |_, report| report.wall_ms = brokers_ms);
+        let token = metadata::v1::DelegationToken {
+            id: "token".to_owned(),
+            owner: "User:ana".to_owned(),
+            requester: "User:ana".to_owned(),
+            expires_ms: -DAY_MS / 2,
+            fingerprint: vec![1_u8; 32].into(),
+            ..metadata::v1::DelegationToken::default()
+        };
+        scene.cluster.commit(&[token.into()]);
+        scene.run(1, |_, report| report.wall_ms = brokers_ms);
+        assert_eq!(scene.cluster.image.token_count(), token_count);
+    }
+}
+
+#[test]
+fn there_is_a_cluster_time_between_infrequent_heartbeats() {
+    let scene = Scene::new(1);
+    let (detector, later) = (&scene.engine.demotions.detector, scene.now + 9 * SECOND);
+    assert_eq!(detector.cluster_time_ms(&scene.cluster.image, 9000, later), Some(9000));
+}
