@@ -213,7 +213,9 @@ pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &Heartbea
     let own = state.config.sessions.broker_session_timeout;
     let session = answer.session_timeout.map_or(own, |theirs| theirs.min(own));
     state.cluster_clock.on_heartbeat(answer.cluster_time_ms);
-    state.events.set_expiry_suspended(!state.cluster_clock.is_trusted());
+    state
+        .events
+        .set_expiry_suspended(!state.cluster_clock.is_trusted());
     let heard = LeaseRenewal {
         sent,
         session,

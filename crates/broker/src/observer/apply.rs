@@ -294,8 +294,12 @@ impl BrokerState {
         };
         let settings = settings();
         let create = || {
-            self.log_dirs
-                .create_log(&topic_partition, topic.id(), settings.log.clone(), directory)
+            self.log_dirs.create_log(
+                &topic_partition,
+                topic.id(),
+                settings.log.clone(),
+                directory,
+            )
         };
         let created = match create() {
             Err(storage::Error::Corrupt { path, .. }) if self.may_rebuild(image, registration) => {

@@ -52,7 +52,9 @@ impl BrokerState {
         known.leader.is_some()
             && !known.isr.contains(&local)
             && !known.elr.contains(&local)
-            && image.broker(local).is_some_and(|own| own.epoch == self.broker_epoch())
+            && image
+                .broker(local)
+                .is_some_and(|own| own.epoch == self.broker_epoch())
             && self.lease.is_valid(&*self.clock, &self.metadata_cache)
     }
 

@@ -44,7 +44,10 @@ impl BrokerState {
             let gives_up = if !leads {
                 retry.on_other_leader();
                 false
-            } else if replica.as_deref().is_some_and(Partition::leads_with_missing) {
+            } else if replica
+                .as_deref()
+                .is_some_and(Partition::leads_with_missing)
+            {
                 // Consumers cannot skip damage, which justifies a short pause of writes.
                 let is_urgent = damaged.is_some() && self.other_in_sync_count(&image, known) > 0;
                 (is_dispensable || is_urgent) && retry.may_hand_over(now, damaged.is_some())
@@ -111,7 +114,9 @@ impl BrokerState {
         known: &PartitionRegistration,
     ) -> usize {
         let others = known.isr.iter().filter(|node| **node != self.node_id());
-        others.filter(|node| image.is_replica_live(known, **node)).count()
+        others
+            .filter(|node| image.is_replica_live(known, **node))
+            .count()
     }
 
     /// Returns whether the partition needs no further retry.

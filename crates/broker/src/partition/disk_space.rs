@@ -41,7 +41,11 @@ pub(crate) struct DiskSpace {
 }
 
 impl DiskSpace {
-    pub(crate) fn new(broker: NodeId, events: &Arc<EventRecorder>, log_dirs: &Arc<LogDirs>) -> Self {
+    pub(crate) fn new(
+        broker: NodeId,
+        events: &Arc<EventRecorder>,
+        log_dirs: &Arc<LogDirs>,
+    ) -> Self {
         Self {
             log_dirs: Arc::downgrade(log_dirs),
             event_sink: Some((broker, Arc::clone(events))),

@@ -94,12 +94,14 @@ impl FailedPartitions {
 impl RetryState {
     /// Whether to try now to open the log.
     pub(crate) fn may_open(&mut self, now: Duration) -> bool {
-        self.opening.is_due(now, OPENING_BACKOFF_MIN, OPENING_BACKOFF_MAX)
+        self.opening
+            .is_due(now, OPENING_BACKOFF_MIN, OPENING_BACKOFF_MAX)
     }
 
     /// Whether a damaged follower should leave the ISR now, in order to be repaired.
     pub(crate) fn may_leave_isr(&mut self, now: Duration) -> bool {
-        self.repair.is_due(now, REPAIR_BACKOFF_MIN, REPAIR_BACKOFF_MAX)
+        self.repair
+            .is_due(now, REPAIR_BACKOFF_MIN, REPAIR_BACKOFF_MAX)
     }
 
     /// Whether another leader was requested within the last [`HANDOVER_BACKOFF`].

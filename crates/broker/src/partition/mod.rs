@@ -143,6 +143,8 @@ struct Health {
     stands_aside: bool,
     /// Whether the replica is elected, but its log has to be repaired from the bucket before it leads.
     awaits_repair: bool,
+    /// See [`Partition::postpone_repair`].
+    postpones_repair: bool,
 }
 
 impl fmt::Debug for Partition {

@@ -28,7 +28,10 @@ impl Partition {
                     offset = offset.max(reader.log_start_offset());
                     continue;
                 }
-                Err(error) => return Err(error.into()),
+                Err(error) => {
+                    self.on_failed_read();
+                    return Err(error.into());
+                }
             };
             if read.next_offset <= offset {
                 // What is left was compacted away.

@@ -109,6 +109,7 @@ impl ChunkRead {
         };
         warn!(partition = %self.partition.topic_partition(), %error, "records cannot be read");
         self.partition.traffic().on_failed_fetch();
+        self.partition.on_failed_read();
         Err(match error {
             storage::Error::Corrupt { .. } => ErrorCode::CorruptMessage,
             _ => ErrorCode::KafkaStorageError,

@@ -121,7 +121,9 @@ async fn a_full_disk_removes_a_deleted_topic_at_once() {
 #[tokio::test]
 async fn what_was_written_while_the_clock_was_behind_survives_its_correction() {
     let (broker, client) = broker_with_record().await;
-    broker.set_topic_config("t", "message.timestamp.type", "LogAppendTime").await;
+    broker
+        .set_topic_config("t", "message.timestamp.type", "LogAppendTime")
+        .await;
     broker.state.cluster_clock.on_heartbeat(Some(START_MS));
     broker.clock.set_wall_ms(START_MS - MONTH_MS);
     let produced = client.produce("t", sequenced(7, 0, 1, &["b"])).await;

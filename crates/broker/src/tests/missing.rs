@@ -275,7 +275,12 @@ async fn a_damaged_follower_leaves_the_isr_and_is_repaired() {
     find_damage(&follower);
     pair.follower.state.retry_failed_partitions();
     let deadline = Duration::from_secs(20);
-    let has_left = async || leader.lacks_in_sync_follower().then_some(()).ok_or("follows");
+    let has_left = async || {
+        leader
+            .lacks_in_sync_follower()
+            .then_some(())
+            .ok_or("follows")
+    };
     testkit::eventually_async(deadline, has_left).await;
     pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
     pair.leader.produce(&batch(&["new"]));
@@ -300,7 +305,9 @@ async fn a_damaged_leader_at_min_isr_hands_over_and_postpones_its_repair() {
         is_certain: Some(true),
     };
     assert_eq!(partition.recopy_offset(&intact), None);
-    broker.apply(vec![change(2, &[1, 2, 3], &[1, 2, 3], None)]).await;
+    broker
+        .apply(vec![change(2, &[1, 2, 3], &[1, 2, 3], None)])
+        .await;
     broker.keep_house(1).await;
     assert_eq!(partition.recopy_offset(&intact), Some(2 * EACH));
 }
@@ -323,7 +330,10 @@ async fn replicas_that_are_damaged_in_different_places_discard_nothing_whichever
             let reader = node.partition().log().lock().reader();
             for segment in (0..COUNT).filter(|segment| *segment != damaged) {
                 let read = reader.read(segment * EACH, 1, END, true).expect("readable");
-                assert_eq!(read.first_offset..read.next_offset, of(segment..segment + 1));
+                assert_eq!(
+                    read.first_offset..read.next_offset,
+                    of(segment..segment + 1)
+                );
             }
         }
     }
@@ -338,7 +348,9 @@ async fn a_log_that_does_not_open_is_set_aside_and_rebuilt_once_it_cannot_be_ele
         let folder = Path::new("/data/t-0");
         follower.overwrite(&folder.join(&name), &[7; 100]);
         // Without this file, opening the log reads the first header of each segment.
-        follower.remove(&folder.join("leader-epoch-checkpoint")).expect("removed");
+        follower
+            .remove(&folder.join("leader-epoch-checkpoint"))
+            .expect("removed");
     })
     .await;
     assert!(pair.follower.state.partitions.get_by_name("t", 0).is_none());

@@ -129,7 +129,8 @@ impl CoordinatorShard for TransactionShard {
     /// Resumes the transactions that the previous coordinator had prepared.
     fn on_active(&mut self, step: &mut TransactionStep<'_>) {
         self.deliveries = PendingTxnMarkers::new(step.reload_count << MARKER_NUMBER_BITS);
-        self.table.begin(step.expiry_time(), step.settings.id_expiration);
+        self.table
+            .begin(step.expiry_time(), step.settings.id_expiration);
         let all = self.table.iter();
         let prepared = all.filter(|(_, known)| matches!(known.phase, TransactionPhase::Prepare(_)));
         let mut prepared: Vec<_> = prepared.map(|(id, _)| (0, Arc::clone(id))).collect();

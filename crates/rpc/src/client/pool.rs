@@ -73,7 +73,10 @@ impl ControllerPool {
             peers: RwLock::new(peers.collect()),
             active: AtomicUsize::new(0),
             cluster: OnceLock::new(),
-            proof: watch::Sender::new(CommitProof { offset: -1, peer_index: 0 }),
+            proof: watch::Sender::new(CommitProof {
+                offset: -1,
+                peer_index: 0,
+            }),
         }
     }
 

@@ -145,7 +145,7 @@ impl BrokerSession {
             if reply.sequence == sequence {
                 if let Some(offset) = reply.proven_offset {
                     let peer_index = open.peer_index;
-self.pool.on_proof(CommitProof { offset, peer_index });
+                    self.pool.on_proof(CommitProof { offset, peer_index });
                 }
                 return Ok(convert::heartbeat_from_wire(reply));
             }
@@ -178,7 +178,7 @@ impl OpenStream {
         let mut stub = peer.stub(ControllerCallKind::Session, pool).await?;
         let replies = stub.session(ReceiverStream::new(receiver)).await?;
         Ok(Self {
- peer_index: peer.index(),
+            peer_index: peer.index(),
             heartbeats,
             replies: replies.into_inner(),
         })

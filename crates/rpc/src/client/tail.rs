@@ -162,7 +162,7 @@ impl MetadataTail {
                     events: attempts.bound(opening).await?.into_inner(),
                     peer: Arc::clone(attempts.peer()),
                     proofs: self.pool.proofs(),
-behind_since: None,
+                    behind_since: None,
                 })
             }
         };

@@ -8,7 +8,7 @@
 //! A start that finds the folder under its former name decides about it as about any other.
 
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -150,6 +150,28 @@ impl LogDirs {
             self.rename_stray(&retired.dir, topic_partition)?;
         }
         Ok(offsets)
+    }
+
+    /// Renames the folder of a log that does not open because the file or folder `corrupt` is damaged, so that
+    /// [`create_log`](Self::create_log) starts an empty one. The folder may have the last copy of some records, so it
+    /// stays until an operator removes it. Durable on return. Does nothing if the log is open.
+    ///
+    /// # Errors
+    /// If the disk returns an error.
+    pub fn set_aside_corrupt(&self, name: &TopicPartition, corrupt: &Path) -> Result<(), Error> {
+        let _changing = self.changing.lock();
+        let mut dirs = self.dirs.iter();
+        let holder = dirs.find(|dir| corrupt.starts_with(dir.path().join(name.to_string())));
+        if let Some(dir) = holder.filter(|_| self.log(name).is_none()) {
+            let path = self.rename_stray(dir, name)?;
+            dir.note_opened_log(name);
+            tracing::warn!(
+                partition = %name,
+                path = %path.display(),
+                "set a corrupt log aside; remove it when the replica is back in the ISR"
+            );
+        }
+        Ok(())
     }
 
     pub(super) fn rename_stray(

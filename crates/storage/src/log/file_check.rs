@@ -98,7 +98,12 @@ fn has_all_files(log: &Mutex<Log>) -> bool {
             return false;
         }
         let compacted_end = log.clean_offset().unwrap_or(0);
-        (Arc::clone(&log.segments), log.lost(), log.log_start_offset, compacted_end)
+        (
+            Arc::clone(&log.segments),
+            log.lost(),
+            log.log_start_offset,
+            compacted_end,
+        )
     };
     let states: Vec<_> = segments.iter().map(|segment| file_state(segment)).collect();
     if states.contains(&State::Gone) {
@@ -112,7 +117,9 @@ fn has_all_files(log: &Mutex<Log>) -> bool {
     }
     for segment in segments.iter() {
         let base = segment.base_offset();
-        if end.max(compacted_end) < base && !missing.iter().any(|it| it.start <= end && base <= it.end) {
+        if end.max(compacted_end) < base
+            && !missing.iter().any(|it| it.start <= end && base <= it.end)
+        {
             return false;
         }
         let end_of_segment = end_of_records(segment);

@@ -133,18 +133,29 @@ impl Log {
     fn list(&self) -> Option<KnownSegments> {
         let last = self.segments.len().saturating_sub(1);
         let segments = self.segments.iter().enumerate();
-        let there = segments.filter(|(i, segment)| *i == last || !segment.is_empty() || segment.known_end().is_some());
+        let there = segments.filter(|(i, segment)| {
+            *i == last || !segment.is_empty() || segment.known_end().is_some()
+        });
         let missing = self.missing.files.iter();
         let missing = missing.filter(|it| it.end > self.log_start_offset);
         let mut bases: Vec<_> = there.map(|(_, segment)| segment.base_offset()).collect();
         bases.extend(missing.map(|it| it.start));
         bases.sort_unstable();
         bases.dedup();
-        let ends = self.segments.iter().filter_map(|segment| segment.known_end());
-        let ends = ends.filter(|end| bases.binary_search(end).is_ok()).collect();
+        let ends = self
+            .segments
+            .iter()
+            .filter_map(|segment| segment.known_end());
+        let ends = ends
+            .filter(|end| bases.binary_search(end).is_ok())
+            .collect();
         let at_leader = self.missing.at_leader.clone();
         let is_needed = bases.len() > 1 || !at_leader.is_empty();
-        is_needed.then_some(KnownSegments { bases, ends, at_leader })
+        is_needed.then_some(KnownSegments {
+            bases,
+            ends,
+            at_leader,
+        })
     }
 
     /// Adds the offsets of segments whose files were removed while the log was in use.

@@ -95,7 +95,11 @@ impl LogReader {
 
     /// Reads some batches from `offset` on with all checks, whatever the log's configuration says. Returns the next
     /// offset and the bytes read. Waits for the disk.
-    pub(super) fn verify_step(mut self, offset: Offset, epochs: &LeaderEpochCache) -> Result<(Offset, usize), ReadError> {
+    pub(super) fn verify_step(
+        mut self,
+        offset: Offset,
+        epochs: &LeaderEpochCache,
+    ) -> Result<(Offset, usize), ReadError> {
         self.is_direct = true;
         let reader = self.checking_epochs();
         let first = reader.segments_from(offset).next();
@@ -103,7 +107,10 @@ impl LogReader {
         let read = reader.read(offset, VERIFIED_BYTES, end, true)?;
         for batch in split_batches(read.bytes.clone()).flatten() {
             // No checksum covers the epoch. Batches that were converted from the formats v0 and v1 have none.
-            let (last, epoch) = (batch.header.last_offset(), batch.header.partition_leader_epoch);
+            let (last, epoch) = (
+                batch.header.last_offset(),
+                batch.header.partition_leader_epoch,
+            );
             let expected = epochs.at(last);
             if epoch.is_known() && expected.is_known() && epoch != expected {
                 segment.damage.mark_found();

@@ -365,5 +365,8 @@ fn delegation_tokens_expire_by_the_cluster_time() {
 fn there_is_a_cluster_time_between_infrequent_heartbeats() {
     let scene = Scene::new(1);
     let (detector, later) = (&scene.engine.demotions.detector, scene.now + 9 * SECOND);
-    assert_eq!(detector.cluster_time_ms(&scene.cluster.image, 9000, later), Some(9000));
+    assert_eq!(
+        detector.cluster_time_ms(&scene.cluster.image, 9000, later),
+        Some(9000)
+    );
 }

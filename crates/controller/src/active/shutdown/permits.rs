@@ -204,7 +204,8 @@ impl ShutdownContext<'_> {
                 let is_in_sync = |id: NodeId| {
                     partition.isr.contains(&id) && image.is_replica_live(partition, id)
                 };
-                let remains = |id: &NodeId| is_in_sync(*id) && stays(*id) && !sick.contains(&Some(*id));
+                let remains =
+                    |id: &NodeId| is_in_sync(*id) && stays(*id) && !sick.contains(&Some(*id));
                 let others = partition.replicas.iter().copied().filter(|id| *id != node);
                 let remaining = others.clone().filter(remains).count();
                 let (name, replicas) = (topic.name(), partition.replication_factor());

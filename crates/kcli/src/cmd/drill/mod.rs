@@ -82,7 +82,12 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
             Box::pin(sick_broker::run(SickBrokerFault::Isolation, &args, context)).await
         }
         Command::Corrupt(args) => {
-            Box::pin(sick_broker::run(SickBrokerFault::Corruption, &args, context)).await
+            Box::pin(sick_broker::run(
+                SickBrokerFault::Corruption,
+                &args,
+                context,
+            ))
+            .await
         }
         Command::RollingRestart(rolling) => rolling::run(*rolling, context).await,
         Command::Verify(verify) => verify::run(&verify, context).await,

@@ -110,7 +110,10 @@ fn gaps_within_and_between_segments_are_not_damage() {
     assert!(!is_read.get(), "the gap is found before the log is read");
     log.lock().flush().unwrap();
     log.lock().restore_clean_offset(7);
-    assert!(verify_segment_files(&log, &|| true), "compaction explains it");
+    assert!(
+        verify_segment_files(&log, &|| true),
+        "compaction explains it"
+    );
 }
 
 #[test]
@@ -153,7 +156,8 @@ fn verify_batches_finds_unread_damage_and_counts_its_bytes() {
 fn closed_segment(bench: &Bench, epochs: &[i32]) -> Log {
     let mut log = bench.create();
     for epoch in epochs {
-        log.append_as_leader(&[batch(1)], LeaderEpoch(*epoch)).unwrap();
+        log.append_as_leader(&[batch(1)], LeaderEpoch(*epoch))
+            .unwrap();
     }
     log.roll_active().unwrap();
     log
@@ -166,7 +170,9 @@ fn a_segment_that_is_truncated_behind_its_index_entries_is_damaged() {
         closed_segment(&bench, &[0, 0]).close().unwrap();
         let path = bench.path("00000000000000000000.log");
         let bytes = bench.disk.contents(&path).unwrap();
-        bench.disk.overwrite(&path, &bytes[..kept_count * bytes.len() / 2]);
+        bench
+            .disk
+            .overwrite(&path, &bytes[..kept_count * bytes.len() / 2]);
         let log = bench.reopen(bench.open(2, LastShutdown::Clean));
         log.reader().read(1, 1000, 2, true).unwrap_err();
         assert!(log.is_damaged());
@@ -177,7 +183,9 @@ fn a_segment_that_is_truncated_behind_its_index_entries_is_damaged() {
 fn a_read_error_in_a_closed_segment_damages_only_that_replica() {
     let bench = Bench::new();
     let mut log = closed_segment(&bench, &[0]);
-    bench.disk.plan(Some(DiskOperation::Read), 0, 1, DiskFault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Read), 0, 1, DiskFault::Errno(5));
     log.reader().read(0, 1000, 1, true).unwrap_err();
     assert!(log.is_damaged());
     append(&mut log, 1);

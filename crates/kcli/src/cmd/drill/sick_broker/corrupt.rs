@@ -65,7 +65,10 @@ pub(super) async fn run(progress: &mut FaultProgress<'_>) -> Result {
     // The drill's consumer has passed the batch, so only this read can reveal the damage.
     let read = fetch_first_batch(progress.admin, node, &state.topic, partition).await;
     let code = read.err().and_then(|error| error.code());
-    if !matches!(code, Some(ErrorCode::KafkaStorageError | ErrorCode::CorruptMessage)) {
+    if !matches!(
+        code,
+        Some(ErrorCode::KafkaStorageError | ErrorCode::CorruptMessage)
+    ) {
         let message = format!("broker {node} did not find the damage in partition {partition}");
         return Err(CommandFailure::failed(message));
     }
@@ -75,7 +78,11 @@ pub(super) async fn run(progress: &mut FaultProgress<'_>) -> Result {
         let observed = cluster.partitions.get(&partition);
         observed.is_some_and(|observed| observed.leader >= 0 && observed.leader != node)
     };
-    if !progress.session.wait_until(REACTION_TIMEOUT, is_replaced).await {
+    if !progress
+        .session
+        .wait_until(REACTION_TIMEOUT, is_replaced)
+        .await
+    {
         let message = format!("no intact replica became the leader of partition {partition}");
         return Err(CommandFailure::failed(message));
     }
@@ -110,8 +117,14 @@ async fn inject(progress: &mut FaultProgress<'_>, partition: i32) -> Result<Corr
         let observed = cluster.partitions.get(&partition);
         cluster.is_whole() && observed.is_some_and(|observed| observed.leader == node)
     };
-    if !progress.session.wait_until(REACTION_TIMEOUT, is_ready).await {
-        return Err(refusal("the leader has changed, or a replica is out of sync"));
+    if !progress
+        .session
+        .wait_until(REACTION_TIMEOUT, is_ready)
+        .await
+    {
+        return Err(refusal(
+            "the leader has changed, or a replica is out of sync",
+        ));
     }
     let dir = partition_dir(progress, partition).await?;
     CorruptedBatch::inject(&dir, original)
@@ -120,7 +133,10 @@ async fn inject(progress: &mut FaultProgress<'_>, partition: i32) -> Result<Corr
 
 async fn partition_dir(progress: &FaultProgress<'_>, partition: i32) -> Result<PathBuf> {
     let (node, topic) = (progress.node, progress.cluster_state.topic.as_str());
-    let (key, name) = (TopicPartition::new(topic, partition), format!("{topic}-{partition}"));
+    let (key, name) = (
+        TopicPartition::new(topic, partition),
+        format!("{topic}-{partition}"),
+    );
     for dir in progress.admin.describe_log_dirs(node.id).await? {
         let mut replicas = dir.replicas.iter();
         if replicas.any(|replica| replica.partition == key && !replica.is_future) {
@@ -145,6 +161,9 @@ mod tests {
             ..DrillClusterState::default()
         };
         let refused = choose_partition(&cluster_state, 1).expect_err("refused");
-        assert!(refused.message.contains("replication factor 1"), "{refused}");
+        assert!(
+            refused.message.contains("replication factor 1"),
+            "{refused}"
+        );
     }
 }

@@ -55,9 +55,18 @@ impl FaultProgress<'_> {
     }
 
     pub(super) async fn wait_until_in_sync(&mut self) -> Result {
-        self.context.remark("waiting until all replicas are in sync");
+        self.context
+            .remark("waiting until all replicas are in sync");
         let (id, cluster) = (self.node.id, (self.admin, self.cluster_state));
-        if are_back(&[id], RECOVERY_TIMEOUT, &mut self.session, cluster, self.context).await {
+        if are_back(
+            &[id],
+            RECOVERY_TIMEOUT,
+            &mut self.session,
+            cluster,
+            self.context,
+        )
+        .await
+        {
             return Ok(());
         }
         let message = format!("node {id} has not fully recovered");
