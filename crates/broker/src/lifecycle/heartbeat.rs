@@ -126,9 +126,7 @@ impl BrokerLifecycleState {
         let mut words = self.words.lock();
         HeartbeatState {
             metadata_offset: state.image().offset(),
-            want_fence: state
-                .disk_space
-                .wants_fencing(&state.image(), state.node_id()),
+            want_fence: state.wants_fencing(),
             want_shutdown: words.want_shutdown,
             offline_log_dirs: words.offline_log_dirs.clone(),
             cordoned_log_dirs: cordoned_ids(state, &state.image()),

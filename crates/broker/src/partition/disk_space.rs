@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  a write fails for want of space ─► the directory's replicas give up their leaderships, and refuse to follow
+//!  a leader is at the min ISR      ─► the broker asks to be fenced until another one leads
 //!  all directories are full        ─► the broker also asks to be fenced
 //!  space is there again            ─► the replicas catch up
 //! ```
@@ -14,7 +15,6 @@
 use std::sync::{Arc, Weak};
 
 use events::{EventCode, EventRecorder};
-use metadata::MetadataImage;
 use storage::disk::FileSystemSpace;
 use storage::{DirStatus, LogDirs};
 use tokio::sync::Notify;
@@ -107,11 +107,6 @@ impl DiskSpace {
     /// Cancel-safe.
     pub(crate) async fn changed(&self) {
         self.news.notified().await;
-    }
-
-    /// Whether others should do this broker's work: it cannot write, and the cluster does without it.
-    pub(crate) fn wants_fencing(&self, image: &MetadataImage, local: NodeId) -> bool {
-        self.with_log_dirs(LogDirs::are_all_full) && image.can_spare(local)
     }
 }
 

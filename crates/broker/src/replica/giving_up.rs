@@ -36,6 +36,28 @@ pub(crate) fn relieve_full_directories(state: &BrokerState) {
     }
 }
 
+impl BrokerState {
+    /// Whether others should do this broker's work: it cannot write, and the cluster does without it.
+    ///
+    /// One full directory is enough while it has a leader that cannot give up. Fencing moves that leadership and keeps the
+    /// replica in the ELR. It does not repeat, because the directory's replicas rejoin no ISR.
+    pub(crate) fn wants_fencing(&self) -> bool {
+        if !self.log_dirs.is_any_full() {
+            return false;
+        }
+        let (image, local) = (self.image(), self.node_id());
+        let has_stuck_leader = || {
+            image.partitions_of(local).any(|(topic, index, known)| {
+                let partition = self.partitions.get(topic.id(), index);
+                known.leader == Some(local)
+                    && partition.is_some_and(|it| it.is_in_full_directory())
+                    && !is_writable_without(&image, (topic.id(), index), &[local])
+            })
+        };
+        image.can_spare(local) && (self.log_dirs.are_all_full() || has_stuck_leader())
+    }
+}
+
 /// Whether the partition has an in-sync leader and `min.insync.replicas` without these replicas. Otherwise giving up
 /// would only cost a complete replica its place in the ELR. A demoted broker counts, because it rejoins an ISR that needs it.
 fn is_writable_without(

@@ -54,7 +54,7 @@ fn follows_two(broker: &TestBroker, id: TopicId, epoch: i32) -> bool {
 }
 
 #[tokio::test]
-async fn a_broker_wants_fencing_only_while_all_its_log_directories_are_full() {
+async fn above_the_min_isr_a_broker_wants_fencing_only_while_all_directories_are_full() {
     let broker = started().await;
     broker.create_replicated("t", &[1, 2, 3]).await;
     let disk_space = &broker.state.disk_space;
@@ -68,6 +68,21 @@ async fn a_broker_wants_fencing_only_while_all_its_log_directories_are_full() {
     assert!(disk_space.is_full() && !broker.wants_fencing());
     report_free_mib(&broker, [60, 50]);
     assert!(!disk_space.is_full());
+}
+
+#[tokio::test]
+async fn at_the_min_isr_a_broker_wants_fencing_until_its_full_directory_has_no_leader() {
+    let broker = started().await;
+    for name in ["t", "u"] {
+        broker.create_replicated(name, &[1, 2]).await;
+        broker
+            .set_topic_config(name, "min.insync.replicas", "2")
+            .await;
+    }
+    fill(&broker, "/a");
+    assert!(broker.wants_fencing());
+    broker.apply(vec![led_by_two(topic_id("t")).1]).await;
+    assert!(!broker.wants_fencing());
 }
 
 #[tokio::test]
