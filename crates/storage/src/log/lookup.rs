@@ -6,6 +6,7 @@ use std::sync::Arc;
 use types::{Offset, TimestampMs};
 
 use super::{Log, LogReader, TimestampOffset};
+use crate::epochs::LeaderEpochCache;
 use crate::segment::LogSegment;
 use crate::segment::timestamps::{MaxBatch, TimestampSearchRange};
 use crate::{Error, ReadError};
@@ -90,7 +91,9 @@ impl LogReader {
             self.take_larger(&mut best, index, segment, range, true)?;
         }
         match best {
-            Some((_, segment, best)) if best.timestamp >= 0 => segment.max_record(&best, range),
+            Some((_, segment, best)) if best.timestamp >= 0 => segment
+                .max_record(&best, range)
+                .inspect_err(|error| self.confirm_damage(error)),
             _ => Ok(None),
         }
     }
@@ -171,13 +174,23 @@ impl LogReader {
             && segment.check_end(end).is_ok()
             && segment.may_rebuild_indexes()
         {
-            segment.rebuild_indexes(self.index_interval_bytes())?;
-            result = search();
+            let rebuilt = segment.rebuild_indexes(self.index_interval_bytes());
+            result = rebuilt.map_err(ReadError::from).and_then(|()| search());
         }
         if segment.is_changed() {
             return Err(ReadError::Changed);
         }
-        result
+        result.inspect_err(|error| self.confirm_damage(error))
+    }
+
+    /// Verifies the batch at which a search has failed, which marks its segment if it is damaged. The failure alone
+    /// proves nothing: a batch with a valid checksum may have undecodable records on all replicas.
+    fn confirm_damage(&self, error: &ReadError) {
+        if let ReadError::Storage(Error::Corrupt { offset, .. }) = error {
+            let offset = self.log_start_offset().max(*offset);
+            let no_epochs = LeaderEpochCache::default();
+            drop(self.clone().verify_step(offset, &no_epochs));
+        }
     }
 }
 

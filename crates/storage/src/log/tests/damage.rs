@@ -76,6 +76,23 @@ fn a_truncated_closed_segment_is_missing() {
 }
 
 #[test]
+fn a_timestamp_lookup_marks_the_damage_that_it_finds() {
+    // The magic and a record of the batch at offset 9.
+    for byte in [16, 70] {
+        for wants_largest in [false, true] {
+            let log = damaged(|bytes, size| bytes[4 * size + byte] ^= 1);
+            let found = if wants_largest {
+                log.max_timestamp_offset(10)
+            } else {
+                log.offset_for_timestamp(NOW_MS + 10, END)
+            };
+            found.unwrap_err();
+            assert_eq!(log.missing(), std::slice::from_ref(&(5..10)));
+        }
+    }
+}
+
+#[test]
 fn verify_segment_files_verifies_checksums() {
     assert!(verify_segment_files(
         &Mutex::new(damaged(|_, _| {})),
