@@ -98,7 +98,7 @@ impl BrokerState {
     }
 
     /// Whether writes with `acks=all` continue while this broker replicates the partition again.
-    fn is_dispensable(
+    pub(super) fn is_dispensable(
         &self,
         image: &MetadataImage,
         topic: &TopicImage,

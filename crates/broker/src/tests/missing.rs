@@ -257,9 +257,25 @@ fn find_damage(partition: &Partition) {
 
 #[tokio::test]
 async fn a_damaged_follower_leaves_the_isr_and_is_repaired() {
+    let detect = |pair: &Pair| find_damage(&pair.follower.partition());
+    assert_repaired_while_in_sync(|disk| leave_damaged_log(disk, 1), detect).await;
+}
+
+#[tokio::test]
+async fn a_follower_that_loses_a_file_leaves_the_isr_and_is_repaired() {
+    let detect = |pair: &Pair| {
+        let (state, partition) = (&pair.follower.state, pair.follower.partition());
+        lose(&pair.follower.disk, Path::new("/data/t-0"), 1);
+        assert!(!state.verify_segment_files(&partition, &|| false));
+    };
+    assert_repaired_while_in_sync(|disk| leave_log(disk, &[]), detect).await;
+}
+
+/// `prepare` writes the follower's log, and `detect` has it notice a fault once it is in sync.
+async fn assert_repaired_while_in_sync(prepare: fn(&FaultDisk), detect: fn(&Pair)) {
     let mut pair = Pair::on_disks(|leader, follower| {
         leave_log(leader, &[]);
-        leave_damaged_log(follower, 1);
+        prepare(follower);
     })
     .await;
     let min_isr = v1::Config {
@@ -272,7 +288,7 @@ async fn a_damaged_follower_leaves_the_isr_and_is_repaired() {
     pair.follower.receive();
     pair.ends_at(END).await;
     let (leader, follower) = (pair.leader.partition(), pair.follower.partition());
-    find_damage(&follower);
+    detect(&pair);
     pair.follower.state.retry_failed_partitions();
     let deadline = Duration::from_secs(20);
     let has_left = async || {
