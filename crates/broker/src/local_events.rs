@@ -129,6 +129,14 @@ pub(crate) fn set_aside(
     (count > 0).then(|| of_partition(EventCode::LogSetAside, partition, message, details))
 }
 
+/// A log that does not open was renamed to a stray, so its offsets are unknown.
+pub(crate) fn corrupt_log_set_aside(broker: NodeId, partition: &TopicPartition) -> Event {
+    let message =
+        format!("broker {broker} has set aside a corrupt log, and replicates the partition again");
+    let details = json!({ "broker": broker.0, "count": -1, "firstOffset": -1 });
+    of_partition(EventCode::LogSetAside, partition, message, details)
+}
+
 /// What a start has found in the logs. Errors name paths, so their texts stay in the log.
 pub(crate) fn of_load(broker: NodeId, restart: RestartKind, report: &LoadReport) -> Vec<Event> {
     let mut events = Vec::new();

@@ -84,7 +84,7 @@ codes! {
     LogMoved "logMoved" Info false "A replica was moved to another log directory of its broker.";
     LogOffline "logOffline" Error false "The log of a replica cannot be opened.";
     LogRepaired "logRepaired" Warning false "Incomplete records at the end of a replica's log were truncated at startup.";
-    LogSetAside "logSetAside" Warning false "A broker set a stray log aside because it is not a replica of that partition.";
+    LogSetAside "logSetAside" Warning false "A broker set aside a corrupt log, or one of which it is not a replica.";
     LogTruncated "logTruncated" Warning false "A follower truncated its log to match the leader's.";
     LogsRecovered "logsRecovered" Warning false "A broker recovered its logs after an unclean shutdown.";
     PartitionsAdded "partitionsAdded" Info true "Partitions were added to a topic.";

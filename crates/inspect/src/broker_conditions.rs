@@ -26,6 +26,8 @@ const FULL_REMEDY: &str = "delete topics, lower their retention, or enlarge the 
 pub struct BrokerCondition {
     /// The broker's wall clock when it responded.
     pub wall_ms: i64,
+    #[serde(default)]
+    is_clock_unconfirmed: bool,
     is_disk_full: bool,
     #[serde(default)]
     full_log_dirs: Vec<String>,
@@ -121,6 +123,21 @@ pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> Option<HealthReason> {
     })
 }
 
+/// One reason for each broker that has suspended expiry because it has no cluster time.
+pub(crate) fn unconfirmed_clocks(snapshot: &ClusterSnapshot) -> impl Iterator<Item = HealthReason> {
+    let conditions = snapshot.conditions.iter();
+    conditions
+        .filter(|(_, condition)| condition.is_clock_unconfirmed)
+        .map(|(&id, _)| {
+            let message =
+                format!("broker {id} expires no data, because no other node confirms its clock");
+            HealthReason {
+                remedy: Some("check NTP on all nodes".to_owned()),
+                ..HealthReason::new("clockUnconfirmed", message).blames([id])
+            }
+        })
+}
+
 /// One reason for each broker that reports a full disk, unless `known` names one of its directories as full.
 pub(crate) fn full_disks(snapshot: &ClusterSnapshot, known: &[HealthReason]) -> Vec<HealthReason> {
     const CODE: &str = "diskFull";
@@ -191,6 +208,17 @@ mod tests {
         let reasons = ClusterHealth::of(&snapshot, 0).reasons;
         let messages: Vec<_> = reasons.iter().map(|reason| &*reason.message).collect();
         assert_eq!(messages, ["broker 3 is fenced"]);
+    }
+
+    #[test]
+    fn cluster_health_names_a_broker_that_has_suspended_expiry() {
+        let mut snapshot = snapshot(&[], Vec::new());
+        let mut unconfirmed = condition(9, None, false);
+        unconfirmed.is_clock_unconfirmed = true;
+        snapshot.conditions.insert(2, unconfirmed);
+        let reasons = ClusterHealth::of(&snapshot, 0).reasons;
+        assert_eq!(reasons[0].code, "clockUnconfirmed");
+        assert!(reasons[0].is_about(2));
     }
 
     #[test]

@@ -18,6 +18,11 @@ const reasons: Record<
     meaning: 'The broker is running but cannot do its work, so other replicas lead its partitions.',
     remedy: 'Repair the cause that the details name. The broker is then reinstated automatically.',
   },
+  clockUnconfirmed: {
+    title: (_, nodes) => `The clock of broker ${nodes || '?'} is not confirmed`,
+    meaning: 'No other node agrees with this clock, so the broker neither expires nor compacts data.',
+    remedy: 'Check NTP on all nodes.',
+  },
   brokerUnreachable: {
     title: (_, nodes) =>
       nodes.includes(',') ? `Brokers ${nodes} are unreachable` : `Broker ${nodes || '?'} is unreachable`,

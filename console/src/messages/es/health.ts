@@ -15,6 +15,12 @@ const es: typeof en = {
       meaning: 'El broker está en marcha pero no funciona bien, y otras réplicas lideran sus particiones.',
       remedy: 'Corrige la causa que indican los detalles. El broker se reincorpora automáticamente.',
     },
+    clockUnconfirmed: {
+      title: (_, nodes) => `El reloj del broker ${nodes || '?'} no está confirmado`,
+      meaning:
+        'Ningún otro nodo coincide con este reloj, así que el broker no borra datos antiguos ni compacta.',
+      remedy: 'Comprueba NTP en todos los nodos.',
+    },
     brokerUnreachable: {
       title: (_, nodes) =>
         nodes.includes(',') ? `Los brokers ${nodes} no responden` : `El broker ${nodes || '?'} no responde`,

@@ -203,6 +203,7 @@ impl Search {
             ReadError::Storage(error) => {
                 let partition = self.partition.topic_partition();
                 warn!(%partition, %error, "the log cannot be searched");
+                self.partition.on_failed_read();
                 ErrorCode::KafkaStorageError
             }
         }

@@ -12,7 +12,7 @@ use crate::metadata_cache::MetadataCache;
 
 /// A wall clock this close to the cluster time is used as it is, because it has none of the heartbeats' jitter.
 const TOLERANCE_MS: u64 = 10_000;
-/// A wait for the first cluster time is logged when it has lasted this long.
+/// A wait for the first cluster time is reported when it has lasted this long.
 const WARNING_DELAY: Duration = Duration::from_mins(2);
 const UNKNOWN: i64 = i64::MIN;
 
@@ -54,7 +54,7 @@ impl ClusterClock {
             self.origin_ms.store(origin_ms, Ordering::Relaxed);
             let earliest_ms = cluster_time_ms.saturating_sub_unsigned(TOLERANCE_MS);
             self.earliest_ms.store(earliest_ms, Ordering::Relaxed);
-        } else if !self.is_trusted() && !self.is_awaited(WARNING_DELAY) {
+        } else if self.is_overdue() {
             self.warning.call_once(|| {
                 warn!("no other node confirms this broker's clock, so nothing expires by age; check NTP on all nodes");
             });
@@ -103,6 +103,11 @@ impl ClusterClock {
     pub(crate) fn is_awaited(&self, limit: Duration) -> bool {
         let is_recent = |since: &Duration| self.local.monotonic() < *since + limit;
         !self.is_trusted() && self.awaited_since.get().is_some_and(is_recent)
+    }
+
+    /// Whether the first cluster time should have come by now.
+    pub(crate) fn is_overdue(&self) -> bool {
+        !self.is_trusted() && !self.is_awaited(WARNING_DELAY)
     }
 
     fn uptime_ms(&self) -> i64 {

@@ -304,7 +304,13 @@ impl BrokerState {
         let created = match create() {
             Err(storage::Error::Corrupt { path, .. }) if self.may_rebuild(image, registration) => {
                 let set_aside = self.log_dirs.set_aside_corrupt(&topic_partition, &path);
-                set_aside.and_then(|()| create())
+                set_aside.and_then(|()| create()).inspect(|_| {
+                    let event = crate::local_events::corrupt_log_set_aside(
+                        self.node_id(),
+                        &topic_partition,
+                    );
+                    self.events.record(event);
+                })
             }
             created => created,
         };

@@ -88,7 +88,9 @@ async fn without_a_cluster_time_records_expire_only_below_level_12() {
         let (broker, _client) = broker_with_record().await;
         broker.clock.advance(MONTH);
         start_heartbeats(&broker, level).await;
+        assert!(!broker.state.cluster_clock.is_overdue());
         broker.clock.advance(wait);
+        assert_eq!(broker.state.cluster_clock.is_overdue(), level == 12);
         assert_eq!(housekeep(&broker).await, Some(start_offset));
     }
 }

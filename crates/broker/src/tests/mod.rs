@@ -202,9 +202,7 @@ impl TestBroker {
     }
 
     fn wants_fencing(&self) -> bool {
-        self.state
-            .disk_space
-            .wants_fencing(&self.state.image(), NodeId(1))
+        self.state.wants_fencing()
     }
 
     /// A topic with one replica per partition, led here.

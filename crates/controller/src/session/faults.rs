@@ -265,7 +265,7 @@ impl FaultDetector {
             .filter_map(move |(id, history)| (id != broker).then_some(history))
     }
 
-    /// The present time on each node, in ascending order. Never empty.
+    /// The present time on each node. The last one is the controller's.
     fn clocks(&self, own_ms: TimestampMs, now: Duration) -> Vec<TimestampMs> {
         // Older reports count too: with long heartbeat intervals, brokers would otherwise never get a cluster time.
         let others = self.brokers.iter().filter(|(id, history)| {

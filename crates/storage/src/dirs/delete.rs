@@ -18,6 +18,7 @@ use super::dir::LogDirectory;
 use super::set_aside::{deleted_name, stray_name, unique_stray_name};
 use super::{LogDirs, OpenLog};
 use crate::Error;
+use crate::files::partition_metadata;
 
 /// So many folders are renamed for one sync of their directory: about 20 ms, for which the next deletion waits.
 const RENAMES_PER_SYNC: usize = 500;
@@ -168,8 +169,18 @@ impl LogDirs {
             tracing::warn!(
                 partition = %name,
                 path = %path.display(),
-                "set a corrupt log aside; remove it when the replica is back in the ISR"
+                "set a corrupt log aside; remove it when the replica is back in the ISR and lacks no records"
             );
+            if corrupt.ends_with(partition_metadata::NAME) {
+                // One unreadable topic id would keep a restore from reopening any stray.
+                let file = path.join(partition_metadata::NAME);
+                let renamed = self
+                    .deps
+                    .disk
+                    .rename(&file, &file.with_extension("corrupt"));
+                let synced = renamed.and_then(|()| self.deps.disk.sync_dir(&path));
+                synced.map_err(|error| Error::io(&file, error))?;
+            }
         }
         Ok(())
     }

@@ -38,6 +38,7 @@ fn condition(asking: &Asking) -> Option<Value> {
     let full: Vec<_> = full.map(|path| path.display().to_string()).collect();
     Some(json!({
         "wallMs": state.clock.wall_ms(),
+        "isClockUnconfirmed": state.cluster_clock.is_overdue(),
         "isDiskFull": state.disk_space.is_full(),
         "fullLogDirs": full,
         "metadataOffset": image.offset(),

@@ -123,6 +123,21 @@ fn stray_logs_are_set_aside_by_topic_id() {
 }
 
 #[test]
+fn a_log_that_was_set_aside_for_its_corrupt_topic_id_does_not_fail_a_restore() {
+    let bench = Bench::new();
+    let dirs = bench.open_and_load();
+    append(&create(&dirs, 0), 3);
+    close(&dirs, 1);
+    drop(dirs);
+    let path = PathBuf::from("/d/a/t-0/partition.metadata");
+    bench.disk.overwrite(&path, b"garbage");
+    let dirs = bench.open();
+    dirs.set_aside_corrupt(&tp(0), &path).unwrap();
+    assert!(bench.names("/d/a").contains(&"t-0-stray".to_owned()));
+    dirs.bring_back_strays(&|_, index| Some(tp(index))).unwrap();
+}
+
+#[test]
 fn logs_that_were_set_aside_come_back_if_they_are_wanted_and_their_name_is_free() {
     let bench = Bench::new();
     let dirs = bench.open_and_load();
