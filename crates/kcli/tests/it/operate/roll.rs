@@ -153,14 +153,16 @@ fn out_of_sync(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 1 -r 3").ok();
     cluster.kcli("perf produce t -n 10 --size 10").ok();
-    // Its process starts, and cannot open this log.
+    // Its process starts, and cannot open this log. A corrupt one would be rebuilt.
     let log = cluster.path("dev/node-2/data/t-0/partition.metadata");
     let text = fs::read_to_string(&log).expect("there");
-    fs::write(&log, "version: 9\n").expect("written");
+    fs::remove_file(&log).expect("removed");
+    fs::create_dir(&log).expect("created");
     let line = "cluster roll --yes --only 2 --wait 5s";
     let stopped = cluster.kcli(line).exits(10);
     let why = "after 5 s: topic t: partition 0 is under-replicated (out of sync: broker 2)";
     assert!(stopped.stderr.contains(why), "{}", stopped.stderr);
+    fs::remove_dir(&log).expect("removed");
     fs::write(&log, text).expect("written");
     cluster.kcli("dev restart 2").ok();
     // It was restarted since, so there is nothing left to do but to see that it is well.
