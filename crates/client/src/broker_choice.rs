@@ -31,7 +31,7 @@ const DOUBT_FOR: Duration = Duration::from_secs(5);
 pub(crate) enum BrokerSuspicion {
     #[default]
     None,
-    /// It has not answered a request for records.
+    /// It has not answered a request for records, or has denied being the leader.
     OwesAnswer,
     /// It did not accept a connection or did not answer a request that needs no waiting.
     Silent,

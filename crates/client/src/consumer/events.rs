@@ -11,6 +11,7 @@ use types::{ErrorCode, Offset, TopicPartition};
 use super::position::{FetchPosition, PartitionFetchState};
 use super::wire::{self, PartitionFetchResult};
 use super::{Consumer, DAMAGED_WITHIN, SILENT_AFTER};
+use crate::broker_choice::BrokerSuspicion;
 use crate::{Admin, Error, OffsetSpec, Reset, Result};
 
 /// The result of a future that the consumer has started.
@@ -62,6 +63,7 @@ impl Consumer {
                     }
                     Err(error) if error.is_retriable() => {
                         tracing::debug!(node_id, %error, "fetch failed");
+                        self.suspect_broker(node_id);
                         let since = self.trouble.take().map_or(now, |(since, _)| since);
                         self.trouble = Some((since, error));
                         self.backing_off.insert(node_id, retry_at);
@@ -187,6 +189,9 @@ impl Consumer {
                     }
                 }
                 position.preferred_replica = None;
+                if error.code() == Some(ErrorCode::NotLeaderOrFollower) {
+                    self.suspect_broker(node_id);
+                }
                 self.client.forget_topic(&partition.topic);
                 self.wants_refresh = true;
                 let retry_at = now + self.client.config().retry_backoff;
@@ -201,6 +206,14 @@ impl Consumer {
         position.damaged_since = None;
         position.learn_topic(answer.topic_id);
         self.reading.add(partition, answer)
+    }
+
+    /// Prefers other brokers for metadata, because one that is cut off keeps naming itself as the leader.
+    fn suspect_broker(&self, node_id: i32) {
+        if let Some(broker) = self.client.cluster().brokers.get(&node_id) {
+            self.client
+                .doubt(&broker.address, BrokerSuspicion::OwesAnswer);
+        }
     }
 
     /// The topic was deleted and created again. The old offset means nothing in the new topic, and all its records

@@ -5,12 +5,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use client::producer::Record;
-use client::{Address, Client, Config, Error, Producer, ProducerConfig};
+use client::{Address, Client, Config, Consumer, ConsumerConfig, Error, Producer, ProducerConfig};
 use protocol::messages::api_versions::ApiVersionsResponse;
 use protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,
     DeleteRecordsTopicResult,
 };
+use protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, PartitionData};
 use protocol::messages::init_producer_id::InitProducerIdResponse;
 use protocol::messages::produce::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest, ProduceResponse,
@@ -345,6 +346,50 @@ async fn records_follow_a_hint_before_metadata_knows_of_it() {
 async fn a_silent_leader_is_left_when_another_leads() {
     let took = time_until_written_past_a_deposed_leader(true).await;
     assert!(took < Duration::from_secs(4), "{took:?}");
+}
+
+#[tokio::test]
+async fn a_consumer_asks_another_broker_for_metadata_when_its_leader_rejects_fetches() {
+    let not_leader = FetchResponse {
+        responses: vec![FetchableTopicResponse {
+            topic: Str::from_static("t"),
+            topic_id: fake::TOPIC_ID,
+            partitions: vec![PartitionData {
+                error_code: ErrorCode::NotLeaderOrFollower.to_wire(),
+                ..PartitionData::default()
+            }],
+        }],
+        ..FetchResponse::default()
+    };
+    // Without a response, the connection is closed.
+    for response in [Some(not_leader), None] {
+        let ((cut_off, address_1), (successor, address_2)) = (listener().await, listener().await);
+        let brokers = [(1, address_1), (2, address_2)];
+        let (fetched, mut fetches) = tokio::sync::mpsc::channel(1);
+        for (leader, listener) in [(1, cut_off), (2, successor)] {
+            let (fetched, response) = (fetched.clone(), response.clone());
+            serve(
+                listener,
+                Arc::new(move |header, _body| match header.api_key {
+                    ApiKey::ApiVersions => reply(header, &all_versions()),
+                    ApiKey::Metadata => reply(header, &metadata(&brokers, leader, leader)),
+                    ApiKey::Fetch if leader == 1 => reply(header, response.as_ref()?),
+                    ApiKey::Fetch => fetched
+                        .try_send(())
+                        .ok()
+                        .map(|()| protocol::Segments::default()),
+                    _ => None,
+                }),
+            );
+        }
+        let client = Client::connect(config(address_1)).await.expect("connects");
+        let mut consumer = Consumer::new(client, ConsumerConfig::default());
+        consumer.assign(TopicPartition::new("t", 0), 0);
+        tokio::select! {
+            polled = consumer.poll(Duration::from_secs(10)) => panic!("no fetch from the new leader: {polled:?}"),
+            fetch = fetches.recv() => assert_eq!(fetch, Some(())),
+        }
+    }
 }
 
 #[tokio::test]
