@@ -21,7 +21,7 @@ use tokio::sync::Notify;
 use tracing::{info, warn};
 use types::NodeId;
 
-use super::{Partition, State};
+use super::Partition;
 use crate::local_events;
 
 /// The bounds of the free space at which a full disk is usable again. It is more than the reserve on any disk.
@@ -128,14 +128,8 @@ impl Partition {
     /// Tells the leader that this follower cannot write. The leader then removes it from the ISR.
     pub(crate) fn reject_leader_session(&self) {
         let mut state = self.state.lock();
-        let is_cutting = state.is_cutting;
-        let State { replica, syncs, .. } = &mut *state;
-        if !is_cutting
-            && let Some(follower) = replica.following_mut()
-            && let Some(session) = follower.session()
-        {
-            syncs.refuse(session);
-            follower.on_close(session);
+        if !state.is_cutting {
+            state.refuse_session();
         }
     }
 }

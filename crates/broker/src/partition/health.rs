@@ -31,7 +31,7 @@ use super::{FollowPartitionError, Partition, State};
 
 impl State {
     /// Ends a follower's session with a storage error, upon which the leader removes it from the ISR.
-    fn refuse_session(&mut self) {
+    pub(super) fn refuse_session(&mut self) {
         if let Some(follower) = self.replica.following_mut()
             && let Some(session) = follower.session()
         {
