@@ -108,7 +108,7 @@ impl EventWorker {
         }
     }
 
-    /// The time by which events expire. It stands still while expiry is suspended.
+    /// The time by which events expire. It does not advance while expiry is suspended.
     fn pruning_time(&self) -> TimestampMs {
         let is_suspended = self.shared.is_expiry_suspended.load(Ordering::Relaxed);
         match &self.store {
