@@ -3,7 +3,7 @@
 //! A follower removes records of its own if the leader says that it has these offsets. So the leader checks its files
 //! first, because they may have been removed or damaged since the log was opened. An unexplained gap between two segments counts
 //! as a possible loss too: older versions kept no list of segments, so they could not notice a missing one.
-//! The compacted part of a log is exempt, because Kafka's compaction leaves such gaps.
+//! Kafka's compaction leaves such gaps too, but nothing distinguishes them from a loss. Raudal's own compaction leaves none.
 
 use std::io::ErrorKind;
 use std::ops::Range;
@@ -92,18 +92,12 @@ pub fn verify_batches(log: &Mutex<Log>, may_continue: &dyn Fn(usize) -> bool) ->
 
 /// Whether every segment has its file, without an unexplained gap before it. Reads only the end of each file.
 fn has_all_files(log: &Mutex<Log>) -> bool {
-    let (segments, missing, mut end, compacted_end) = {
+    let (segments, missing, mut end) = {
         let log = log.lock();
         if log.is_offline() || log.is_in_memory {
             return false;
         }
-        let compacted_end = log.clean_offset().unwrap_or(0);
-        (
-            Arc::clone(&log.segments),
-            log.lost(),
-            log.log_start_offset,
-            compacted_end,
-        )
+        (Arc::clone(&log.segments), log.lost(), log.log_start_offset)
     };
     let states: Vec<_> = segments.iter().map(|segment| file_state(segment)).collect();
     if states.contains(&State::Gone) {
@@ -117,9 +111,7 @@ fn has_all_files(log: &Mutex<Log>) -> bool {
     }
     for segment in segments.iter() {
         let base = segment.base_offset();
-        if end.max(compacted_end) < base
-            && !missing.iter().any(|it| it.start <= end && base <= it.end)
-        {
+        if end < base && !missing.iter().any(|it| it.start <= end && base <= it.end) {
             return false;
         }
         let end_of_segment = end_of_records(segment);

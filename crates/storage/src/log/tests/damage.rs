@@ -128,8 +128,8 @@ fn gaps_within_and_between_segments_are_not_damage() {
     log.lock().flush().unwrap();
     log.lock().restore_clean_offset(7);
     assert!(
-        verify_segment_files(&log, &|| true),
-        "compaction explains it"
+        !verify_segment_files(&log, &|| true),
+        "a compacted segment may have been lost too"
     );
 }
 
