@@ -6,6 +6,7 @@ pub(super) mod consumer_group_describe;
 pub(super) mod consumer_group_heartbeat;
 pub(super) mod delete_groups;
 pub(super) mod describe_groups;
+mod librdkafka_retries;
 pub(super) mod list_groups;
 pub(super) mod membership;
 pub(super) mod offset_commit;

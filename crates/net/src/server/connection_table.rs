@@ -133,6 +133,16 @@ impl ConnectionEntry {
         activity.software_version.set(version);
     }
 
+    /// Whether the client has named librdkafka as its software. Confluent's wrappers have it in their version.
+    #[must_use]
+    pub fn is_librdkafka(&self) -> bool {
+        let activity = self.activity.lock();
+        [&activity.software_name, &activity.software_version]
+            .iter()
+            .filter_map(|name| name.text())
+            .any(|name| name.contains("rdkafka"))
+    }
+
     /// Counts a request, and records the principal that the connection has after it.
     pub(super) fn count_request(&self, bytes: usize, principal: Option<&Arc<Principal>>) {
         let mut activity = self.activity.lock();
@@ -251,6 +261,19 @@ mod tests {
 
     fn register(table: &Arc<ConnectionTable>, id: u64) -> Arc<ConnectionEntry> {
         table.register(id, SocketAddr::from(([127, 0, 0, 1], 1)))
+    }
+
+    #[test]
+    fn librdkafka_is_recognized_by_its_name_or_in_the_version_of_a_wrapper() {
+        let entry = register(&Arc::default(), 1);
+        for (name, version, expected) in [
+            ("librdkafka", "2.16.1", true),
+            ("confluent-kafka-python", "2.16.0-rdkafka-2.16.0", true),
+            ("apache-kafka-java", "4.4.0", false),
+        ] {
+            entry.set_software(name, version);
+            assert_eq!(entry.is_librdkafka(), expected, "{name}");
+        }
     }
 
     fn list(table: &Arc<ConnectionTable>) -> ConnectionListing {

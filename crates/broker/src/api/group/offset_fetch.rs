@@ -17,6 +17,7 @@ use protocol::messages::offset_fetch::{
 use security::acl::{Authorizer, Operation, ResourceKind};
 use types::{ErrorCode, TopicId};
 
+use super::librdkafka_retries::LibrdkafkaRetries;
 use super::{respond, respond_all, text};
 use crate::access::ClientIdentity;
 use crate::api::RequestContext;
@@ -42,7 +43,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> S
             false => Vec::new(),
         };
         missing.extend(take_denied(ctx, &mut group));
-        unknown.push(missing);
+        unknown.push((missing, LibrdkafkaRetries::of(ctx, &group)));
         asked.push(GroupRequest::OffsetFetch {
             group,
             require_stable,
@@ -56,7 +57,10 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> S
             GroupResponse::OffsetFetch(group) => Some(visible(group, authorizer)),
             _ => None,
         });
-        let mut groups: Vec<_> = answers.zip(unknown).map(merged).collect();
+        let mut groups: Vec<_> = answers
+            .zip(unknown)
+            .map(|(group, (unknown, retries))| merged(group, unknown, retries))
+            .collect();
         if version >= FIRST_VERSION_BY_ID {
             groups.iter_mut().for_each(|group| name_ids(&image, group));
         }
@@ -114,7 +118,10 @@ fn visible(
     group
 }
 
-fn refused(topic: &OffsetFetchRequestTopics, code: ErrorCode) -> OffsetFetchResponseTopics {
+pub(super) fn refused(
+    topic: &OffsetFetchRequestTopics,
+    code: ErrorCode,
+) -> OffsetFetchResponseTopics {
     let partitions = topic.partition_indexes.iter();
     OffsetFetchResponseTopics {
         name: topic.name.clone(),
@@ -132,8 +139,13 @@ fn refused(topic: &OffsetFetchRequestTopics, code: ErrorCode) -> OffsetFetchResp
 }
 
 fn merged(
-    (mut group, unknown): (OffsetFetchResponseGroup, Vec<OffsetFetchResponseTopics>),
+    mut group: OffsetFetchResponseGroup,
+    unknown: Vec<OffsetFetchResponseTopics>,
+    retries: Option<LibrdkafkaRetries>,
 ) -> OffsetFetchResponseGroup {
+    if let Some(retries) = retries {
+        retries.apply(&mut group);
+    }
     if group.error_code == ErrorCode::None.to_wire() {
         group.topics.extend(unknown);
     }
@@ -172,6 +184,7 @@ fn single(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply
     };
     let named = group.topics.clone().unwrap_or_default();
     let denied = take_denied(ctx, &mut group);
+    let retries = LibrdkafkaRetries::of(ctx, &group);
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     let request = GroupRequest::OffsetFetch {
         group,
@@ -185,7 +198,11 @@ fn single(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply
             return Some(refused_everywhere(named, group.error_code));
         }
         let image = state.image();
-        let group = merged((visible(group, identity.guard(&state, &image)), denied));
+        let group = merged(
+            visible(group, identity.guard(&state, &image)),
+            denied,
+            retries,
+        );
         Some(OffsetFetchResponse {
             error_code: group.error_code,
             topics: group.topics.into_iter().map(older).collect(),
