@@ -197,9 +197,10 @@ impl Search {
 
     fn code_of(&self, error: &ReadError) -> ErrorCode {
         match error {
-            ReadError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
-            // The client asks again.
-            ReadError::Changed | ReadError::WouldBlock => ErrorCode::NotLeaderOrFollower,
+            // Retention or compaction has overtaken the search. The client retries.
+            ReadError::OffsetOutOfRange { .. } | ReadError::Changed | ReadError::WouldBlock => {
+                ErrorCode::NotLeaderOrFollower
+            }
             ReadError::Storage(error) => {
                 let partition = self.partition.topic_partition();
                 warn!(%partition, %error, "the log cannot be searched");

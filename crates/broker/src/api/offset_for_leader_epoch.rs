@@ -103,7 +103,12 @@ fn epoch_end(
     let partition = lookup::find(ctx.state, image, topic, asked.partition)?;
     let current = LeaderEpoch(asked.current_leader_epoch);
     let end = partition.epoch_end(current, LeaderEpoch(asked.leader_epoch));
-    Ok((partition, end.map_err(lookup::code_of)?))
+    let (end, state) = (end.map_err(lookup::code_of)?, ctx.state);
+    // The epoch may be that of a successor, and consumers reset their position if it is unknown.
+    if end.end_offset == NO_OFFSET && !state.lease.is_valid(&*state.clock, &state.metadata_cache) {
+        return Err(ErrorCode::NotLeaderOrFollower);
+    }
+    Ok((partition, end))
 }
 
 fn answer(asked: &OffsetForLeaderPartition, end: Result<EpochEnd, ErrorCode>) -> EpochEndOffset {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use events::EventCode;
 use metadata::{MetadataImage, PartitionRegistration};
-use tracing::error;
-use types::Offset;
+use tracing::{error, warn};
+use types::{ErrorCode, Offset};
 
 use crate::local_events;
 use crate::partition::Partition;
@@ -38,8 +38,25 @@ impl BrokerState {
         self.failed_partitions.add(partition.key());
     }
 
+    /// Reports a consumer's failed read, and returns its error code. Java's consumers throw `CORRUPT_MESSAGE`, so it is
+    /// used only if no other replica can take over.
+    pub(crate) fn on_failed_fetch(
+        &self,
+        partition: &Partition,
+        error: &storage::Error,
+    ) -> ErrorCode {
+        warn!(partition = %partition.topic_partition(), %error, "records cannot be read");
+        partition.traffic().on_failed_fetch();
+        self.report_damage(partition);
+        if matches!(error, storage::Error::Corrupt { .. }) && !self.has_substitute(partition) {
+            ErrorCode::CorruptMessage
+        } else {
+            ErrorCode::KafkaStorageError
+        }
+    }
+
     /// Whether another replica is in sync, and could lead instead of this one.
-    pub(crate) fn has_substitute(&self, partition: &Partition) -> bool {
+    fn has_substitute(&self, partition: &Partition) -> bool {
         let (image, (topic_id, index)) = (self.image(), partition.key());
         let known = image.partition(topic_id, index);
         known.is_some_and(|known| self.other_in_sync_count(&image, known) > 0)

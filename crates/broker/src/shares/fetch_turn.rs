@@ -224,7 +224,7 @@ impl FetchTurn {
         }
         let chunk = match at_hand {
             Some(chunk) => chunk,
-            None => match read.try_cached() {
+            None => match read.try_cached(&self.state) {
                 Ok(Some(chunk)) => Arc::new(chunk),
                 Ok(None) => return TurnOutcome::NeedsWorker(Box::new(read)),
                 Err(code) => return TurnOutcome::Failed(code),

@@ -8,7 +8,6 @@ use bytes::Bytes;
 use delivery::{AbortedRange, AcquiredRange, LogBatch, LogBatchKind, ShareFetchPlan};
 use protocol::records::{BatchHeader, split_batches};
 use storage::{AbortedTransaction, ReadError, ReadResult};
-use tracing::warn;
 use types::{ErrorCode, Offset};
 
 use crate::partition::{DECOMPRESSED_BYTES_MAX, Partition, PartitionReadView};
@@ -75,7 +74,7 @@ impl ChunkRead {
     }
 
     /// Reads from the page cache. `None` if the read needs a worker, for the disk or for keys.
-    pub(super) fn try_cached(&self) -> Result<Option<LogChunk>, ErrorCode> {
+    pub(super) fn try_cached(&self, state: &BrokerState) -> Result<Option<LogChunk>, ErrorCode> {
         if self
             .plan
             .keys_from
@@ -86,12 +85,12 @@ impl ChunkRead {
         match self.read(false) {
             Ok(chunk) => Ok(Some(chunk).filter(|chunk| chunk.has_keys_for(self.plan))),
             Err(ReadError::WouldBlock) => Ok(None),
-            Err(error) => self.on_error(&error),
+            Err(error) => self.on_error(state, &error),
         }
     }
 
     /// Reads on a thread that may block. `None` if the log has changed, and the read has to be planned again.
-    pub(crate) fn run_blocking(&self) -> Result<Option<LogChunk>, ErrorCode> {
+    pub(crate) fn run_blocking(&self, state: &BrokerState) -> Result<Option<LogChunk>, ErrorCode> {
         match self.read(true) {
             Ok(mut chunk) => {
                 if let Some(from) = self.plan.keys_from {
@@ -99,21 +98,19 @@ impl ChunkRead {
                 }
                 Ok(Some(chunk))
             }
-            Err(error) => self.on_error(&error),
+            Err(error) => self.on_error(state, &error),
         }
     }
 
-    fn on_error(&self, error: &ReadError) -> Result<Option<LogChunk>, ErrorCode> {
+    fn on_error(
+        &self,
+        state: &BrokerState,
+        error: &ReadError,
+    ) -> Result<Option<LogChunk>, ErrorCode> {
         let ReadError::Storage(error) = error else {
             return Ok(None);
         };
-        warn!(partition = %self.partition.topic_partition(), %error, "records cannot be read");
-        self.partition.traffic().on_failed_fetch();
-        self.partition.on_failed_read();
-        Err(match error {
-            storage::Error::Corrupt { .. } => ErrorCode::CorruptMessage,
-            _ => ErrorCode::KafkaStorageError,
-        })
+        Err(state.on_failed_fetch(&self.partition, error))
     }
 
     fn estimated_bytes(&self) -> usize {

@@ -113,6 +113,11 @@ async fn an_epoch_from_the_future_has_no_end() {
     };
     assert_eq!(ask(0).await, (0, 0, 1));
     assert_eq!(ask(1).await, (0, -1, -1));
+
+    // Without a lease, the broker may have a successor that has begun that epoch.
+    broker.state.lease.end();
+    assert_eq!(ask(0).await, (0, 0, 1));
+    assert_code(ask(1).await.0, ErrorCode::NotLeaderOrFollower);
 }
 
 #[tokio::test]

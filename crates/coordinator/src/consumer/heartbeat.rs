@@ -306,6 +306,10 @@ fn look_up_member(
     };
     if is_joining {
         if member.current.epoch != LEFT_FOR_NOW && !member.member_metadata.is_classic() {
+            if *owner == id {
+                // The response to its first join was an error, although the join was committed.
+                return Ok(MemberLookup::Member(id));
+            }
             return Err(ConsumerGroupError::instance_in_use(
                 ErrorCode::UnreleasedInstanceId,
                 instance,

@@ -9,7 +9,6 @@ use protocol::messages::fetch::{
 use protocol::{ApiKey, RecordSet, Str};
 use security::acl::{Operation, ResourceKind};
 use storage::{LogReader, ReadError};
-use tracing::warn;
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset};
 
 use super::nearest;
@@ -486,16 +485,7 @@ impl Look<'_> {
             Err(ReadError::OffsetOutOfRange { .. }) => Err(self.out_of_range().into()),
             Err(ReadError::Changed) => Err(Refusal::Changed),
             Err(ReadError::Storage(error)) => {
-                warn!(partition = %partition.topic_partition(), %error, "records cannot be read");
-                partition.traffic().on_failed_fetch();
-                self.state.report_damage(partition);
-                Err(match error {
-                    // Clients tell their user of it, instead of waiting for another leader for ever.
-                    storage::Error::Corrupt { .. } if !self.state.has_substitute(partition) => {
-                        ErrorCode::CorruptMessage.into()
-                    }
-                    _ => ErrorCode::KafkaStorageError.into(),
-                })
+                Err(self.state.on_failed_fetch(partition, &error).into())
             }
         }
     }

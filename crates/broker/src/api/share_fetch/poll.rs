@@ -189,10 +189,11 @@ impl DelayedShareFetch {
     }
 
     async fn read_on_worker(&mut self, index: usize, read: Box<ChunkRead>) {
+        let state = Arc::clone(&self.state);
         let reading = self
             .state
             .client_workers
-            .run_if_wanted(move |_| read.run_blocking());
+            .run_if_wanted(move |_| read.run_blocking(&state));
         let result = async { reading.ok()?.await.ok() }.await;
         let partition = &mut self.partitions[index];
         match (result, &mut partition.turn) {

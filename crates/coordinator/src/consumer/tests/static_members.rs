@@ -65,6 +65,14 @@ fn a_static_member_may_come_back_under_its_old_id() {
 }
 
 #[test]
+fn a_static_member_may_repeat_a_join_whose_response_was_lost() {
+    let mut room = Room::with(&[("t", 2)]);
+    room.tell(&of("i", join("a", &["t"])));
+    room.fail_over();
+    assert_eq!(room.tell(&of("i", join("a", &["t"]))), "epoch 2 t:0,1");
+}
+
+#[test]
 fn a_full_group_lets_its_static_members_back_in() {
     let mut room = Room::with(&[("t", 2)]);
     room.settings.consumer_max_size = 1;
