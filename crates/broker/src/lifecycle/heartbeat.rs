@@ -121,15 +121,25 @@ impl BrokerLifecycleState {
         }
     }
 
-    fn state(&self, state: &BrokerState, monitor: &mut HealthMonitor) -> HeartbeatState {
-        let health = Some(monitor.report(state));
+    /// `previous` is the state of the last heartbeat. The cordoned directories are looked up only in new metadata.
+    fn state(
+        &self,
+        state: &BrokerState,
+        monitor: &mut HealthMonitor,
+        previous: Option<HeartbeatState>,
+    ) -> HeartbeatState {
+        let (health, image) = (Some(monitor.report(state)), state.image());
+        let cordoned_log_dirs = match previous {
+            Some(same) if same.metadata_offset == image.offset() => same.cordoned_log_dirs,
+            _ => cordoned_ids(state, &image),
+        };
         let mut words = self.words.lock();
         HeartbeatState {
-            metadata_offset: state.image().offset(),
+            metadata_offset: image.offset(),
             want_fence: state.wants_fencing(),
             want_shutdown: words.want_shutdown,
             offline_log_dirs: words.offline_log_dirs.clone(),
-            cordoned_log_dirs: cordoned_ids(state, &state.image()),
+            cordoned_log_dirs,
             image_hash: words.image_hash.take(),
             health,
         }
@@ -153,6 +163,7 @@ pub(crate) async fn run(
     let mut hashed_offset = -1;
     let (mut monitor, mut isolation) = (HealthMonitor::default(), IsolationCheck::default());
     let mut metadata_cache = state.metadata_cache.offsets();
+    let mut previous = None;
     loop {
         if hash_due <= Instant::now() && hashed_offset != state.image().offset() {
             (hash_due, hashed_offset) = (Instant::now() + HASH_INTERVAL, state.image().offset());
@@ -160,7 +171,7 @@ pub(crate) async fn run(
         }
         metadata_cache.mark_unchanged();
         isolation.run(&state);
-        let status = lifecycle_state.state(&state, &mut monitor);
+        let status = lifecycle_state.state(&state, &mut monitor, previous.take());
         let began = Instant::now();
         if status.want_fence {
             // The answer to it may be that others lead already.
@@ -185,6 +196,7 @@ pub(crate) async fn run(
                 sleep(IMPATIENT_INTERVAL).await;
             }
         }
+        previous = Some(status);
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
             () = lifecycle_state.news.notified() => {}

@@ -150,7 +150,7 @@ impl FaultDetector {
         own_ms: TimestampMs,
         now: Duration,
     ) -> Option<TimestampMs> {
-        let mut clocks = self.clocks(own_ms, now);
+        let mut clocks: Vec<_> = self.clocks(own_ms, now).collect();
         let is_alone = || {
             let has_waited = now >= self.began_at + SECOND_CLOCK_WAIT;
             let mut others = image.brokers().filter(|other| other.id != self.controller);
@@ -226,10 +226,11 @@ impl FaultDetector {
         let is_too_slow = report.disk_latency >= Some(HANGING_DISK_LATENCY)
             || history.slow_disk_time >= SLOW_DISK_TIME_MAX;
         let stall = self.stall_caused_by(image, broker, now);
-        let clocks = self.clocks(own_ms, now);
-        let disagreeing = clocks
-            .iter()
-            .filter(|clock| clock.abs_diff(report.wall_ms) > CLOCK_SKEW_MAX_MS);
+        let (mut clock_count, mut disagreeing_count) = (0, 0);
+        for clock in self.clocks(own_ms, now) {
+            clock_count += 1;
+            disagreeing_count += u32::from(clock.abs_diff(report.wall_ms) > CLOCK_SKEW_MAX_MS);
+        }
         let fault = if is_slow && is_too_slow {
             Some(DemotionCause::SlowDisk)
         } else if stall >= Some(LINK_STALL_MAX) && self.can_compare_links(image, now) {
@@ -240,7 +241,7 @@ impl FaultDetector {
                 .all(|other| !other.report.is_disk_full)
         {
             Some(DemotionCause::FullDisk)
-        } else if disagreeing.count() > clocks.len() / 2 {
+        } else if disagreeing_count > clock_count / 2 {
             Some(DemotionCause::WrongClock)
         } else {
             None
@@ -266,19 +267,19 @@ impl FaultDetector {
     }
 
     /// The present time on each node. The last one is the controller's.
-    fn clocks(&self, own_ms: TimestampMs, now: Duration) -> Vec<TimestampMs> {
+    fn clocks(&self, own_ms: TimestampMs, now: Duration) -> impl Iterator<Item = TimestampMs> {
         // Older reports count too: with long heartbeat intervals, brokers would otherwise never get a cluster time.
-        let others = self.brokers.iter().filter(|(id, history)| {
+        let others = self.brokers.iter().filter(move |(id, history)| {
             **id != self.controller && now < history.reported_at + SECOND_CLOCK_WAIT
         });
-        let others = others.map(|(_, history)| {
+        let others = others.map(move |(_, history)| {
             let age_ms = now.saturating_sub(history.reported_at).as_millis();
             history
                 .report
                 .wall_ms
                 .saturating_add(age_ms.try_into().unwrap_or(0))
         });
-        others.chain([own_ms]).collect()
+        others.chain([own_ms])
     }
 
     fn has_slow_disk(&self, broker: NodeId, report: &BrokerHealthReport, now: Duration) -> bool {
@@ -310,6 +311,10 @@ impl FaultDetector {
         broker: NodeId,
         now: Duration,
     ) -> Option<Duration> {
+        // Nearly every heartbeat ends here.
+        self.brokers
+            .values()
+            .find(|history| !history.report.peer_stalls.is_empty())?;
         let reported = self.recent(now).flat_map(|(from, history)| {
             let stalls = history.report.peer_stalls.iter();
             stalls.map(move |(to, stall)| ([from, *to], *stall))
