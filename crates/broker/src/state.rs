@@ -125,6 +125,8 @@ pub(crate) struct BrokerState {
     pub(crate) sync_queues: SyncQueues,
     /// One for each log directory, in their order.
     pub(crate) disk_latencies: Vec<DiskLatencyGauge>,
+    /// The brokers that have recently kept this one waiting, for health checks.
+    pub(crate) stalling_peers: Mutex<Vec<NodeId>>,
     pub(crate) redirection: ClientRedirection,
     pub(crate) response_budget: Arc<ResponseBudget>,
     pub(crate) replication: ReplicationState,
@@ -215,6 +217,7 @@ impl BrokerState {
             share_state,
             remote,
             shares: SharePartitionManager::new(&options.config),
+            stalling_peers: Mutex::default(),
             disk_latencies: (0..options.log_dirs.directory_count())
                 .map(|_| DiskLatencyGauge::default())
                 .collect(),

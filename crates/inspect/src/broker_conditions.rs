@@ -1,4 +1,4 @@
-//! What Raudal's brokers report beyond Kafka's protocol: the demoted broker, a full disk, and their clocks.
+//! What Raudal's brokers report beyond Kafka's protocol: the demoted broker, stalling links, their disks and their clocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,12 +9,16 @@ use futures_util::future::join_all;
 use serde::Deserialize;
 use tokio::time::timeout;
 
-use crate::ClusterSnapshot;
 use crate::reasons::HealthReason;
+use crate::{ClusterSnapshot, brokers};
 
 /// A fenced broker is usually down, so its timeout is divided by this number.
 const FENCED_TIMEOUT_DIVISOR: u32 = 5;
+/// A disk with this latency is reported, whatever the other disks do.
+const SLOW_DISK_SECONDS: f64 = 1.0;
 
+const STALL_REMEDY: &str =
+    "check these machines for packet loss, firewall rules, a wrong MTU and overload";
 const DEMOTED_REMEDY: &str = "repair that broker's machine or network; the controller reinstates \
     the broker when it has recovered (see docs/sick-brokers.md)";
 const FULL_REMEDY: &str = "delete topics, lower their retention, or enlarge the disk; `kcli broker \
@@ -31,6 +35,11 @@ pub struct BrokerCondition {
     is_disk_full: bool,
     #[serde(default)]
     full_log_dirs: Vec<String>,
+    #[serde(default)]
+    disk_latency_seconds: f64,
+    /// The brokers that have recently kept this one waiting.
+    #[serde(default)]
+    stalling_peers: Vec<i32>,
     /// The offset of the metadata that `demoted` and `fenced` were read from.
     metadata_offset: i64,
     demoted: Option<DemotedBroker>,
@@ -120,6 +129,55 @@ pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> Option<HealthReason> {
     Some(HealthReason {
         remedy: Some(DEMOTED_REMEDY.to_owned()),
         ..HealthReason::new("brokerDemoted", message).blames([*broker])
+    })
+}
+
+/// Warnings about the links and disks of brokers that are neither demoted nor fenced. The fault may be too mild or too
+/// recent for a demotion, or demotion may be switched off.
+pub(crate) fn symptoms(snapshot: &ClusterSnapshot) -> Vec<HealthReason> {
+    let mut known_sick = fenced(snapshot);
+    let demoted = newest(snapshot).and_then(|condition| condition.demoted.as_ref());
+    known_sick.extend(demoted.map(|demoted| demoted.broker));
+    let (mut warnings, mut links) = (Vec::new(), BTreeSet::new());
+    for (&id, condition) in &snapshot.conditions {
+        if known_sick.contains(&id) {
+            continue;
+        }
+        let peers = condition.stalling_peers.iter();
+        let peers = peers.filter(|peer| !known_sick.contains(peer));
+        links.extend(peers.map(|&peer| BTreeSet::from([id, peer])));
+        let seconds = condition.disk_latency_seconds;
+        if seconds >= SLOW_DISK_SECONDS {
+            let message = format!("a synced write on broker {id} takes {seconds:.1} s");
+            warnings.push(HealthReason {
+                remedy: Some("check the disk's limits and the kernel log".to_owned()),
+                ..HealthReason::new("diskSlow", message).blames([id])
+            });
+        }
+    }
+    warnings.extend(stalling_links(&links));
+    warnings
+}
+
+/// Blames the broker that is an end of all links, if there is exactly one, and otherwise all ends.
+fn stalling_links(links: &BTreeSet<BTreeSet<i32>>) -> Option<HealthReason> {
+    let mut ends: BTreeSet<i32> = links.iter().flatten().copied().collect();
+    let common = links.first()?.iter().copied();
+    let common: Vec<_> = common
+        .filter(|end| links.iter().all(|link| link.contains(end)))
+        .collect();
+    let (message, blamed) = if let [culprit] = common[..] {
+        ends.remove(&culprit);
+        let peers = brokers::named(&ends);
+        let message = format!("the connections of broker {culprit} with {peers} have stalled");
+        (message, BTreeSet::from([culprit]))
+    } else {
+        let named = brokers::named(&ends);
+        (format!("connections between {named} have stalled"), ends)
+    };
+    Some(HealthReason {
+        remedy: Some(STALL_REMEDY.to_owned()),
+        ..HealthReason::new("linksStalling", message).blames(blamed)
     })
 }
 
@@ -219,6 +277,50 @@ mod tests {
         let reasons = ClusterHealth::of(&snapshot, 0).reasons;
         assert_eq!(reasons[0].code, "clockUnconfirmed");
         assert!(reasons[0].is_about(2));
+    }
+
+    /// The warnings when each of three brokers reports these peers as stalling.
+    fn warnings_of(stalling: [&[i32]; 3], demoted: Option<i32>) -> Vec<(String, Vec<i32>)> {
+        let mut snapshot = snapshot(&[], Vec::new());
+        for (id, peers) in (1..).zip(stalling) {
+            let mut report = condition(9, demoted, false);
+            report.stalling_peers = peers.to_vec();
+            snapshot.conditions.insert(id, report);
+        }
+        let warnings = ClusterHealth::of(&snapshot, 0).warnings.into_iter();
+        warnings
+            .map(|warning| (warning.message, warning.nodes))
+            .collect()
+    }
+
+    #[test]
+    fn cluster_health_blames_stalling_links_on_their_only_common_end() {
+        let common = "the connections of broker 3 with brokers 1, 2 have stalled";
+        assert_eq!(
+            warnings_of([&[3], &[], &[1, 2]], None),
+            [(common.to_owned(), vec![3])]
+        );
+        let single = "connections between brokers 1, 3 have stalled";
+        assert_eq!(
+            warnings_of([&[], &[], &[1]], None),
+            [(single.to_owned(), vec![1, 3])]
+        );
+        assert_eq!(warnings_of([&[2], &[3], &[1]], None)[0].1, [1, 2, 3]);
+        assert_eq!(warnings_of([&[3], &[], &[1, 2]], Some(3)), []);
+        assert_eq!(warnings_of([&[], &[], &[]], None), []);
+    }
+
+    #[test]
+    fn cluster_health_warns_of_a_slow_disk_without_a_demotion() {
+        let mut snapshot = snapshot(&[], Vec::new());
+        for (id, seconds) in [(1, 0.2), (2, 4.0)] {
+            let mut report = condition(9, None, false);
+            report.disk_latency_seconds = seconds;
+            snapshot.conditions.insert(id, report);
+        }
+        let warnings = ClusterHealth::of(&snapshot, 0).warnings;
+        let messages: Vec<_> = warnings.iter().map(|warning| &*warning.message).collect();
+        assert_eq!(messages, ["a synced write on broker 2 takes 4.0 s"]);
     }
 
     #[test]

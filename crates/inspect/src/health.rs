@@ -5,7 +5,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::reasons::{self, HealthReason};
-use crate::{ClusterSnapshot, PartitionHealth};
+use crate::{ClusterSnapshot, PartitionHealth, broker_conditions};
 
 /// Whether the cluster is healthy, and if not, why.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -97,6 +97,7 @@ impl ClusterHealth {
             }
         }
         warnings.extend(snapshot.remote.mismatch());
+        warnings.extend(broker_conditions::symptoms(snapshot));
         reasons.extend(reasons::summary(snapshot, now_ms));
         let partitions = snapshot.partitions();
         let count = |state| partitions.iter().filter(|(_, _, s)| *s == state).count();

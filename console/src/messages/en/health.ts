@@ -18,6 +18,19 @@ const reasons: Record<
     meaning: 'The broker is running but cannot do its work, so other replicas lead its partitions.',
     remedy: 'Repair the cause that the details name. The broker is then reinstated automatically.',
   },
+  linksStalling: {
+    title: (_, nodes) =>
+      nodes.includes(',')
+        ? `Connections between brokers ${nodes} stall`
+        : `Connections of broker ${nodes || '?'} stall`,
+    meaning: 'Replication has paused in the last 30 seconds, which delays writes.',
+    remedy: 'Check for packet loss, firewall rules, a wrong MTU and overload.',
+  },
+  diskSlow: {
+    title: (_, nodes) => `The disk of broker ${nodes || '?'} is slow`,
+    meaning: 'A synced write takes a second or longer.',
+    remedy: 'Check the limits of the disk and the kernel log.',
+  },
   clockUnconfirmed: {
     title: (_, nodes) => `The clock of broker ${nodes || '?'} is not confirmed`,
     meaning: 'No other node agrees with this clock, so the broker neither expires nor compacts data.',

@@ -15,6 +15,19 @@ const es: typeof en = {
       meaning: 'El broker está en marcha pero no funciona bien, y otras réplicas lideran sus particiones.',
       remedy: 'Corrige la causa que indican los detalles. El broker se reincorpora automáticamente.',
     },
+    linksStalling: {
+      title: (_, nodes) =>
+        nodes.includes(',')
+          ? `Las conexiones entre los brokers ${nodes} se atascan`
+          : `Las conexiones del broker ${nodes || '?'} se atascan`,
+      meaning: 'La replicación se ha detenido en los últimos 30 segundos, lo que retrasa las escrituras.',
+      remedy: 'Comprueba la pérdida de paquetes, el firewall, la MTU y la carga.',
+    },
+    diskSlow: {
+      title: (_, nodes) => `El disco del broker ${nodes || '?'} es lento`,
+      meaning: 'Una escritura sincronizada tarda un segundo o más.',
+      remedy: 'Comprueba los límites del disco y el log del kernel.',
+    },
     clockUnconfirmed: {
       title: (_, nodes) => `El reloj del broker ${nodes || '?'} no está confirmado`,
       meaning:

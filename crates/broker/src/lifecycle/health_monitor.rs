@@ -16,6 +16,8 @@ const SAMPLE_INTERVAL_MIN: Duration = Duration::from_millis(400);
 /// One sample counts for no longer, because this process may have been suspended.
 const SAMPLE_INTERVAL_MAX: Duration = Duration::from_millis(1250);
 const STALL_MAX: Duration = Duration::from_secs(3);
+/// Health checks name a link while two of its stalled samples are at most this old.
+const STALL_MEMORY: Duration = Duration::from_secs(30);
 
 /// The heartbeat task's samples.
 #[derive(Default)]
@@ -30,17 +32,30 @@ struct PeerSamples {
     /// Grows during a stall and shrinks more slowly, so that the short stalls of a lossy link add up.
     stall: Duration,
     is_stalled: bool,
+    /// How long ago the last two stalled samples were taken, the older one first.
+    stall_ages: [Option<Duration>; 2],
     probe: Option<BoxFuture<'static, bool>>,
 }
 
 impl PeerSamples {
     fn add(&mut self, is_stalled: bool, interval: Duration) {
+        let counted = interval.min(SAMPLE_INTERVAL_MAX);
         self.is_stalled = is_stalled;
         self.stall = if is_stalled {
-            (self.stall + interval).min(STALL_MAX)
+            (self.stall + counted).min(STALL_MAX)
         } else {
-            self.stall.saturating_sub(interval / 2)
+            self.stall.saturating_sub(counted / 2)
         };
+        let [older, newer] = self.stall_ages.map(|age| Some(age? + interval));
+        self.stall_ages = if is_stalled {
+            [newer, Some(Duration::ZERO)]
+        } else {
+            [older, newer]
+        };
+    }
+
+    fn has_stalled_recently(&self) -> bool {
+        self.stall_ages[0].is_some_and(|age| age <= STALL_MEMORY)
     }
 
     /// A stall that has ended counts half: it helps to find the faulty broker, but demotes none.
@@ -67,20 +82,17 @@ impl HealthMonitor {
         let interval = now.saturating_sub(self.sampled_at);
         if interval >= SAMPLE_INTERVAL_MIN && RaudalVersion::of(&state.image()).has_demotions() {
             self.sampled_at = now;
-            self.sample(state, interval.min(SAMPLE_INTERVAL_MAX));
+            self.sample(state, interval);
+            let peers = self.peers.iter();
+            let stalling = peers.filter(|(_, peer)| peer.has_stalled_recently());
+            *state.stalling_peers.lock() = stalling.map(|((id, _), _)| *id).collect();
         }
         let stalled = self.peers.iter().filter(|(_, peer)| !peer.stall.is_zero());
-        let directories = state
-            .log_dirs
-            .status()
-            .into_iter()
-            .zip(&state.disk_latencies);
-        let online = directories.filter(|(status, _)| status.offline.is_none());
         BrokerHealthReport {
             peer_stalls: stalled
                 .map(|((id, _), peer)| (*id, peer.reported_stall()))
                 .collect(),
-            disk_latency: online.filter_map(|(_, gauge)| gauge.latency(now)).max(),
+            disk_latency: state.disk_latency(),
             is_disk_full: state.log_dirs.are_all_full(),
             wall_ms: state.clock.wall_ms(),
         }
@@ -116,6 +128,16 @@ impl HealthMonitor {
     }
 }
 
+impl BrokerState {
+    /// How long a synced write takes in the slowest log directory that is online.
+    pub(crate) fn disk_latency(&self) -> Option<Duration> {
+        let now = self.clock.monotonic();
+        let directories = self.log_dirs.status().into_iter().zip(&self.disk_latencies);
+        let online = directories.filter(|(status, _)| status.offline.is_none());
+        online.filter_map(|(_, gauge)| gauge.latency(now)).max()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -130,5 +152,15 @@ mod tests {
             }
             assert_eq!(peer.reported_stall(), expected);
         }
+    }
+
+    #[test]
+    fn a_link_is_named_from_its_second_stalled_sample_until_the_stalls_are_old() {
+        let mut peer = PeerSamples::default();
+        let named = [true, false, true, false, false].map(|is_stalled| {
+            peer.add(is_stalled, STALL_MEMORY / 3);
+            peer.has_stalled_recently()
+        });
+        assert_eq!(named, [false, false, true, true, false]);
     }
 }

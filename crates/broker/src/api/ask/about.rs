@@ -36,7 +36,10 @@ fn condition(asking: &Asking) -> Option<Value> {
     let fenced: Vec<_> = fenced.map(|broker| broker.id.0).collect();
     let full = state.log_dirs.full_directories().into_iter();
     let full: Vec<_> = full.map(|path| path.display().to_string()).collect();
+    let stalling: Vec<_> = state.stalling_peers.lock().iter().map(|id| id.0).collect();
     Some(json!({
+        "stallingPeers": stalling,
+        "diskLatencySeconds": state.disk_latency().unwrap_or_default().as_secs_f64(),
         "wallMs": state.clock.wall_ms(),
         "isClockUnconfirmed": state.cluster_clock.is_overdue(),
         "isDiskFull": state.disk_space.is_full(),
