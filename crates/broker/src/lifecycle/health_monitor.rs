@@ -16,7 +16,7 @@ const SAMPLE_INTERVAL_MIN: Duration = Duration::from_millis(400);
 /// One sample counts for no longer, because this process may have been suspended.
 const SAMPLE_INTERVAL_MAX: Duration = Duration::from_millis(1250);
 const STALL_MAX: Duration = Duration::from_secs(3);
-/// Health checks name a link while two of its stalled samples are at most this old.
+/// Health checks name a link for this long after a stall.
 const STALL_MEMORY: Duration = Duration::from_secs(30);
 
 /// The heartbeat task's samples.
@@ -32,8 +32,8 @@ struct PeerSamples {
     /// Grows during a stall and shrinks more slowly, so that the short stalls of a lossy link add up.
     stall: Duration,
     is_stalled: bool,
-    /// How long ago the last two stalled samples were taken, the older one first.
-    stall_ages: [Option<Duration>; 2],
+    /// For how much longer health checks name the link.
+    named_for: Duration,
     probe: Option<BoxFuture<'static, bool>>,
 }
 
@@ -46,16 +46,15 @@ impl PeerSamples {
         } else {
             self.stall.saturating_sub(counted / 2)
         };
-        let [older, newer] = self.stall_ages.map(|age| Some(age? + interval));
-        self.stall_ages = if is_stalled {
-            [newer, Some(Duration::ZERO)]
+        self.named_for = if is_stalled {
+            STALL_MEMORY
         } else {
-            [older, newer]
+            self.named_for.saturating_sub(interval)
         };
     }
 
-    fn has_stalled_recently(&self) -> bool {
-        self.stall_ages[0].is_some_and(|age| age <= STALL_MEMORY)
+    const fn has_stalled_recently(&self) -> bool {
+        !self.named_for.is_zero()
     }
 
     /// A stall that has ended counts half: it helps to find the faulty broker, but demotes none.
@@ -155,12 +154,12 @@ mod tests {
     }
 
     #[test]
-    fn a_link_is_named_from_its_second_stalled_sample_until_the_stalls_are_old() {
+    fn a_link_is_named_until_its_last_stall_is_old() {
         let mut peer = PeerSamples::default();
-        let named = [true, false, true, false, false].map(|is_stalled| {
+        let named = [false, true, false, false, false].map(|is_stalled| {
             peer.add(is_stalled, STALL_MEMORY / 3);
             peer.has_stalled_recently()
         });
-        assert_eq!(named, [false, false, true, true, false]);
+        assert_eq!(named, [false, true, true, true, false]);
     }
 }

@@ -9,6 +9,8 @@ use types::{BrokerEpoch, NodeId, TimestampMs};
 
 /// A link that has stalled for this long is faulty.
 const LINK_STALL_MAX: Duration = Duration::from_millis(2500);
+/// For how long a stall that has ended still helps to choose between the two ends of another link.
+const STALL_MEMORY: Duration = Duration::from_secs(30);
 /// A broker without a report for this long may be dead, which would explain a stall.
 const REPORT_AGE_MAX: Duration = LINK_STALL_MAX;
 /// The time that brokers get to reconnect after one of them was out of contact.
@@ -34,6 +36,8 @@ pub(crate) struct FaultDetector {
     controller: NodeId,
     began_at: Duration,
     brokers: BTreeMap<NodeId, BrokerHistory>,
+    /// When each link last stalled. The lower ID comes first.
+    stalled_at: BTreeMap<[NodeId; 2], Duration>,
     /// The broker whose session timed out last, and when.
     last_timeout: Option<(NodeId, Duration)>,
 }
@@ -62,6 +66,7 @@ impl FaultDetector {
             controller,
             began_at: now,
             brokers: BTreeMap::new(),
+            stalled_at: BTreeMap::new(),
             last_timeout: None,
         }
     }
@@ -72,6 +77,11 @@ impl FaultDetector {
         report: &BrokerHealthReport,
         now: Duration,
     ) {
+        for &peer in report.peer_stalls.keys() {
+            self.stalled_at.retain(|_, at| now < *at + STALL_MEMORY);
+            self.stalled_at
+                .insert([broker.min(peer), broker.max(peer)], now);
+        }
         let is_slow = self.has_slow_disk(broker, report, now);
         let known = self.brokers.remove(&broker);
         let known = known.filter(|history| history.epoch == epoch);
@@ -326,12 +336,15 @@ impl FaultDetector {
         let suspects = ends
             .into_iter()
             .filter(|end| links.iter().all(|(ends, _)| ends.contains(end)));
-        // A broker that sees a stall probes all its peers. If only one fails to respond, that one is the likelier cause.
+        // The links of a broker that loses packets stall in turn. Without such a history, the end that fails to respond is the
+        // likelier cause, because a broker that sees a stall probes all its peers.
         let culprit = suspects.max_by_key(|suspect| {
             let is_demoted = image.demoted().is_some_and(|(id, _)| id == *suspect);
             let is_unresponsive = links.iter().any(|([_, to], _)| to == suspect);
+            let recent_links = self.stalled_at.keys().filter(|ends| ends.contains(suspect));
             (
                 is_demoted,
+                recent_links.count(),
                 is_unresponsive,
                 *suspect != self.controller,
                 *suspect,

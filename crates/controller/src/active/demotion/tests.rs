@@ -158,6 +158,20 @@ fn a_leader_without_followers_is_demoted_and_keeps_what_only_it_has() {
 }
 
 #[test]
+fn a_broker_whose_links_stall_in_turn_is_demoted_instead_of_its_peer() {
+    for controller in [2, 100] {
+        let mut scene = Scene::new(controller);
+        scene.run(1, |broker, report| {
+            if broker == 1 {
+                report.peer_stalls.insert(NodeId(2), SECOND / 2);
+            }
+        });
+        assert_eq!(scene.run(5, healthy), None);
+        assert_eq!(scene.run(1, stalled(&[(2, 3)])), Some((2, Network)));
+    }
+}
+
+#[test]
 fn a_demoted_leader_stays_in_the_isr_while_it_may_still_hold_its_lease() {
     let mut scene = Scene::new(100);
     scene.applied_offset = Some(scene.cluster.image.offset());
