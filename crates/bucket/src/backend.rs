@@ -5,19 +5,20 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use config::remote::{BucketConfig, BucketCredentials, BucketProvider};
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, AwsCredential};
-use object_store::azure::{AzureConfigKey, MicrosoftAzure, MicrosoftAzureBuilder};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, AwsCredential, Checksum};
+use object_store::azure::{
+    AzureAccessKey, AzureConfigKey, AzureCredential, MicrosoftAzure, MicrosoftAzureBuilder,
+};
 use object_store::gcp::{GoogleCloudStorage, GoogleCloudStorageBuilder};
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{ObjectStore, RetryConfig, StaticCredentialProvider};
+use object_store::{ObjectStore, StaticCredentialProvider};
 
+use crate::call::retry_config;
+use crate::checksum::ContentMd5;
 use crate::permissions::{self, BucketPermissions};
 use crate::transport::BucketTransport;
 use crate::{Error, folder};
-
-/// Enough for a closed connection or a single 503. Callers have their own backoff for longer trouble.
-const RETRIES_MAX: usize = 2;
 
 pub(crate) struct BucketBackend {
     pub(crate) store: Arc<dyn ObjectStore>,
@@ -84,8 +85,8 @@ fn gcs(config: &BucketConfig) -> object_store::Result<GoogleCloudStorage> {
         .with_bucket_name(&config.url.bucket)
         // Single deletions are free of charge, are retried, and need only the XML API.
         .with_disable_bulk_delete(true)
-        .with_retry(retries(config))
-        .with_http_connector(BucketTransport::new())
+        .with_retry(retry_config(config.request_timeout))
+        .with_http_connector(BucketTransport::new(Some(ContentMd5::default())))
         .build()
 }
 
@@ -112,7 +113,17 @@ fn s3(config: &BucketConfig) -> object_store::Result<AmazonS3> {
     let endpoint = (config.endpoint.clone())
         .or_else(|| builder.get_config_value(&AmazonS3ConfigKey::S3Endpoint))
         .or_else(|| builder.get_config_value(&AmazonS3ConfigKey::Endpoint));
-    // TLS protects the body, so hashing it for the signature as well would only cost processor time.
+    // Not every compatible store accepts `x-amz-checksum-*`, so those get the SHA-256 of the body in the signature instead.
+    let is_amazon = endpoint
+        .as_ref()
+        .is_none_or(|url| url.contains(".amazonaws.com"));
+    if is_amazon
+        && builder
+            .get_config_value(&AmazonS3ConfigKey::Checksum)
+            .is_none()
+    {
+        builder = builder.with_checksum_algorithm(Checksum::CRC64NVME);
+    }
     let is_encrypted = !endpoint
         .as_ref()
         .is_some_and(|url| url.starts_with("http://"));
@@ -126,11 +137,11 @@ fn s3(config: &BucketConfig) -> object_store::Result<AmazonS3> {
     builder
         .with_bucket_name(&config.url.bucket)
         .with_virtual_hosted_style_request(!is_path_style)
-        .with_unsigned_payload(is_encrypted)
+        .with_unsigned_payload(is_amazon && is_encrypted)
         // Not every compatible store has `DeleteObjects`.
         .with_disable_bulk_delete(true)
-        .with_retry(retries(config))
-        .with_http_connector(BucketTransport::new())
+        .with_retry(retry_config(config.request_timeout))
+        .with_http_connector(BucketTransport::new(None))
         .build()
 }
 
@@ -149,17 +160,14 @@ fn azure(config: &BucketConfig) -> object_store::Result<MicrosoftAzure> {
     if let Some(endpoint) = &config.endpoint {
         builder = builder.with_endpoint(endpoint.clone());
     }
+    let key = builder.get_config_value(&AzureConfigKey::AccessKey);
+    // `build` reports an invalid key.
+    let azure_key = key
+        .and_then(|key| AzureAccessKey::try_new(&key).ok())
+        .map(|key| Arc::new(AzureCredential::AccessKey(key)));
     builder
         .with_container_name(&config.url.bucket)
-        .with_retry(retries(config))
-        .with_http_connector(BucketTransport::new())
+        .with_retry(retry_config(config.request_timeout))
+        .with_http_connector(BucketTransport::new(Some(ContentMd5 { azure_key })))
         .build()
-}
-
-fn retries(config: &BucketConfig) -> RetryConfig {
-    RetryConfig {
-        max_retries: RETRIES_MAX,
-        retry_timeout: config.request_timeout,
-        ..RetryConfig::default()
-    }
 }

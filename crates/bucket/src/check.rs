@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
+use crate::call::RetryPolicy;
 use crate::writer::OpenUpload;
 use crate::{BucketClient, Error};
 
@@ -53,7 +54,12 @@ impl BucketClient {
                 .run("multipart upload", needs.multipart, upload)
                 .await
             {
-                let abort = async { OpenUpload::begin(self, multipart).await?.abort().await };
+                let abort = async {
+                    OpenUpload::begin(self, multipart, RetryPolicy::Brief)
+                        .await?
+                        .abort()
+                        .await
+                };
                 report
                     .run("abort upload", needs.abort, Box::pin(abort))
                     .await;
@@ -71,7 +77,7 @@ impl BucketClient {
     }
 
     async fn check_multipart(&self, name: &str) -> Result<(), Error> {
-        let mut upload = OpenUpload::begin(self, name).await?;
+        let mut upload = OpenUpload::begin(self, name, RetryPolicy::Brief).await?;
         upload.put_part(CONTENTS.into()).await?;
         upload.complete().await
     }

@@ -7,20 +7,21 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use config::remote::BucketConfig;
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _, stream};
 use object_store::path::Path;
 use object_store::{GetOptions, ObjectStore, ObjectStoreExt as _, PutPayload};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::backend::BucketBackend;
-use crate::stats::{BucketOperation, BucketStatsRecorder, CURRENT_CALL};
+use crate::call::{BucketCall, RetryPolicy};
+use crate::stats::{BucketOperation, BucketStatsRecorder};
 use crate::transport::RESPONSE_BYTES_MAX;
-use crate::{BucketStats, Error};
+use crate::{BucketStats, Error, folder};
 
-/// How many objects are deleted within one deadline.
+/// How many objects are deleted in one call.
 const DELETE_BATCH_COUNT: usize = 100;
-/// How many objects are listed within one deadline. It is the size of a page in GCS and S3.
+/// How many objects are listed in one call. It is the size of a page in GCS and S3.
 const LIST_BATCH_COUNT: usize = 1000;
 const LISTED_COUNT_MAX: usize = 10_000_000;
 /// Bounds the threads that a hanging network file system or name server can hold.
@@ -202,26 +203,36 @@ impl BucketClient {
         Ok(())
     }
 
-    /// Runs a request on the client's threads. One deadline covers its token, its retries and both bodies.
+    /// Runs a request on the client's threads, with brief retries.
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         operation: BucketOperation,
         name: &str,
         request: impl Future<Output = Result<T, Error>> + Send + 'static,
     ) -> Result<T, Error> {
+        self.call_with(RetryPolicy::Brief, operation, name, request)
+            .await
+    }
+
+    /// Runs a request on the client's threads. For a write, `name` must be a valid name of an object.
+    pub(crate) async fn call_with<T: Send + 'static>(
+        &self,
+        policy: RetryPolicy,
+        operation: BucketOperation,
+        name: &str,
+        request: impl Future<Output = Result<T, Error>> + Send + 'static,
+    ) -> Result<T, Error> {
         let (stats, timeout) = (&self.0.stats, self.0.request_timeout);
-        if self.backend().folder.is_some() {
+        let mut request = request.boxed();
+        if let Some(root) = &self.backend().folder {
             stats.on_request(operation);
+            if operation == BucketOperation::Put {
+                request = folder::write_privately(root.clone(), name.to_owned(), request).boxed();
+            }
         }
-        let request = CURRENT_CALL.scope((stats.clone(), operation), request);
-        let bounded = async move { tokio::time::timeout(timeout, request).await };
-        let outcome = match AbortOnDropHandle::new(self.runtime().spawn(bounded)).await {
-            Ok(Ok(outcome)) => outcome,
-            Ok(Err(_elapsed)) => Err(Error::Timeout(format!(
-                "the request timed out after {timeout:?}"
-            ))),
-            Err(error) => Err(Error::Other(error.to_string())),
-        };
+        let call = BucketCall::new(stats.clone(), operation, timeout, policy);
+        let outcome = AbortOnDropHandle::new(self.runtime().spawn(call.run(request))).await;
+        let outcome = outcome.unwrap_or_else(|error| Err(Error::Other(error.to_string())));
         let verb = match operation {
             BucketOperation::Put => "write",
             BucketOperation::Get => "read",

@@ -8,12 +8,15 @@
 //! neither caches nor decides what to upload or delete, and it sends no request on its own.
 
 mod backend;
+mod call;
 mod check;
+mod checksum;
 mod client;
 mod error;
 mod folder;
 mod objects;
 mod permissions;
+mod socket;
 mod stats;
 mod transport;
 mod writer;

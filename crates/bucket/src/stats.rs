@@ -56,11 +56,6 @@ struct RecordedStats {
     last_error: Option<String>,
 }
 
-tokio::task_local! {
-    /// Tells the HTTP transport, which alone sees the retries, where a request counts.
-    pub(crate) static CURRENT_CALL: (BucketStatsRecorder, BucketOperation);
-}
-
 impl BucketStatsRecorder {
     pub(crate) fn on_request(&self, operation: BucketOperation) {
         self.0.lock().totals[operation as usize].requests += 1;

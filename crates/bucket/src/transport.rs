@@ -1,16 +1,17 @@
 //! HTTP/1.1 for `object_store`, on hyper's connection pool and `net`'s TLS. The caller applies the deadlines.
 
 use std::error::Error as StdError;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE, USER_AGENT};
-use http::{HeaderValue, Method, Uri};
-use http_body_util::{BodyExt as _, Limited};
+use http::{HeaderValue, Method, StatusCode, Uri};
+use http_body_util::{BodyExt as _, Collected, Limited};
 use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector as TcpConnector};
+use hyper_util::client::legacy::connect::{HttpConnector as TcpConnector, capture_connection};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use net::tls::{ReloadingTlsConnector, TlsSettings};
 use object_store::ClientOptions;
@@ -18,13 +19,16 @@ use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
     HttpResponse, HttpResponseBody, HttpService,
 };
-use tokio::io::{AsyncRead, AsyncWrite};
 
-use crate::error::root_cause;
-use crate::stats::CURRENT_CALL;
+use crate::Error;
+use crate::call::CURRENT_CALL;
+use crate::checksum::ContentMd5;
+use crate::error::{from_response, root_cause};
+use crate::socket::{BucketSocket, limit_unsent_bytes};
 
 /// The most that one read returns.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 1 << 30;
+const ERROR_BYTES_MAX: usize = 64 << 10;
 /// Leaves time within the default deadline to try again, and to report which host is unreachable.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 /// S3 closes idle connections after about 20 seconds.
@@ -34,11 +38,14 @@ const AGENT: &str = concat!("raudal/", env!("CARGO_PKG_VERSION"));
 
 /// One pool of connections, for the bucket and for the service that issues its tokens.
 #[derive(Clone, Debug)]
-pub(crate) struct BucketTransport(Client<SocketConnector, HttpRequestBody>);
+pub(crate) struct BucketTransport {
+    client: Client<SocketConnector, HttpRequestBody>,
+    checksum: Option<ContentMd5>,
+}
 
 impl BucketTransport {
     /// Reads the system's CA certificates. Blocks.
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(checksum: Option<ContentMd5>) -> Self {
         let mut tcp = TcpConnector::new();
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
@@ -51,7 +58,7 @@ impl BucketTransport {
             .pool_idle_timeout(IDLE_TIMEOUT)
             .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
             .build(SocketConnector { tcp, tls });
-        Self(client)
+        Self { client, checksum }
     }
 }
 
@@ -64,9 +71,6 @@ impl HttpConnector for BucketTransport {
 #[async_trait]
 impl HttpService for BucketTransport {
     async fn call(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        if let Ok((stats, operation)) = CURRENT_CALL.try_with(Clone::clone) {
-            stats.on_request(operation);
-        }
         // hyper leaves out the length of an empty body, to which some servers respond with 411.
         if matches!(*request.method(), Method::PUT | Method::POST) {
             let length = request.body().content_length();
@@ -74,22 +78,60 @@ impl HttpService for BucketTransport {
         }
         let agent = HeaderValue::from_static(AGENT);
         request.headers_mut().insert(USER_AGENT, agent);
+        if let Some(checksum) = &self.checksum {
+            let invalid = |error| HttpError::new_boxed(HttpErrorKind::InvalidRequest, error);
+            checksum.add_to(&mut request).await.map_err(invalid)?;
+        }
         let host = request.uri().host().unwrap_or_default().to_owned();
-        // No name is written with two contents, so every request may be retried, which this kind allows.
-        let response = self.0.request(request).await.map_err(|error| {
+        let call = CURRENT_CALL.try_with(Arc::clone).ok();
+        if let Some(call) = &call {
+            call.on_request(capture_connection(&mut request));
+        }
+        let outcome = self.client.request(request).await;
+        let status = outcome.as_ref().ok().map(http::Response::status);
+        let is_exhausted = call
+            .as_ref()
+            .is_some_and(|call| call.on_response(status.is_none_or(is_retriable)));
+        // `object_store` retries the kind `Request`, and never `Unknown`. No name is written with two contents, so every
+        // request may be retried.
+        let kind = if is_exhausted {
+            HttpErrorKind::Unknown
+        } else {
+            HttpErrorKind::Request
+        };
+        let response = outcome.map_err(|error| {
             let reason = format!("the request to {host} failed: {}", root_cause(&error));
-            HttpError::new_boxed(HttpErrorKind::Request, reason.into())
+            HttpError::new(kind, Error::Other(reason))
         })?;
+        if is_exhausted {
+            let (head, body) = response.into_parts();
+            let body = Limited::new(body, ERROR_BYTES_MAX).collect().await;
+            let body = body.map(Collected::to_bytes).unwrap_or_default();
+            let error = from_response(head.status, &String::from_utf8_lossy(&body), false);
+            return Err(HttpError::new(kind, error));
+        }
         let range = response.headers().get(CONTENT_RANGE);
         if range.is_some_and(would_overflow) {
             let reason = "the response has an invalid Content-Range";
             return Err(HttpError::new_boxed(HttpErrorKind::Decode, reason.into()));
         }
         Ok(response.map(|body| {
+            let body = body.map_frame(move |frame| {
+                if let Some(call) = &call {
+                    call.on_received();
+                }
+                frame
+            });
             let interrupted = |error| HttpError::new_boxed(HttpErrorKind::Interrupted, error);
             HttpResponseBody::new(Limited::new(body, RESPONSE_BYTES_MAX).map_err(interrupted))
         }))
     }
+}
+
+fn is_retriable(status: StatusCode) -> bool {
+    status.is_server_error()
+        || status == StatusCode::TOO_MANY_REQUESTS
+        || status == StatusCode::REQUEST_TIMEOUT
 }
 
 /// `object_store` adds one to the last position of a range without a check.
@@ -105,18 +147,8 @@ struct SocketConnector {
     tls: Option<ReloadingTlsConnector>,
 }
 
-trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
-
-impl Connection for Box<dyn Socket> {
-    fn connected(&self) -> Connected {
-        Connected::new()
-    }
-}
-
 impl tower::Service<Uri> for SocketConnector {
-    type Response = TokioIo<Box<dyn Socket>>;
+    type Response = TokioIo<BucketSocket>;
     type Error = Box<dyn StdError + Send + Sync>;
     type Future = BoxFuture<'static, Result<Self::Response, Self::Error>>;
 
@@ -129,8 +161,9 @@ impl tower::Service<Uri> for SocketConnector {
         let tls = self.tls.clone();
         Box::pin(async move {
             let tcp = connecting.await?.into_inner();
-            let socket: Box<dyn Socket> = if uri.scheme_str() == Some("http") {
-                Box::new(tcp)
+            limit_unsent_bytes(&tcp);
+            let socket = if uri.scheme_str() == Some("http") {
+                BucketSocket::new(tcp)
             } else {
                 let tls = tls.ok_or(
                     "this system has no CA certificates: install them, or set SSL_CERT_FILE",
@@ -138,7 +171,7 @@ impl tower::Service<Uri> for SocketConnector {
                 let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
                 // The pool can finish a connection in the background, where no request's deadline applies.
                 let handshake = tokio::time::timeout(CONNECT_TIMEOUT, tls.connect(host, tcp)).await;
-                Box::new(handshake.map_err(|_elapsed| "the TLS handshake timed out")??)
+                BucketSocket::new(handshake.map_err(|_elapsed| "the TLS handshake timed out")??)
             };
             Ok(TokioIo::new(socket))
         })

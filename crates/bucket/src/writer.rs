@@ -6,6 +6,7 @@ use bytes::Bytes;
 use object_store::{MultipartUpload, ObjectStoreExt as _, PutPayload};
 use parking_lot::Mutex;
 
+use crate::call::RetryPolicy;
 use crate::stats::BucketOperation;
 use crate::{BucketClient, Error};
 
@@ -75,7 +76,7 @@ impl ObjectWriter {
     async fn send_part(&mut self) -> Result<OpenUpload, Error> {
         let mut upload = match self.upload.take() {
             Some(upload) => upload,
-            None => OpenUpload::begin(&self.client, &self.name).await?,
+            None => OpenUpload::begin(&self.client, &self.name, RetryPolicy::Persistent).await?,
         };
         self.part_bytes = 0;
         let payload = mem::take(&mut self.part).into_iter().collect();
@@ -102,12 +103,18 @@ impl fmt::Debug for ObjectWriter {
 pub(crate) struct OpenUpload {
     client: BucketClient,
     name: String,
+    /// Applies to the parts and to the completion.
+    policy: RetryPolicy,
     /// `None` once it is completed or aborted. The mutex is never locked: it only makes the type `Sync`.
     parts: Mutex<Option<Box<dyn MultipartUpload>>>,
 }
 
 impl OpenUpload {
-    pub(crate) async fn begin(client: &BucketClient, name: &str) -> Result<Self, Error> {
+    pub(crate) async fn begin(
+        client: &BucketClient,
+        name: &str,
+        policy: RetryPolicy,
+    ) -> Result<Self, Error> {
         let (store, path) = client.locate(name)?;
         let is_folder = client.backend().folder.is_some();
         let runtime = client.runtime().clone();
@@ -124,6 +131,7 @@ impl OpenUpload {
         Ok(Self {
             client: client.clone(),
             name: name.to_owned(),
+            policy,
             parts: Mutex::new(Some(parts)),
         })
     }
@@ -134,20 +142,22 @@ impl OpenUpload {
         let request = async move { Ok(part.await?) };
         let client = &self.client;
         client
-            .call(BucketOperation::Put, &self.name, request)
+            .call_with(self.policy, BucketOperation::Put, &self.name, request)
             .await?;
         client.on_uploaded(bytes);
         Ok(())
     }
 
     pub(crate) async fn complete(mut self) -> Result<(), Error> {
-        let (client, name) = (self.client.clone(), self.name.clone());
+        let (client, name, policy) = (self.client.clone(), self.name.clone(), self.policy);
         let request = async move {
             self.parts().complete().await?;
             *self.parts.get_mut() = None;
             Ok(())
         };
-        client.call(BucketOperation::Put, &name, request).await
+        client
+            .call_with(policy, BucketOperation::Put, &name, request)
+            .await
     }
 
     pub(crate) async fn abort(mut self) -> Result<(), Error> {
@@ -166,7 +176,7 @@ impl Drop for OpenUpload {
             return;
         };
         let (client, name) = (self.client.clone(), mem::take(&mut self.name));
-        // The task ends within one deadline. If it fails, the bucket's lifecycle rule removes the parts.
+        // If the task fails or times out, the bucket's lifecycle rule removes the parts.
         self.client.runtime().spawn(async move {
             if let Err(error) = abort(&client, &name, parts).await {
                 tracing::debug!(%error, "failed to abort a multipart upload");

@@ -22,12 +22,16 @@ fn config(url: &str, credentials: BucketCredentials) -> BucketConfig {
     }
 }
 
-fn gcs(bucket: &str) -> BucketConfig {
+pub(crate) fn gcs(bucket: &str) -> BucketConfig {
     let key = BucketCredentials::GcsKeyFile(variable("BUCKET_KEY_FILE").into());
-    config(&format!("gs://{bucket}"), key)
+    BucketConfig {
+        // Shortens the backoff.
+        request_timeout: Duration::from_secs(10),
+        ..config(&format!("gs://{bucket}"), key)
+    }
 }
 
-fn open(config: &BucketConfig) -> BucketClient {
+pub(crate) fn open(config: &BucketConfig) -> BucketClient {
     BucketClient::open(config).unwrap()
 }
 

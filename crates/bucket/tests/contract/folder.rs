@@ -1,6 +1,7 @@
 //! Tests with a `file://` URL.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 
 use bucket::{BucketClient, Error};
@@ -32,6 +33,33 @@ pub(crate) async fn a_dropped_writer_leaves_nothing_in_the_folder() {
     // The task that aborts the upload then drops the runtime on which it runs.
     drop((bucket, writer));
     eventually(async || fs::read_dir(&root).unwrap().count() == 0).await;
+}
+
+pub(crate) async fn a_write_excludes_other_users_but_not_the_group() {
+    let (_parent, root, bucket) = open();
+    let mode = |name| fs::metadata(root.join(name)).unwrap().permissions().mode() & 0o7777;
+    for (name, mode) in [
+        ("", 0o755),
+        ("old", 0o755),
+        ("group", 0o2775),
+        ("everyone", 0o777),
+    ] {
+        fs::create_dir_all(root.join(name)).unwrap();
+        fs::set_permissions(root.join(name), fs::Permissions::from_mode(mode)).unwrap();
+    }
+    for name in ["old/a", "group/a", "everyone/a", "new/a/b", "file"] {
+        bucket.put(name, "secret".into()).await.unwrap();
+    }
+    let mut unfinished = bucket.writer("parts/a");
+    unfinished.write(pattern(PART_BYTES + 1)).await.unwrap();
+    assert_eq!(
+        ["", "old", "group", "everyone"].map(mode),
+        [0o755, 0o750, 0o2770, 0o777]
+    );
+    assert_eq!(
+        ["new", "file", "parts"].map(|name| mode(name) & 0o007),
+        [0; 3]
+    );
 }
 
 pub(crate) async fn no_name_leaves_the_folder() {

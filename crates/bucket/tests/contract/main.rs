@@ -7,6 +7,7 @@
 
 mod clouds;
 mod folder;
+mod requests;
 mod suite;
 
 use std::env;
@@ -29,6 +30,7 @@ fn main() -> ExitCode {
             tests!(folder:
                 a_folder_keeps_the_contract_and_is_left_empty,
                 a_dropped_writer_leaves_nothing_in_the_folder,
+                a_write_excludes_other_users_but_not_the_group,
                 no_name_leaves_the_folder,
                 a_failure_lasts_until_a_write_succeeds,
                 a_damaged_or_misplaced_manifest_is_corrupt
@@ -43,6 +45,17 @@ fn main() -> ExitCode {
                 a_missing_bucket_or_a_wrong_certificate_is_no_missing_object,
                 retries_are_counted_and_a_dropped_writer_aborts_its_upload,
                 a_hanging_server_times_out_and_does_not_block_a_drop
+            ),
+        ),
+        trials(
+            Some("gcs"),
+            tests!(requests:
+                a_part_is_retried_for_longer_than_a_check,
+                slow_transfers_do_not_time_out_while_they_make_progress,
+                an_upload_times_out_when_the_server_stops_reading,
+                uploads_carry_a_checksum,
+                check_names_the_access_scope_instead_of_a_permission,
+                check_explains_a_failed_token_request
             ),
         ),
         trials(Some("s3"), tests!(clouds: s3_keeps_the_contract)),
