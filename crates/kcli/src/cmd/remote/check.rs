@@ -18,6 +18,9 @@ Each broker writes test objects with its own credentials, and deletes them again
 verifies that it sees the objects of the other brokers. The command requires Alter on the cluster, and \
 exits with 10 if a step fails or a broker is down.";
 
+const GCS_HINT: &str = "  hint: if the role is granted, check the access scopes of the VM (the default is read-only), \
+or on GKE the Workload Identity of the pod";
+
 type BrokerStep = (i32, RemoteCheckStep);
 
 /// Runs the check on all brokers at once.
@@ -63,6 +66,9 @@ pub(super) async fn run(context: &CommandContext) -> Result {
         }
         if let Some(permission) = &step.missing_permission {
             note(&format!("  hint: missing permission: {permission}"));
+            if permission.starts_with("storage.") {
+                note(GCS_HINT);
+            }
         }
     }
     result
