@@ -20,9 +20,14 @@ resource "google_storage_bucket" "tiered" {
     }
   }
 
-  # By default, Google would bill every expired segment for another seven days.
+  # Objects that were deleted by mistake can be restored for seven days, which is the shortest period that Google allows.
   soft_delete_policy {
-    retention_duration_seconds = 0
+    retention_duration_seconds = 7 * 24 * 3600
+  }
+
+  # Soft-deleted objects are billed, so an existing bucket keeps its policy.
+  lifecycle {
+    ignore_changes = [soft_delete_policy]
   }
 }
 

@@ -155,6 +155,10 @@ run "tiered_storage_has_a_bucket_that_expires_only_unfinished_uploads" {
     condition     = one(one(google_storage_bucket.tiered[0].lifecycle_rule).action).type == "AbortIncompleteMultipartUpload"
     error_message = "The lifecycle rule must remove unfinished uploads, and nothing else."
   }
+  assert {
+    condition     = one(google_storage_bucket.tiered[0].soft_delete_policy).retention_duration_seconds == 604800
+    error_message = "A new bucket must keep deleted objects for seven days."
+  }
 }
 
 run "two_buckets_for_tiered_storage_are_refused" {
