@@ -1,6 +1,7 @@
 //! Groups: how far they have read, and where a reset puts them.
 
 mod describe;
+mod history;
 mod inflight;
 mod lag;
 mod positions;
@@ -9,6 +10,7 @@ mod survey;
 mod target;
 
 pub use describe::{AnyGroupDescription, describe, describe_one};
+pub use history::CommitHistory;
 pub use inflight::{InFlightRange, InFlightRecords};
 pub use lag::{GroupLag, OffsetsByPartition, PartitionProgress, TotalLag, committed, group_lags};
 pub use positions::{GroupOffsetKind, is_due_to_members};

@@ -37,6 +37,8 @@ pub(crate) enum Command {
     /// Reset a group's offsets, after a preview and a confirmation
     #[command(visible_alias = "seek")]
     Reset(Box<GroupResetArgs>),
+    /// Rewind groups to the offsets that they had committed at an earlier time
+    Rewind(reset::rewind::GroupRewindArgs),
     /// Delete groups and all their offsets
     #[command(visible_alias = "rm")]
     Delete(delete::GroupDeleteArgs),
@@ -55,6 +57,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Describe(describe) => describe::run(describe, context).await,
         Command::Lag(lag) => lag::run(lag, context).await,
         Command::Reset(reset) => Box::pin(reset::run(*reset, context)).await,
+        Command::Rewind(rewind) => Box::pin(reset::rewind::run(rewind, context)).await,
         Command::Delete(delete) => delete::run(delete, context).await,
         Command::DeleteOffsets(delete) => delete_offsets::run(delete, context).await,
         Command::Inflight(inflight) => inflight::run(inflight, context).await,

@@ -50,6 +50,7 @@ const LINES: &[&str] = &[
     "group list",
     "group list --sort lag",
     "group reset idle --to start --dry-run",
+    "group rewind idle --to @0 --dry-run",
     "history topic/t",
     "partition list",
     "partition move t/0 3,2,1 --dry-run",

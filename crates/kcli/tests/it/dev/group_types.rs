@@ -13,6 +13,7 @@ use protocol::messages::streams_group_heartbeat::{
 use serde_json::{Value, json};
 use testkit::{eventually, ok_if};
 use tokio::runtime::Runtime;
+use types::{Clock as _, SystemClock};
 
 use super::fields::of_lines_stay;
 use crate::cluster::Cluster;
@@ -168,6 +169,65 @@ pub(crate) fn share_group_is_reset_inspected_and_deleted(binary: &Path) {
     cluster.kcli("group delete workers --dry-run").ok();
     cluster.kcli("group delete workers --yes").ok();
     assert_eq!(tool("--list"), [""; 0]);
+}
+
+pub(crate) fn groups_are_rewound_to_earlier_commits(binary: &Path) {
+    let cluster = Cluster::start(binary, 1);
+    cluster.kcli("topic create jobs -p 1").ok();
+    produce(
+        &cluster,
+        "jobs",
+        &["a", "b", "c", "d"].map(|value| json!({ "value": value })),
+    );
+    let commit = |group: &str, offset: i64| {
+        cluster
+            .kcli(&format!(
+                "group reset {group} --topics jobs --to {offset} --yes"
+            ))
+            .ok();
+    };
+    commit("behind", 1);
+    commit("replaying", 4);
+    commit("workers --share", 3);
+    let time_ms = SystemClock::new().wall_ms();
+    commit("behind", 4);
+    commit("replaying", 2);
+    commit("new", 3);
+
+    let rewind = |options: &str| {
+        let rows = json_of(
+            &cluster,
+            &format!("group rewind --all --to @{time_ms} {options}"),
+        );
+        fields(&rows, &["group", "before", "after"])
+    };
+    assert_eq!(
+        rewind("--by-record-time --dry-run"),
+        json!([
+            ["behind", 4, 1],
+            ["new", 3, 3],
+            ["replaying", 2, 2],
+            ["workers", 3, 3]
+        ])
+    );
+    assert_eq!(
+        rewind("--yes"),
+        json!([
+            ["behind", 4, 1],
+            ["new", 3, 0],
+            ["replaying", 2, 2],
+            ["workers", 3, 0]
+        ])
+    );
+    assert_eq!(
+        rewind("--yes"),
+        json!([
+            ["behind", 1, 1],
+            ["new", 0, 0],
+            ["replaying", 2, 2],
+            ["workers", 0, 0]
+        ])
+    );
 }
 
 pub(crate) fn dead_letters_are_redriven_once(binary: &Path) {

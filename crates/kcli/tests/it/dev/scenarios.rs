@@ -51,6 +51,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         load::is_traced_to_topics_and_groups,
     ),
     (
+        "group_rewind_returns_to_earlier_commits_and_never_moves_forward",
+        group_types::groups_are_rewound_to_earlier_commits,
+    ),
+    (
         "a_share_group_is_reset_inspected_and_deleted",
         group_types::share_group_is_reset_inspected_and_deleted,
     ),

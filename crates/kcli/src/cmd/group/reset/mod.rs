@@ -2,6 +2,7 @@
 
 mod file;
 mod plan;
+pub(super) mod rewind;
 pub(super) mod scope;
 mod target;
 
