@@ -1,21 +1,29 @@
 //! Repairs the log of an elected replica from the bucket: see [`tiering::LogRepair`]. After a crash at any point,
 //! [`tiering::log_repair`] finds that the repair is incomplete.
+//!
+//! A damaged object stops the repair, unless the manifest is the one that a restore has chosen. The restore has reported
+//! such objects and required `--accept-data-loss`, so their segments are skipped.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use metadata::{TieredState, TieringMode};
-use protocol::records::{Batch, BatchError, split_batches};
+use protocol::records::{
+    Batch, BatchBuilder, BatchError, BatchHeader, Compression, crc32c, empty_batch, split_batches,
+};
 use storage::Log;
 use storage::producers::describe_snapshot;
-use tiering::{LogRepair, RemoteManifest};
+use tiering::{LogRepair, RemoteManifest, RemoteSegment, RemoteSegmentIndex};
 use tokio::time::sleep;
 use tracing::{info, warn};
 use types::Offset;
 
 use super::archive::{ArchiveError, ArchiveTurn};
 use crate::partition::Partition;
+
+/// The position of the CRC in a batch. It covers all bytes after it.
+const CRC_POSITION: std::ops::Range<usize> = 17..21;
 
 impl ArchiveTurn<'_> {
     /// Retries until the replica leads, or is no longer elected.
@@ -95,10 +103,12 @@ impl ArchiveTurn<'_> {
         match repair {
             LogRepair::StartAtTieredEnd => self.start_at_tiered_end(&pointer, &manifest).await?,
             LogRepair::Download => {
+                let intact = self.intact_segments(&pointer, &manifest).await?;
                 if !local.is_empty() {
-                    self.check_copy(&pointer, &manifest).await?;
+                    self.check_copy(&pointer, &intact).await?;
                 }
-                self.download(&pointer, &manifest).await?;
+                let is_damaged = intact.len() < manifest.segments_from(pointer.start_offset).len();
+                self.download(&pointer, &intact, is_damaged).await?;
             }
             LogRepair::EndTransactions => {}
         }
@@ -110,16 +120,13 @@ impl ArchiveTurn<'_> {
         pointer: &TieredState,
         manifest: &RemoteManifest,
     ) -> Result<(), ArchiveError> {
-        let producers = match manifest.segments.last() {
-            Some(last) => {
-                self.remote
-                    .bucket
-                    .segment_index(&self.folder(pointer), last)
-                    .await?
-                    .producers
+        let mut producers = Bytes::new();
+        if let Some(last) = manifest.segments.last() {
+            match self.index_unless_lost(pointer, last).await? {
+                Some(index) => producers = index.producers,
+                None => self.give_up(pointer, last).await?,
             }
-            None => Bytes::new(),
-        };
+        }
         let end_offset = pointer.end_offset;
         self.change_log(pointer, move |log| {
             log.start_at_with_producers(end_offset, &producers)
@@ -127,14 +134,124 @@ impl ArchiveTurn<'_> {
         .await
     }
 
+    /// Whether the pointer still names the manifest that a restore has chosen.
+    fn is_restored(self, pointer: &TieredState) -> bool {
+        let image = self.state.image();
+        (pointer.manifest.zip(image.remote_generation()))
+            .is_some_and(|(id, generation)| generation.ancestors.contains(&id.generation))
+    }
+
+    /// Fails unless the manifest is still readable. In a wrong or unmounted bucket, every object seems to be missing.
+    async fn require_manifest(self, pointer: &TieredState) -> Result<(), ArchiveError> {
+        if let Some(id) = pointer.manifest {
+            self.remote
+                .bucket
+                .manifest(&self.folder(pointer), id)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// `None` if the index is missing or corrupt in a restored partition.
+    async fn index_unless_lost(
+        self,
+        pointer: &TieredState,
+        segment: &RemoteSegment,
+    ) -> Result<Option<RemoteSegmentIndex>, ArchiveError> {
+        match self
+            .remote
+            .bucket
+            .segment_index(&self.folder(pointer), segment)
+            .await
+        {
+            Err(bucket::Error::NotFound(_) | bucket::Error::Corrupt(_))
+                if self.is_restored(pointer) =>
+            {
+                self.require_manifest(pointer).await?;
+                Ok(None)
+            }
+            index => Ok(Some(index?)),
+        }
+    }
+
+    /// The segments of a copy, without those that a restored partition has lost.
+    async fn intact_segments(
+        self,
+        pointer: &TieredState,
+        manifest: &RemoteManifest,
+    ) -> Result<Vec<RemoteSegment>, ArchiveError> {
+        let segments = manifest.segments_from(pointer.start_offset);
+        if !self.is_restored(pointer) {
+            return Ok(segments.to_vec());
+        }
+        let (folder, mut sizes) = (self.folder(pointer), BTreeMap::new());
+        let generations: BTreeSet<_> = segments
+            .iter()
+            .map(|segment| segment.id.generation)
+            .collect();
+        for generation in generations {
+            let objects = self.remote.bucket.list(&folder.prefix(generation)).await?;
+            sizes.extend(
+                objects
+                    .into_iter()
+                    .map(|object| (object.name, object.bytes)),
+            );
+        }
+        self.require_manifest(pointer).await?;
+        let mut intact = Vec::new();
+        for segment in segments {
+            let bytes = sizes.get(&folder.name(segment.log())).copied().unwrap_or(0);
+            // Only the index tells which records of a segment were aborted.
+            if bytes == segment.bytes && self.index_unless_lost(pointer, segment).await?.is_some() {
+                intact.push(*segment);
+            } else {
+                self.give_up(pointer, segment).await?;
+            }
+        }
+        Ok(intact)
+    }
+
+    /// Logs the loss of a segment. Fails if the log, which is about to be dropped, has any of its records.
+    async fn give_up(
+        self,
+        pointer: &TieredState,
+        segment: &RemoteSegment,
+    ) -> Result<(), ArchiveError> {
+        let offsets = segment.base_offset.max(pointer.start_offset)..segment.end_offset;
+        let (first, last) = (offsets.start, offsets.end - 1);
+        let is_on_disk = self.on_disk(move |partition| {
+            let log = partition.log().lock();
+            let (from, log_end) = (first.max(log.log_start_offset()), log.log_end_offset());
+            if from > last || from >= log_end {
+                return Ok(false);
+            }
+            let read = log.reader().read(from, 0, log_end, true)?;
+            Ok::<_, ArchiveError>(
+                BatchHeader::parse(&read.bytes).is_ok_and(|header| header.base_offset <= last),
+            )
+        });
+        let object = self.folder(pointer).name(segment.log());
+        if is_on_disk.await?? {
+            return Err(bucket::Error::Corrupt(format!(
+                "{object} or its .aux is missing or damaged, and only this replica has records of \
+                 its offsets {first} to {last}; recover the object, or remove the replica's \
+                 directory to give them up"
+            ))
+            .into());
+        }
+        let partition = self.led.partition.topic_partition();
+        warn!(%partition, ?offsets, object, "a segment is missing or damaged in the bucket; restoring the log without its records");
+        Ok(())
+    }
+
     /// Reads the whole copy, so that a damaged one does not replace the records that the log still has.
     async fn check_copy(
         self,
         pointer: &TieredState,
-        manifest: &RemoteManifest,
+        segments: &[RemoteSegment],
     ) -> Result<(), ArchiveError> {
         let (bucket, folder) = (&self.remote.bucket, self.folder(pointer));
-        for segment in manifest.segments_from(pointer.start_offset) {
+        for segment in segments {
             let index = bucket.segment_index(&folder, segment).await?;
             let name = folder.name(segment.log());
             for chunk in index.chunks_from(pointer.start_offset) {
@@ -148,20 +265,24 @@ impl ArchiveTurn<'_> {
     async fn download(
         self,
         pointer: &TieredState,
-        manifest: &RemoteManifest,
+        segments: &[RemoteSegment],
+        is_damaged: bool,
     ) -> Result<(), ArchiveError> {
         let (bucket, folder) = (&self.remote.bucket, self.folder(pointer));
-        let (start_offset, end_offset) = (pointer.start_offset, pointer.end_offset);
+        let start_offset = pointer.start_offset;
         self.change_log(pointer, move |log| {
             log.start_at_with_producers(start_offset, &[])
         })
         .await?;
-        for segment in manifest.segments_from(start_offset) {
+        for segment in segments {
             let index = bucket.segment_index(&folder, segment).await?;
             for chunk in index.chunks_from(start_offset) {
                 let name = folder.name(segment.log());
                 let mut batches = bucket.get_range(&name, chunk.positions.clone()).await?;
                 skip_deleted(&mut batches, start_offset)?;
+                if is_damaged {
+                    batches = resolve_transactions(batches, &index)?;
+                }
                 let append = move |log: &mut Log| match log.append_as_follower(batches) {
                     Ok(_) => Ok(()),
                     Err(storage::AppendError::Storage(error)) => Err(error),
@@ -170,7 +291,8 @@ impl ArchiveTurn<'_> {
                 self.change_log(pointer, append).await?;
             }
         }
-        self.change_log(pointer, move |log| log.skip_to(end_offset))
+        let pointer_at_end = *pointer;
+        self.change_log(pointer, move |log| skip_to_tiered_end(log, &pointer_at_end))
             .await
     }
 
@@ -187,11 +309,11 @@ impl ArchiveTurn<'_> {
         // Only a segment with records of a transaction is certain to list its abort.
         let (mut aborted, mut snapshot) = (BTreeSet::new(), Bytes::new());
         for segment in manifest.segments_from(first_offset) {
-            let index = self
-                .remote
-                .bucket
-                .segment_index(&self.folder(pointer), segment)
-                .await?;
+            let Some(index) = self.index_unless_lost(pointer, segment).await? else {
+                // The outcomes are unknown, so all open transactions are aborted.
+                snapshot.clear();
+                break;
+            };
             let open_at_end = index.aborted_in(end_offset..end_offset);
             aborted.extend(open_at_end.map(|transaction| transaction.producer_id));
             snapshot = index.producers;
@@ -224,6 +346,53 @@ impl ArchiveTurn<'_> {
             .on_disk(move |partition| partition.repair(epoch, tiered_end, change))
             .await??)
     }
+}
+
+/// As [`Log::skip_to`], but in the epoch of the bucket's last batch. If that batch is lost, a log that ended in an earlier
+/// epoch would need the same repair again.
+fn skip_to_tiered_end(log: &mut Log, pointer: &TieredState) -> Result<(), storage::Error> {
+    if log.log_end_offset() < pointer.end_offset && log.latest_epoch() < pointer.last_epoch {
+        let invalid = |error: &dyn std::fmt::Display| storage::Error::Invalid(error.to_string());
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.set_base_offset(pointer.end_offset - 1);
+        builder.set_leader_epoch(pointer.last_epoch);
+        builder
+            .append(pointer.newest_ms, None, None, &[])
+            .map_err(|error| invalid(&error))?;
+        let (_, batch) = empty_batch(&builder.build().map_err(|error| invalid(&error))?.header);
+        match log.append_as_follower(Bytes::copy_from_slice(&batch)) {
+            Ok(_) => {}
+            Err(storage::AppendError::Storage(error)) => return Err(error),
+            Err(error) => return Err(invalid(&error)),
+        }
+    }
+    log.skip_to(pointer.end_offset)
+}
+
+/// Empties the batches of aborted transactions, and makes all batches but the markers non-transactional. A lost segment
+/// may have had a transaction's marker, and the producer's next marker would then decide the outcome.
+fn resolve_transactions(batches: Bytes, index: &RemoteSegmentIndex) -> Result<Bytes, BatchError> {
+    let mut resolved = Vec::with_capacity(batches.len());
+    for batch in split_batches(batches) {
+        let batch = batch?;
+        let mut header = batch.header;
+        if !header.is_transactional() || header.is_control() {
+            resolved.extend_from_slice(&batch.bytes);
+            continue;
+        }
+        batch.check_crc()?;
+        header.set_transactional(false);
+        let mut aborted = index.aborted_in(header.base_offset..header.next_offset());
+        if aborted.any(|transaction| transaction.producer_id == header.producer_id) {
+            resolved.extend_from_slice(&empty_batch(&header).1);
+        } else {
+            let mut bytes = [&header.encode()[..], &batch.payload()].concat();
+            let crc = crc32c(&bytes[CRC_POSITION.end..]);
+            bytes[CRC_POSITION].copy_from_slice(&crc.to_be_bytes());
+            resolved.append(&mut bytes);
+        }
+    }
+    Ok(resolved.into())
 }
 
 /// Removes the batches that end at or below `start_offset`.
