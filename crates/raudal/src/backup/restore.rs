@@ -100,7 +100,7 @@ async fn restore(
         }
     };
     let (image, report) = match bucket {
-        Some(bucket) => bucket.complete(&backup, args, &*deps.clock).await?,
+        Some(bucket) => bucket.complete(&backup, args, config, &*deps.clock).await?,
         None if args.brokers.is_empty() && args.generation.is_none() => {
             (backup.image.clone(), String::new())
         }

@@ -26,15 +26,27 @@ impl RestoreBucket {
         &self,
         wanted: Option<&str>,
     ) -> Result<String, FatalError> {
+        if let Some(id) = wanted
+            && !self.generations(id).await?.is_empty()
+        {
+            return Ok(id.to_owned());
+        }
         let mut clusters = Vec::new();
         for folder in self.client.list_folders("").await? {
-            if !self.generations(&folder).await?.is_empty() {
-                clusters.push(folder);
+            match self.client.list_folders(&format!("{folder}/")).await {
+                Ok(names) if names.iter().any(|name| name.parse::<i64>().is_ok()) => {
+                    clusters.push(folder);
+                }
+                Ok(_) => {}
+                // The root of a file system has `lost+found`, which only root can read.
+                Err(bucket::Error::PermissionDenied(problem)) => {
+                    notify(&format!("warning: skipping {folder}/: {problem}"));
+                }
+                Err(error) => return Err(error.into()),
             }
         }
         let all = clusters.join(", ");
         let problem = match (wanted, &clusters[..]) {
-            (Some(id), _) if clusters.iter().any(|found| found == id) => return Ok(id.to_owned()),
             (None, [only]) => return Ok(only.clone()),
             (_, []) => "has no backup of any cluster; check the bucket and its prefix".to_owned(),
             (Some(id), _) => format!("has no backup of cluster {id}, only of {all}"),
@@ -109,7 +121,7 @@ impl RestoreBucket {
         Err(self.refusal(cluster_id, &generations, &problem).await?)
     }
 
-    async fn generations(&self, cluster_id: &str) -> Result<BTreeSet<i64>, FatalError> {
+    pub(super) async fn generations(&self, cluster_id: &str) -> Result<BTreeSet<i64>, FatalError> {
         let folders = self.client.list_folders(&format!("{cluster_id}/")).await?;
         Ok(folders
             .iter()

@@ -18,6 +18,7 @@ use metadata::backup::MetadataBackup;
 use metadata::{MetadataImage, MetadataRecord, RemoteGeneration, TieringMode, replay_more, v1};
 use types::{Clock, NodeId};
 
+use self::partitions::RestoredPartition;
 use crate::args::FormatArgs;
 use crate::failure::FatalError;
 
@@ -87,6 +88,7 @@ impl RestoreBucket {
         &self,
         backup: &MetadataBackup,
         args: &FormatArgs,
+        config: &ServerConfig,
         clock: &dyn Clock,
     ) -> Result<(MetadataImage, String), FatalError> {
         let image = &backup.image;
@@ -100,17 +102,8 @@ impl RestoreBucket {
             return Err(FatalError::Config(message.to_owned()));
         }
         let partitions = partitions::find(&self.client, backup, former.current, clock).await?;
-        let lost = partitions
-            .iter()
-            .filter(|found| found.state.is_none_or(|state| state.is_empty()));
-        let problems = Vec::from_iter(lost.filter_map(|found| found.problems.first()));
-        if let Some(first) = problems.first().filter(|_| !args.accept_data_loss) {
-            return Err(FatalError::Other(format!(
-                "partitions without a readable manifest: {} ({first}); recover the objects, or add \
-                 --accept-data-loss to restore these partitions empty",
-                problems.len()
-            )));
-        }
+        self.check_damage(image, &partitions, args.accept_data_loss)
+            .await?;
         // The clock is read last, so that every restored offset commit is older than the generation.
         let generation = RemoteGeneration {
             current: clock.wall_ms().max(former.current.saturating_add(1)),
@@ -131,8 +124,49 @@ impl RestoreBucket {
             FatalError::Other(format!("{} does not match the backup: {error}", self.url))
         })?;
         let image = metadata::relocated(&image, &brokers);
-        let report = report::describe(&backup.image, &partitions, &generation, &brokers);
+        let transaction_timeout = config.transactions.transaction_max_timeout;
+        let report = report::describe(
+            &backup.image,
+            &partitions,
+            &generation,
+            &brokers,
+            transaction_timeout,
+        );
         Ok((image, report))
+    }
+
+    /// Refuses a restore that loses records which the bucket should have, unless the operator has accepted that.
+    async fn check_damage(
+        &self,
+        image: &MetadataImage,
+        partitions: &[RestoredPartition<'_>],
+        is_accepted: bool,
+    ) -> Result<(), FatalError> {
+        let damaged = partitions.iter().filter(|found| !found.problems.is_empty());
+        let without_manifest = damaged
+            .clone()
+            .filter(|found| found.records().is_none())
+            .count();
+        let lost_segments: usize = damaged.map(|found| found.lost_segment_count).sum();
+        if without_manifest + lost_segments == 0 {
+            return Ok(());
+        }
+        let (url, cluster_id) = (&self.url, image.cluster_id().unwrap_or_default());
+        if self.generations(cluster_id).await?.is_empty() {
+            return Err(FatalError::Other(format!(
+                "{url} no longer has objects of cluster {cluster_id}; check that it is mounted"
+            )));
+        }
+        if is_accepted {
+            return Ok(());
+        }
+        Err(FatalError::Other(format!(
+            "{url} has missing or damaged objects:\n  {}\nsegments that cannot be read: \
+             {lost_segments}; partitions without a readable manifest: {without_manifest}. Recover \
+             the objects, or add --accept-data-loss to restore without the records of these \
+             segments and partitions",
+            report::problems(partitions).join("\n  ")
+        )))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reads how far each partition reaches in the bucket. The original cluster may be writing and deleting meanwhile.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bucket::{BucketClient, Error};
@@ -8,7 +8,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use metadata::backup::MetadataBackup;
 use metadata::{RemoteObjectId, TieredState, TieringMode, TopicImage};
 use storage::producers::describe_snapshot;
-use tiering::{PartitionFolder, RemoteManifest, RemoteObject, RemoteSegment};
+use tiering::{PartitionFolder, RemoteManifest, RemoteObject, RemoteSegment, RemoteSegmentIndex};
 use types::{Clock, Offset, PartitionIndex, ProducerId, TimestampMs};
 
 use super::{notify, pointer};
@@ -25,10 +25,15 @@ pub(super) struct RestoredPartition<'a> {
     /// `None` if it has never used the bucket.
     pub(super) state: Option<TieredState>,
     pub(super) last_timestamp: Option<TimestampMs>,
+    /// No record that was appended before this time is lost, unless a producer's clock was ahead. `None` if the bucket
+    /// proves that for no time.
+    pub(super) complete_until: Option<TimestampMs>,
     /// The committed transactions whose markers lie after the restored end, each with its first offset.
     pub(super) cut_transactions: Vec<(ProducerId, Offset)>,
     /// Objects that are missing or damaged.
     pub(super) problems: Vec<String>,
+    /// How many segments cannot be read because of those.
+    pub(super) lost_segment_count: usize,
 }
 
 /// All partitions of the backup, by topic name and index.
@@ -141,6 +146,8 @@ impl<'a> ManifestSearch<'a, '_> {
             index: self.folder.partition,
             state: None,
             last_timestamp: None,
+            complete_until: None,
+            lost_segment_count: 0,
             cut_transactions: Vec::new(),
             problems: Vec::new(),
         }
@@ -184,13 +191,72 @@ impl<'a> ManifestSearch<'a, '_> {
         let state = pointer::restored(&known, Some(&newest), stays_disabled);
         found.state = Some(state);
         let segments = newest.segments_from(state.start_offset);
-        if let Some(last) = segments.last().filter(|_| !state.is_empty()) {
+        if !state.is_empty() {
             let timestamps = segments.iter().map(|segment| segment.max_timestamp);
             found.last_timestamp = timestamps.max().filter(|timestamp| *timestamp >= 0);
-            let cut = if_intact(self.cut_transactions(last).await, &mut found.problems)?;
-            found.cut_transactions = cut.unwrap_or_default();
+            self.check_segments(&state, segments, &mut found).await?;
         }
         Ok(found)
+    }
+
+    /// Compares the segments with a listing. A manifest does not have the sizes of indexes, so those that a broker needs
+    /// to bring the partition online are read.
+    async fn check_segments(
+        &self,
+        state: &TieredState,
+        segments: &[RemoteSegment],
+        found: &mut RestoredPartition<'a>,
+    ) -> Result<(), Error> {
+        let mut sizes = BTreeMap::new();
+        for generation in BTreeSet::from_iter(segments.iter().map(|segment| segment.id.generation))
+        {
+            let objects = self.client.list(&self.folder.prefix(generation)).await?;
+            sizes.extend(
+                objects
+                    .into_iter()
+                    .map(|object| (object.name, object.bytes)),
+            );
+        }
+        for segment in segments {
+            let [log, index] =
+                [segment.log(), segment.index()].map(|object| self.folder.name(object));
+            let mut problems = Vec::new();
+            match sizes.get(&log) {
+                None if segment.bytes > 0 => problems.push(format!("{log} is missing")),
+                Some(bytes) if *bytes != segment.bytes => {
+                    problems.push(format!(
+                        "{log} has {bytes} bytes instead of {}",
+                        segment.bytes
+                    ));
+                }
+                _ => {}
+            }
+            let is_last = segment.end_offset == state.end_offset;
+            match sizes.get(&index) {
+                None => problems.push(format!("{index} is missing")),
+                Some(0) => problems.push(format!("{index} is empty")),
+                Some(_) if is_last || state.mode == TieringMode::Copied => {
+                    let read = self.client.segment_index(&self.folder, segment).await;
+                    if let Some(index) = if_intact(read, &mut problems)?.filter(|_| is_last) {
+                        let cut = if_intact(self.cut_transactions(segment, &index), &mut problems)?;
+                        found.cut_transactions = cut.unwrap_or_default();
+                    }
+                }
+                Some(_) => {}
+            }
+            found.lost_segment_count += usize::from(!problems.is_empty());
+            if found.lost_segment_count == 0 {
+                found.complete_until = found.complete_until.max(Some(segment.newest_ms));
+            }
+            let (first, last) = (
+                segment.base_offset.max(state.start_offset),
+                segment.end_offset - 1,
+            );
+            let problems = problems.iter();
+            (found.problems)
+                .extend(problems.map(|problem| format!("offsets {first} to {last}: {problem}")));
+        }
+        Ok(())
     }
 
     /// Whether the backup has disabled tiering, and `newest` is from before that. A greater ID does not rule that out,
@@ -230,11 +296,11 @@ impl<'a> ManifestSearch<'a, '_> {
         Ok(true)
     }
 
-    async fn cut_transactions(
+    fn cut_transactions(
         &self,
         last: &RemoteSegment,
+        index: &RemoteSegmentIndex,
     ) -> Result<Vec<(ProducerId, Offset)>, Error> {
-        let index = self.client.segment_index(&self.folder, last).await?;
         if index.producers.is_empty() {
             return Ok(Vec::new());
         }

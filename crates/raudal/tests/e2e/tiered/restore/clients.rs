@@ -14,7 +14,7 @@ use types::{
     SystemClock,
 };
 
-use super::{SETTINGS, STOP_UPLOADS, assert_has};
+use super::{SETTINGS, STOP_UPLOADS, assert_has, new_dir, restore, url};
 use crate::http::support::Http;
 use crate::share_delivery::member::{
     ACCEPT, GROUP, Member, append, configure, eventually, initialize,
@@ -132,8 +132,37 @@ fn a_share_group_skips_no_new_record_after_a_restore() {
     );
 }
 
+#[test]
+fn a_restore_tells_to_rewind_groups_to_the_time_up_to_which_all_topics_are_complete() {
+    let node = TieredServer::start(&SETTINGS);
+    let kept = [TIERED[0], ("retention.ms", "-1")];
+    node.create_topic("jobs", &kept);
+    node.create_topic("local", &[]);
+    node.append_at(&[1_700_000_000_000]);
+    commit(&node, "jobs", 1);
+    node.await_bucket(&["jobs"]);
+    let report = || restore(&new_dir(), &node.bucket, &[&url(&node.bucket)]).expect("restored");
+    // The record's timestamp, less `transaction.max.timeout.ms`.
+    assert_has(
+        &report(),
+        "kcli group rewind --all --to @2023-11-14T21:58:20Z",
+    );
+
+    node.create_topic("output", &kept);
+    node.await_bucket(&[]);
+    let report = report();
+    assert_has(
+        &report,
+        "proves nothing for output-0) 2023-11-14T21:58:20Z jobs",
+    );
+    assert_has(
+        &report,
+        "kcli group rewind --all --to @1970-01-01T00:00:00Z",
+    );
+}
+
 /// Appends a record to `jobs` in a new transaction, and returns the request that commits it.
-fn begin(node: &TieredServer, value: &str) -> EndTxnRequest {
+pub(super) fn begin(node: &TieredServer, value: &str) -> EndTxnRequest {
     find_coordinator(node, 1);
     let request = InitProducerIdRequest {
         transactional_id: Some("app".into()),
@@ -149,7 +178,7 @@ fn begin(node: &TieredServer, value: &str) -> EndTxnRequest {
         .set_transactional(true)
         .append(
             SystemClock::new().wall_ms(),
-            None,
+            Some(value.as_bytes()),
             Some(value.as_bytes()),
             &[],
         )

@@ -15,13 +15,13 @@ use super::{SETTINGS, STOP_UPLOADS, assert_has, format_command, new_dir, restore
 use crate::share_delivery::member::{append, eventually};
 use crate::tiered::{TIERED, TieredServer};
 
-const COPIED: [(&str, &str); 2] = [
+pub(super) const COPIED: [(&str, &str); 2] = [
     ("remote.storage.enable", "true"),
     ("cleanup.policy", "compact"),
 ];
 
 /// Appends a record to `jobs`, and waits until the bucket has it.
-fn put(node: &TieredServer, key: &str, value: Option<&str>) {
+pub(super) fn put(node: &TieredServer, key: &str, value: Option<&str>) {
     let mut batch = BatchBuilder::new(Compression::None);
     let now_ms = SystemClock::new().wall_ms();
     let appended = batch.append(now_ms, Some(key.as_bytes()), value.map(str::as_bytes), &[]);
@@ -123,9 +123,9 @@ fn a_restore_completes_after_kills_during_the_format_and_during_the_download() {
     let again = restore(&dir, &bucket, &[&url(&bucket)]);
     assert_has(&again.expect_err("restored already"), "has metadata");
 
-    // Without its last segment, the download stops halfway.
+    // With a corrupt last segment, the download stops halfway.
     let contents = fs::read(&last_segment).expect("uploaded");
-    fs::remove_file(&last_segment).expect("uploaded");
+    fs::write(&last_segment, vec![0; contents.len()]).expect("written");
     let node = TieredServer::start_restored(dir, bucket, &[]);
     eventually(|| {
         node.local_segments()

@@ -1,8 +1,10 @@
 //! Which cluster, generation and backup a restore takes, and how it treats the original.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
 
-use super::{SETTINGS, assert_has, new_dir, restore, url};
+use super::{SETTINGS, assert_has, format_command, new_dir, restore, url};
 use crate::share_delivery::member::eventually;
 use crate::tiered::{EARLIEST, TIERED, TieredServer};
 
@@ -63,6 +65,36 @@ fn a_restore_refuses_to_guess_its_bucket_or_cluster() {
 }
 
 #[test]
+fn an_unreadable_folder_beside_the_cluster_does_not_stop_a_restore() {
+    let node = TieredServer::start(&SETTINGS);
+    node.create_topic("jobs", &TIERED);
+    node.fill("jobs", &["a"]);
+    node.await_bucket(&[]);
+    node.server.kill();
+    let sibling = node.bucket.path().join("lost+found");
+    fs::create_dir(&sibling).expect("created");
+    fs::set_permissions(&sibling, fs::Permissions::from_mode(0o000)).expect("changed");
+
+    let dir = new_dir();
+    let mut command = format_command(&dir, &node.bucket, &[&url(&node.bucket)]);
+    if fs::read_dir(&sibling).is_ok() {
+        // Root ignores permissions unless it loses these capabilities.
+        let mut limited = Command::new("setpriv");
+        limited.arg("--bounding-set=-dac_override,-dac_read_search");
+        limited.arg(command.get_program()).args(command.get_args());
+        limited.current_dir(dir.path());
+        command = limited;
+    }
+    let output = command.output().expect("it runs");
+    fs::remove_dir(sibling).expect("empty");
+    assert!(output.status.success(), "{output:?}");
+    assert_has(
+        &String::from_utf8_lossy(&output.stderr),
+        "skipping lost+found/",
+    );
+}
+
+#[test]
 fn the_bucket_keeps_five_backups_and_a_restore_reports_damaged_objects() {
     let node = TieredServer::start(&SETTINGS);
     node.create_topic("jobs", &TIERED);
@@ -77,7 +109,8 @@ fn the_bucket_keeps_five_backups_and_a_restore_reports_damaged_objects() {
 
     fs::write(&backups[4], "damaged").expect("written");
     fs::write(&node.objects("aux")[1], "damaged").expect("written");
-    let report = restore(&new_dir(), &node.bucket, &[&url(&node.bucket)]).expect("restored");
+    let args = [&url(&node.bucket), "--accept-data-loss"];
+    let report = restore(&new_dir(), &node.bucket, &args).expect("restored");
     assert_has(&report, "warning: skipping the backup");
     assert_has(&report, "jobs-0 tiered 0 2 ");
     assert_has(&report, "a b c d e WARNING");
@@ -87,7 +120,6 @@ fn the_bucket_keeps_five_backups_and_a_restore_reports_damaged_objects() {
     for manifest in crate::tiered::files_below(&manifests) {
         fs::write(manifest, "damaged").expect("written");
     }
-    let args = [&url(&node.bucket), "--accept-data-loss"];
     let refusal = restore(&new_dir(), &node.bucket, &args[..1]).expect_err("no manifest");
     assert_has(&refusal, "without a readable manifest: 1");
     assert_has(

@@ -1,0 +1,146 @@
+//! A restore from a bucket in which objects are missing or damaged.
+
+use std::fs;
+use std::process::Command;
+
+use super::clients::begin;
+use super::records::{COPIED, put};
+use super::{SETTINGS, assert_has, new_dir, restore, url};
+use crate::share_delivery::member::eventually;
+use crate::tiered::{TIERED, TieredServer};
+
+const ACCEPT: &str = "--accept-data-loss";
+const REPAIR_FAILED: &str = "a step of tiered storage failed and will be retried";
+
+fn settings() -> Vec<&'static str> {
+    [&SETTINGS[..], &["log.cleaner.enable=false"]].concat()
+}
+
+/// The log line, which may precede the end of the server's start.
+fn await_failed_repair(node: &mut TieredServer) -> String {
+    let earlier = node
+        .server
+        .log
+        .iter()
+        .find(|line| line.contains(REPAIR_FAILED))
+        .cloned();
+    earlier.unwrap_or_else(|| node.server.wait_for(REPAIR_FAILED).to_string())
+}
+
+#[test]
+fn a_copied_partition_loses_only_its_damaged_segments_and_exposes_no_aborted_record() {
+    let node = TieredServer::start(&settings());
+    // The size limit keeps segments from being merged in the bucket.
+    let unmerged = [
+        ("cleanup.policy", "compact,delete"),
+        ("retention.bytes", "1000"),
+    ];
+    node.create_topic("jobs", &[COPIED[0], unmerged[0], unmerged[1]]);
+    for (value, marker) in [("aborted", 1), ("committed", 3)] {
+        let mut end = begin(&node, value);
+        end.committed = value == "committed";
+        let segment = node
+            .dir
+            .path()
+            .join(format!("data/jobs-0/{marker:020}.log"));
+        eventually(|| segment.is_file().then_some(()));
+        assert_eq!(node.client.ask(&end, 5).error_code, 0);
+        node.await_offset("jobs", -1, marker + 1);
+        node.await_bucket(&["jobs"]);
+    }
+    // The last segment has a leader epoch of its own.
+    let node = node.restart(&settings());
+    node.await_offset("jobs", -1, 4);
+    put(&node, "last", Some("lost"));
+    fs::remove_file(&node.objects("aux")[4]).expect("uploaded");
+    fs::write(&node.objects("log")[1], "cut").expect("written");
+
+    let refusal = restore(&new_dir(), &node.bucket, &[&url(&node.bucket)]).expect_err("damaged");
+    for part in [
+        "jobs-0: offsets 1 to 1",
+        "1.log has 3 bytes",
+        "jobs-0: offsets 4 to 4",
+        "4.aux is missing",
+        ACCEPT,
+    ] {
+        assert_has(&refusal, part);
+    }
+    let (node, report) = node.lose_and_restore(&[ACCEPT]);
+    assert_has(&report, "jobs-0: offsets 1 to 1");
+    assert_eq!(node.restored_values("jobs"), ["committed"]);
+    assert_eq!(node.fetch("jobs", 0).last_stable_offset, 5);
+}
+
+#[test]
+fn a_tiered_partition_comes_online_without_its_last_index() {
+    let node = TieredServer::start(&SETTINGS);
+    node.create_topic("jobs", &TIERED);
+    node.fill("jobs", &["a"]);
+    node.fill("jobs", &["lost"]);
+    node.await_bucket(&[]);
+    fs::remove_file(&node.objects("aux")[1]).expect("uploaded");
+
+    let (node, _) = node.lose_and_restore(&[ACCEPT]);
+    assert_eq!(eventually(|| node.client.produce("jobs", &["b"]).ok()), 2);
+    assert_eq!(node.consume("jobs", 2), ["b"]);
+}
+
+#[test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the bucket is not a log directory"
+)]
+fn an_unmounted_bucket_is_not_taken_for_missing_objects() {
+    let node = TieredServer::start(&settings());
+    node.create_topic("jobs", &COPIED);
+    put(&node, "a", Some("a"));
+    node.server.kill();
+    let (dir, bucket, away) = (new_dir(), node.bucket, new_dir());
+    restore(&dir, &bucket, &[&url(&bucket), ACCEPT]).expect("restored");
+    let first_folder = |path| {
+        fs::read_dir(path)
+            .expect("a folder")
+            .flatten()
+            .next()
+            .expect("a folder")
+            .path()
+    };
+    let generation = first_folder(first_folder(bucket.path().to_owned()));
+    fs::rename(&generation, away.path().join("generation")).expect("moved");
+
+    let mut node = TieredServer::start_restored(dir, bucket, &[]);
+    await_failed_repair(&mut node);
+    fs::rename(away.path().join("generation"), generation).expect("moved");
+    assert_eq!(node.restored_values("jobs"), ["a"]);
+}
+
+#[test]
+fn a_replica_keeps_the_records_that_a_damaged_copy_lacks() {
+    let node = TieredServer::start(&settings());
+    node.create_topic("jobs", &COPIED);
+    put(&node, "a", Some("a"));
+    assert_eq!(node.server.stop(), 0);
+    let older = new_dir();
+    let mut copy = Command::new("cp");
+    copy.arg("-r")
+        .arg(node.dir.path().join("data"))
+        .arg(older.path());
+    assert!(copy.status().expect("it runs").success());
+    fs::remove_dir_all(older.path().join("data/quorum")).expect("it exists");
+    let node = TieredServer::start_in(node.dir, node.bucket, &settings());
+    node.await_offset("jobs", -1, 1);
+    put(&node, "b", Some("b"));
+    let first = node.objects("log").remove(0);
+    node.server.kill();
+    let contents = fs::read(&first).expect("uploaded");
+    fs::remove_file(&first).expect("uploaded");
+
+    restore(&older, &node.bucket, &[&url(&node.bucket), ACCEPT]).expect("restored");
+    let mut node = TieredServer::start_restored(older, node.bucket, &[]);
+    assert_has(
+        &await_failed_repair(&mut node),
+        "only this replica has records",
+    );
+    fs::write(first, contents).expect("written");
+    assert_eq!(node.restored_values("jobs"), ["a", "b"]);
+}
