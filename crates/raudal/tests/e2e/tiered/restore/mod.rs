@@ -1,6 +1,7 @@
 //! `raudal format --restore` with a bucket.
 
 mod clients;
+mod damage;
 mod deleted_topics;
 mod records;
 mod sources;
