@@ -194,6 +194,14 @@ groups:
     annotations:
       summary: "The uploads of {{ $labels.instance }} are falling behind: {{ $value | humanize1024 }}B are waiting."
       runbook_url: "docs/monitoring.md#raudalremotecopylaggrowing"
+  - alert: RaudalRestorePointOld
+    expr: "max by (job) (raudal_remote_restorable_age_seconds{job=~\"raudal.*\"}) > 2 * 3600"
+    for: "15m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "A restore from the bucket would lose more than two hours of records."
+      runbook_url: "docs/monitoring.md#raudalrestorepointold"
   - alert: RaudalPartitionsRepairing
     expr: "sum by (job) (raudal_remote_repairing_partitions{job=~\"raudal.*\"}) > 0"
     for: "5m"

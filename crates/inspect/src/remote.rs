@@ -58,6 +58,15 @@ impl ClusterRemoteStatus {
         brokers.filter_map(|(id, status)| Some((*id, status.as_ref().ok()?)))
     }
 
+    /// The time up to which the bucket has the metadata and all uploaded topics; `None` unless every broker reports one.
+    pub fn restorable_at(&self) -> Option<i64> {
+        let times = self
+            .brokers
+            .values()
+            .map(|status| status.as_ref().ok()?.restorable_at);
+        times.min().flatten()
+    }
+
     /// One reason for each broker whose requests or uploads keep failing.
     pub fn failing(&self) -> Vec<HealthReason> {
         let reason = |(id, status): (i32, &RemoteBrokerStatus)| {

@@ -160,7 +160,7 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(12);
+    pub const NEWEST: Self = Self(13);
 
     /// The level of that image.
     #[must_use]
@@ -259,6 +259,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn has_demotions(self) -> bool {
         self.0 >= 12
+    }
+
+    /// Whether every node knows the ownership of the bucket, and every broker checks it.
+    #[must_use]
+    pub const fn has_bucket_ownership(self) -> bool {
+        self.0 >= 13
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

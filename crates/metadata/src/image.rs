@@ -14,8 +14,8 @@ use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
 use crate::index::{ReplicaIndex, ReplicaIndexKey};
 use crate::{
-    BrokerRegistration, ConfigResourceType, DeletedRemoteTopic, PartitionRegistration,
-    RemoteGeneration, ResourceConfigs, TieredState, TopicImage,
+    BrokerRegistration, BucketOwnership, ConfigResourceType, DeletedRemoteTopic,
+    PartitionRegistration, RemoteGeneration, ResourceConfigs, TieredState, TopicImage,
 };
 
 /// The config that drains a broker: while it is `true`, the broker leads only what no other broker can lead.
@@ -88,6 +88,7 @@ pub struct MetadataImage {
     /// Separate from `topics`, so that an upload does not invalidate what is cached about its topic.
     pub(crate) tiered: OrdMap<(TopicId, PartitionIndex), Arc<TieredState>>,
     pub(crate) remote_generation: Option<Arc<RemoteGeneration>>,
+    pub(crate) bucket_ownership: Option<Arc<BucketOwnership>>,
     pub(crate) deleted_remote_topics: OrdMap<TopicId, Arc<DeletedRemoteTopic>>,
 }
 
@@ -113,6 +114,7 @@ impl Default for MetadataImage {
             token_ids: OrdMap::new(),
             tiered: OrdMap::new(),
             remote_generation: None,
+            bucket_ownership: None,
             deleted_remote_topics: OrdMap::new(),
         }
     }

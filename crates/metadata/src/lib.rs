@@ -20,6 +20,7 @@
 
 pub mod backup;
 mod broker;
+mod bucket_ownership;
 mod config;
 mod delta;
 mod demotion;
@@ -44,6 +45,7 @@ mod properties;
 mod testing;
 
 pub use broker::{BrokerRegistration, RegisteredListener, SecurityProtocol, SupportedLevels};
+pub use bucket_ownership::{BrokerBucket, BucketClaim, BucketOwnership, OwnerMarker};
 pub use config::{ConfigResource, ConfigResourceType, ResourceConfigs};
 pub use delta::{ChangeKind, MetadataDelta, TopicDelta};
 pub use demotion::DemotionCause;

@@ -58,6 +58,7 @@ impl Kind {
             Self::RetainRemoteTopic(_) => "RetainRemoteTopic",
             Self::DeletedRemoteTopic(_) => "DeletedRemoteTopic",
             Self::RemoteTopicChange(_) => "RemoteTopicChange",
+            Self::BucketOwnership(_) => "BucketOwnership",
         }
     }
 
@@ -71,8 +72,8 @@ impl Kind {
             Self::Topic(_) => 1,
             // 1: `pinned` and `moved_by_balancer`.
             Self::Partition(_) | Self::PartitionChange(_) => 1,
-            // 1 to 11: levels 2 to 12 of `raudal.version`.
-            Self::FeatureLevel(_) => 11,
+            // 1 to 12: levels 2 to 13 of `raudal.version`.
+            Self::FeatureLevel(_) => 12,
             _ => 0,
         }
     }
@@ -154,6 +155,7 @@ record_from! {
     Quota DelegationToken RemoveDelegationToken
     Cause VoterChange
     TieredPartition RemoteGeneration RetainRemoteTopic DeletedRemoteTopic RemoteTopicChange
+    BucketOwnership
 }
 
 impl ConfigResourceType {

@@ -111,6 +111,10 @@ impl Replay {
             Kind::RetainRemoteTopic(body) => self.on_retain_remote_topic(body),
             Kind::DeletedRemoteTopic(body) => self.on_deleted_remote_topic(body),
             Kind::RemoteTopicChange(body) => self.on_remote_topic_change(body),
+            Kind::BucketOwnership(body) => {
+                self.image.bucket_ownership = Some(std::sync::Arc::new(body.into()));
+                Ok(())
+            }
             // Causes and voters are for the history that brokers keep, and are in no image.
             Kind::NoOp(_) | Kind::Cause(_) | Kind::VoterChange(_) => Ok(()),
         }

@@ -42,7 +42,13 @@ fn remote_records(image: &MetadataImage) -> impl Iterator<Item = MetadataRecord>
     let deleted = image
         .deleted_remote_topics()
         .map(|topic| v1::DeletedRemoteTopic::from(&**topic).into());
-    generation.into_iter().chain(pointers).chain(deleted)
+    let ownership = image.bucket_ownership.as_deref();
+    let ownership = ownership.map(|ownership| v1::BucketOwnership::from(ownership).into());
+    generation
+        .into_iter()
+        .chain(ownership)
+        .chain(pointers)
+        .chain(deleted)
 }
 
 fn before_topics(image: &MetadataImage) -> Vec<MetadataRecord> {

@@ -92,5 +92,5 @@ pub use replica::{
     AckEffect, HighWatermarkAdvance, LocalReplica, ReplicaRole, ReplicaStopReason, RoleTransition,
 };
 pub use sender::{ReplicationSender, SenderLimits};
-pub use tiered::TieredLeaderLog;
+pub use tiered::{TieredEpochHistory, TieredLeaderLog};
 pub use watch::{IsrWatch, WatchedLeader};

@@ -25,8 +25,45 @@ pub struct TieredLeaderLog {
     pub high_watermark: Offset,
     /// The exclusive end of the records in the bucket, as committed.
     pub tiered_end: Offset,
+    /// The leader epoch of the batch that ends there, or `NONE`.
+    pub tiered_epoch: LeaderEpoch,
     /// `follower.fetch.last.tiered.offset.enable`: whether a follower skips the local records that are in the bucket.
     pub skips_uploaded: bool,
+}
+
+/// The epochs of a leader that has skipped the uploaded records. No epoch between the bucket's last one and the log's first
+/// one has records, so a follower that led in such an epoch only has to forget it, and keeps its log.
+#[derive(Clone, Copy)]
+pub struct TieredEpochHistory<'a> {
+    /// The epochs of the local log.
+    pub local: &'a dyn EpochHistory,
+    /// The local log.
+    pub extent: LogExtent,
+    /// The tiered end and the epoch of the batch that ends there, if the partition is tiered.
+    pub bucket_end: Option<(Offset, LeaderEpoch)>,
+}
+
+impl std::fmt::Debug for TieredEpochHistory<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("TieredEpochHistory").finish_non_exhaustive()
+    }
+}
+
+impl EpochHistory for TieredEpochHistory<'_> {
+    fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> (LeaderEpoch, Offset) {
+        let (found, end) = self.local.end_offset_for_epoch(epoch);
+        match self.bucket_end {
+            Some((tiered_end, last))
+                if last.is_known()
+                    && (last..self.extent.last_epoch).contains(&found)
+                    && end == tiered_end
+                    && end == self.extent.log_start_offset =>
+            {
+                (last, end)
+            }
+            _ => (found, end),
+        }
+    }
 }
 
 impl TieredLeaderLog {
@@ -71,7 +108,13 @@ impl TieredLeaderLog {
             ReconcileAction::StartAt { .. } => false,
             // The follower reports what it loses, and its next position is checked again.
             ReconcileAction::Truncate { .. } => true,
-            ReconcileAction::Follow { .. } => self.has_epoch(follower.last_epoch, history),
+            ReconcileAction::Follow { .. } => {
+                // A leader that has skipped the uploaded records knows their last epoch only from the pointer.
+                let ends_with_bucket = self.tiered_epoch.is_known()
+                    && (follower.log_end_offset, follower.last_epoch)
+                        == (self.tiered_end, self.tiered_epoch);
+                ends_with_bucket || self.has_epoch(follower.last_epoch, history)
+            }
         }
     }
 

@@ -1,13 +1,13 @@
 //! The changes to the metadata of tiered storage that brokers request. Each of them can be repeated safely.
 
-use metadata::{MetadataOffset, PurgeStage, TieredState, v1};
+use metadata::{BucketClaim, MetadataOffset, PurgeStage, TieredState, v1};
 use types::{BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, PartitionIndex, TopicId};
 
 use crate::Error;
 use crate::error::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
 use crate::proto::control::v1::alter_remote_storage_request::{
-    Change, CreateGeneration, Proposal, Proposals, RestoreTopic,
+    Announce, Change, Claim, CreateGeneration, Proposal, Proposals, RestoreTopic,
 };
 use crate::wire_uuid::{uuid_from_wire, uuid_to_wire};
 
@@ -40,6 +40,17 @@ pub enum RemoteStorageChange {
     RestoreTopic(TopicRestoration),
     /// Let this generation delete the objects of its ancestors.
     TakeOver(i64),
+    /// Record the sender's bucket and address.
+    Announce {
+        /// Its `raudal.remote.url`.
+        url: Option<String>,
+        /// Its first advertised listener.
+        address: String,
+    },
+    /// Replace the claim on this generation by its successor.
+    Claim(i64, BucketClaim),
+    /// Leave this generation for a new one, which owns all earlier ones.
+    RenewGeneration(i64),
 }
 
 /// A leader's next pointer into the bucket.
@@ -125,6 +136,15 @@ impl RemoteStorageRequest {
                 name: topic.name.clone(),
             }),
             RemoteStorageChange::TakeOver(generation) => Change::TakeOver(*generation),
+            RemoteStorageChange::Announce { url, address } => Change::Announce(Announce {
+                url: url.clone(),
+                address: address.clone(),
+            }),
+            RemoteStorageChange::Claim(generation, claim) => Change::Claim(Claim {
+                generation: *generation,
+                claim: Some(claim.into()),
+            }),
+            RemoteStorageChange::RenewGeneration(former) => Change::RenewGeneration(*former),
         };
         wire::AlterRemoteStorageRequest {
             broker_id: self.broker.0,
@@ -173,6 +193,13 @@ fn change_from_wire(change: Change) -> Option<RemoteStorageChange> {
             name: topic.name,
         }),
         Change::TakeOver(generation) => RemoteStorageChange::TakeOver(generation),
+        Change::Announce(Announce { url, address }) => {
+            RemoteStorageChange::Announce { url, address }
+        }
+        Change::Claim(Claim { generation, claim }) => {
+            RemoteStorageChange::Claim(generation, (&claim?).into())
+        }
+        Change::RenewGeneration(former) => RemoteStorageChange::RenewGeneration(former),
     })
 }
 

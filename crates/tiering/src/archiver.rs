@@ -99,11 +99,16 @@ pub struct PartitionArchiver {
     collector: GarbageCollector,
     /// Whether the cleaner has passed the end of a copy, so that the copy cannot be continued.
     must_replace: bool,
+    /// Whether the bucket has lost the committed manifest, so that the whole log is uploaded again.
+    is_manifest_lost: bool,
     /// The log end offset when this leader began. Earlier cleaners, also on other replicas, may have removed a value in
     /// favour of any record below it, so a new copy that ended earlier could lack that key altogether.
     inherited_end: Option<Offset>,
     /// The base offset of the active segment, and since when it has had records that are not in the bucket.
     waiting_since: Option<(Offset, TimestampMs)>,
+    /// The last period of [`TieringPolicy::erasure_ms`] in which a copy had no records that compaction had removed.
+    /// Periods follow the wall clock, so a new leader does not start a new one.
+    clean_period: Option<i64>,
     /// The base offset of the last active segment that retention wanted closed, and when.
     expired_at: Option<(Offset, TimestampMs)>,
     /// The time of the last failure and the pause after it, until the next commit.
@@ -125,8 +130,10 @@ impl PartitionArchiver {
             pending: None,
             collector: GarbageCollector::default(),
             must_replace: false,
+            is_manifest_lost: false,
             inherited_end: None,
             waiting_since: None,
+            clean_period: None,
             expired_at: None,
             backoff: None,
         }
@@ -139,7 +146,10 @@ impl PartitionArchiver {
         if let Some(state) = input.state {
             self.observe(state, input);
             // This precedes a change of mode, after which the pointer no longer hides the deleted records.
-            let local_start = retention::local_start_offset(state, input);
+            let mut local_start = retention::local_start_offset(state, input);
+            if self.is_unverified(state, input) || self.is_manifest_lost {
+                local_start = local_start.min(state.start_offset);
+            }
             if local_start > input.log.start_offset {
                 return Some(ArchiverAction::TrimLocal(local_start));
             }
@@ -175,12 +185,39 @@ impl PartitionArchiver {
         self.manifest = Some(manifest);
     }
 
+    /// The committed manifest does not exist. Returns whether the log still has all records, so that they can be uploaded again.
+    pub fn on_manifest_lost(&mut self, input: &ArchiverInput<'_>) -> bool {
+        self.is_manifest_lost = input
+            .state
+            .is_some_and(|state| can_upload_again(state, input));
+        self.is_manifest_lost
+    }
+
+    /// The committed manifest does not exist, but this later one does, as after a rollback to a disk snapshot. Returns
+    /// whether it has the committed segments, which the next manifest then names.
+    pub fn on_later_manifest(&mut self, later: RemoteManifest, input: &ArchiverInput<'_>) -> bool {
+        let Some((state, rewound)) = input
+            .state
+            .and_then(|state| Some((state, later.rewound_to(state)?)))
+        else {
+            return false;
+        };
+        self.manifest = Some(rewound);
+        self.prepare_manifest(state, true, &[], input.policy);
+        // It stands for the committed manifest only as the base of the next one.
+        self.manifest = None;
+        true
+    }
+
     /// All segments of an upload are complete. `input` is the one that led to the upload.
     pub fn on_uploaded(&mut self, uploaded: &[UploadedSegment], input: &ArchiverInput<'_>) {
         let (Some(state), Some(first)) = (input.state, uploaded.first()) else {
             return;
         };
         let is_whole_log = first.segment.base_offset <= state.start_offset;
+        if is_whole_log {
+            self.clean_period = Some(input.now_ms / input.policy.erasure_ms);
+        }
         // The cleaner may have removed a tombstone or a marker whose records the copy still has.
         self.must_replace = state.mode == TieringMode::Copied && !is_whole_log && first.has_gaps;
         if self.must_replace {
@@ -207,6 +244,11 @@ impl PartitionArchiver {
     /// These objects are deleted.
     pub fn on_deleted(&mut self, objects: &[RemoteObject]) {
         self.collector.on_deleted(objects);
+    }
+
+    /// Nothing is deleted before this time. Uploads continue.
+    pub fn postpone_deletions(&mut self, until_ms: TimestampMs) {
+        self.collector.postpone(until_ms);
     }
 
     /// A request to the bucket has failed. It may still take effect.
@@ -243,10 +285,20 @@ impl PartitionArchiver {
             self.collector
                 .on_committed(self.manifest.as_ref(), &pending.manifest, input);
             self.manifest = Some(pending.manifest);
-            self.backoff = None;
+            (self.backoff, self.is_manifest_lost) = (None, false);
         } else {
             self.collector.on_abandoned();
         }
+    }
+
+    /// Whether the manifest is from before a take-over and has not been read. The bucket may have been lost, or changed by
+    /// another history of the cluster, so the disks may have the last copy.
+    fn is_unverified(&self, state: &TieredState, input: &ArchiverInput<'_>) -> bool {
+        input.owns_ancestors
+            && self.manifest.is_none()
+            && state
+                .manifest
+                .is_some_and(|id| id.generation != self.last_id.generation)
     }
 
     fn mode_change(&self, input: &ArchiverInput<'_>) -> Option<TieredState> {
@@ -294,7 +346,14 @@ impl PartitionArchiver {
         }
         self.waiting_since
             .take_if(|(base, _)| *base != active.base_offset);
-        let first_seen = (active.base_offset, log.modified_ms.min(now_ms));
+        // Records from a former leader have waited since they were produced, not since the last write.
+        let is_inherited =
+            self.last_id.leader_epoch.0 > 0 && Some(active.base_offset) < self.inherited_end;
+        let first_ms = log.first_ms.filter(|_| is_inherited).unwrap_or(now_ms);
+        let first_seen = (
+            active.base_offset,
+            first_ms.min(log.modified_ms).min(now_ms),
+        );
         let (_, since_ms) = *self.waiting_since.get_or_insert(first_seen);
         now_ms.saturating_sub(since_ms) >= policy.roll_ms
     }
@@ -313,13 +372,20 @@ impl PartitionArchiver {
         if let Some(action) = self.collector.next_action(input.now_ms) {
             return Some(action);
         }
+        self.is_manifest_lost &= can_upload_again(state, input);
         let uploads = self.plan_uploads(state, input);
+        if self.is_manifest_lost {
+            return (!uploads.is_empty()).then_some(ArchiverAction::Upload(uploads));
+        }
         let is_outdated = self.collector.needs_manifest(state)
             || self.manifest.as_ref().is_some_and(|manifest| {
                 (manifest.mode, manifest.start_offset, manifest.end_offset())
                     != (state.mode, state.start_offset, state.end_offset)
             });
-        let has_work = !uploads.is_empty() || is_outdated || retention::is_due(state, input);
+        let has_work = !uploads.is_empty()
+            || is_outdated
+            || self.is_unverified(state, input)
+            || retention::is_due(state, input);
         if has_work && self.manifest.is_none() && !state.is_empty() {
             return state.manifest.map(ArchiverAction::LoadManifest);
         }
@@ -361,11 +427,18 @@ impl PartitionArchiver {
         }
         let mut due = stable(policy.copy_lag, state.end_offset);
         let local_bytes = log.bytes_from(0) - log.bytes_from(state.end_offset);
+        let period = input.now_ms / policy.erasure_ms;
+        let is_erasure_due = period > *self.clean_period.get_or_insert(period);
+        // A segment that is not uploaded completely could hide that the log has shrunk.
+        if local_bytes >= state.bytes && due.is_empty() {
+            self.clean_period = Some(period);
+        }
         let is_replaced = state.mode == TieringMode::Copied
             && (self.must_replace
                 || (state.is_empty() && !due.is_empty())
-                || local_bytes < state.bytes / 4 * 3);
-        if !is_replaced {
+                || local_bytes < state.bytes / 4 * 3
+                || (local_bytes < state.bytes && is_erasure_due));
+        if !is_replaced && !self.is_manifest_lost {
             return Vec::from_iter(self.take_upload(state.end_offset, &mut due, policy));
         }
         let (mut from, mut uploads) = (state.start_offset, Vec::new());
@@ -422,4 +495,14 @@ impl PartitionArchiver {
         self.last_id.number += 1;
         self.last_id
     }
+}
+
+/// Whether the closed segments of the log have every record that counts in the bucket.
+fn can_upload_again(state: &TieredState, input: &ArchiverInput<'_>) -> bool {
+    let (log, policy) = (input.log, input.policy);
+    let closed_end = log.segments.last().map_or(0, |active| active.base_offset);
+    policy.uploads
+        && !state.is_empty()
+        && log.start_offset <= state.start_offset
+        && state.end_offset <= closed_end.min(log.stable_offset)
 }

@@ -15,8 +15,10 @@ mod codec;
 mod local_log;
 mod manifest;
 pub mod names;
+pub mod ownership;
 pub mod queries;
 mod repair;
+mod restore_point;
 pub mod restore_queries;
 mod segment_index;
 
@@ -26,4 +28,5 @@ pub use local_log::{LocalLogView, LocalSegment, RetentionLimits, TieringPolicy};
 pub use manifest::{RemoteManifest, RemoteSegment, UploadedSegment};
 pub use names::{PartitionFolder, RemoteObject};
 pub use repair::{ElectedLog, LogRepair, log_repair};
+pub use restore_point::RestorePointTracker;
 pub use segment_index::{CHUNK_BYTES, RemoteChunk, RemoteSegmentIndex, RemoteTransaction};

@@ -29,6 +29,8 @@ pub struct LocalLogView {
     pub segments: Vec<LocalSegment>,
     /// When the active segment was last written, by this machine's clock.
     pub modified_ms: TimestampMs,
+    /// The timestamp of the active segment's first batch.
+    pub first_ms: Option<TimestampMs>,
 }
 
 impl LocalLogView {
@@ -82,6 +84,18 @@ impl LocalLogView {
             copy_lag.ms.is_some_and(|ms| !(0..ms).contains(&age_ms))
                 || copy_lag.bytes.is_some_and(|bytes| later_bytes >= bytes)
         })
+    }
+
+    /// The end of the closed segments that `limits` no longer keep, which is at most `limit`.
+    #[must_use]
+    pub fn expired_end(
+        &self,
+        limits: RetentionLimits,
+        limit: Offset,
+        now_ms: TimestampMs,
+    ) -> Offset {
+        let expired = self.exceeding(limits, (0, limit), now_ms);
+        expired.last().map_or(0, |last| last.end_offset)
     }
 
     /// `is_wanted` gets each segment with the size of all later ones.
@@ -145,6 +159,8 @@ pub struct TieringPolicy {
     pub copy_lag: RetentionLimits,
     /// The active segment is closed once its records have waited for this long.
     pub roll_ms: i64,
+    /// A copy that has records which compaction has removed is replaced once in each period of this length. At least 1.
+    pub erasure_ms: i64,
     /// Retention closes the active segment at most once in this time, or a short retention would upload every batch alone.
     pub retention_check_ms: i64,
     /// How long an object stays after the last manifest that named it, for readers and for writes in flight.
@@ -157,4 +173,17 @@ pub struct TieringPolicy {
     pub merged_bytes_max: u64,
     /// A manifest moves its segments to a page once it has this many. At least 1.
     pub page_segments: usize,
+}
+
+impl TieringPolicy {
+    /// The local retention that is in force.
+    #[must_use]
+    pub fn local_limits(&self) -> RetentionLimits {
+        // Once tiering is being switched off, the disks have the only copy that stays.
+        if self.uploads && self.mode != Some(TieringMode::Disabled) {
+            self.local_retention
+        } else {
+            RetentionLimits::default()
+        }
+    }
 }

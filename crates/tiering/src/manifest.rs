@@ -136,6 +136,19 @@ impl RemoteManifest {
         state
     }
 
+    /// This manifest without what was uploaded after `state`; `None` unless it still has all segments of `state`.
+    pub(crate) fn rewound_to(mut self, state: &TieredState) -> Option<Self> {
+        self.segments
+            .retain(|segment| segment.end_offset <= state.end_offset);
+        self.pages.retain(|(_, end)| *end <= state.end_offset);
+        self.epochs.retain(|(_, start)| *start < state.end_offset);
+        self.last_epoch = state.last_epoch;
+        let (first, last) = (self.segments.first()?, self.segments.last()?);
+        let is_complete =
+            first.base_offset <= state.start_offset && last.end_offset == state.end_offset;
+        (is_complete && Some(last.id) < state.manifest).then_some(self)
+    }
+
     /// A new manifest with those segments of `base` that `state` has not deleted, followed by `uploaded`.
     pub(crate) fn derive(
         id: RemoteObjectId,

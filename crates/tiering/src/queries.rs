@@ -13,6 +13,12 @@ pub struct RemoteBrokerStatus {
     pub generation: Option<i64>,
     /// Whether the cluster was restored, and may not delete objects of earlier generations yet.
     pub is_take_over_pending: bool,
+    /// Whether this broker does the cluster-wide work in the bucket.
+    pub is_steward: bool,
+    /// Whether the broker writes nothing to the bucket, because it may belong to another cluster. `error` has the reason.
+    pub is_locked_out: bool,
+    /// The time up to which the bucket has everything that this broker uploads; `None` if there is no such time.
+    pub restorable_at: Option<TimestampMs>,
     /// When this broker last uploaded the metadata.
     pub backup_at: Option<TimestampMs>,
     /// The error with which requests or uploads keep failing.
@@ -30,6 +36,8 @@ pub struct RemoteBrokerStatus {
 impl RemoteBrokerStatus {
     /// The subject of the request, which has no fields.
     pub const SUBJECT: &str = "tiered storage status";
+    /// The subject that has a broker upload everything now. The response is the time that `restorable_at` will reach.
+    pub const FLUSH_SUBJECT: &str = "tiered storage flush";
 }
 
 /// Requests a [`RemotePartitionPage`].

@@ -66,11 +66,14 @@ pub struct RestoredOffsetRange {
     pub bytes: u64,
 }
 
-/// Lets a restored cluster delete the objects of earlier generations. The response is `null`.
+/// Makes this cluster the only one that may write and delete its objects. The response is `null`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct BucketTakeOverQuery {
     /// The generation that the user has confirmed.
     pub generation: i64,
+    /// Whether to take over from a cluster that may still be in use.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
 }
 
 impl BucketTakeOverQuery {

@@ -59,6 +59,9 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         RemoteBrokerStatus::SUBJECT => {
             call(asking, body, |asking, ()| remote::status::of_broker(asking))
         }
+        RemoteBrokerStatus::FLUSH_SUBJECT => {
+            call(asking, body, |asking, ()| ready(remote::flush(&asking)))
+        }
         RemotePartitionQuery::SUBJECT => call(asking, body, remote::status::of_partitions),
         RemoteCheckQuery::SUBJECT => call(asking, body, remote::check::answer),
         RemoteAuditQuery::SUBJECT => call(asking, body, remote::audit::answer),

@@ -15,7 +15,7 @@ use tracing::{error, info};
 
 use crate::local_events;
 use crate::partition::Partition;
-use crate::remote::{ArchiveStatus, RemoteLogManager};
+use crate::remote::{ArchiveStatus, RemoteLogManager, steward};
 use crate::state::BrokerState;
 
 /// Errors are reported once they have lasted this long, so that one failed attempt is not an outage.
@@ -52,17 +52,34 @@ impl RemoteStorageMonitor {
         let archives = || partitions.iter().map(|(_, archive)| archive);
         let errors = || archives().filter_map(|archive| archive.error.as_deref());
         let (backup, image) = (remote.backup_status(), Arc::clone(&state.image()));
-        let other_error = backup.error.or_else(|| remote.reader.error());
-        let task_error = errors().next().or(other_error.as_deref());
         let generation = image.remote_generation();
+        let lockout = remote.lockout(&image).filter(|_| generation.is_some());
+        let is_certain = lockout
+            .as_ref()
+            .is_some_and(|lockout| !lockout.may_be_transient());
+        let lockout = lockout.map(|lockout| lockout.to_string());
+        let claim_error = remote.claim_error.lock().clone();
+        let other_error = backup.error.or_else(|| remote.reader.error());
+        // A lockout explains the errors that follow from it.
+        let task_error = (claim_error.as_deref().or(lockout.as_deref()))
+            .or_else(|| errors().next())
+            .or(other_error.as_deref());
+        let times = archives().map(|archive| archive.restorable_at);
+        let now_ms = state.cluster_clock.now_ms();
+        let backed_up_at = backup.outdated_after.unwrap_or(now_ms);
+        let restorable_at = times.chain([Some(backed_up_at)]).min().flatten();
+        let certain_error = lockout.as_deref().filter(|_| is_certain);
         RemoteBrokerStatus {
             bucket: Some(remote.config.bucket.url.to_string()),
             generation: generation.map(|generation| generation.current),
             is_take_over_pending: generation.is_some_and(|generation| {
                 !generation.ancestors.is_empty() && !generation.owns_ancestors
             }),
+            restorable_at: restorable_at.filter(|_| lockout.is_none() && generation.is_some()),
+            is_steward: steward(&image) == Some(state.node_id()),
+            is_locked_out: lockout.is_some(),
             backup_at: backup.last.map(|(_, at)| at),
-            error: self.observe(state, task_error, &remote.bucket.stats()),
+            error: self.observe(state, certain_error, task_error, &remote.bucket.stats()),
             lag_bytes: archives().map(|archive| archive.lag_bytes).sum(),
             failing_count: errors().count(),
             repairing_count: archives().filter(|archive| archive.is_repairing).count(),
@@ -70,15 +87,19 @@ impl RemoteStorageMonitor {
         }
     }
 
+    /// `certain_error` is reported at once, because no retry ends it.
     fn observe(
         &self,
         state: &BrokerState,
+        certain_error: Option<&str>,
         task_error: Option<&str>,
         requests: &BucketStats,
     ) -> Option<String> {
         let mut failures = self.failures.lock();
         let was_failing = failures.is_failing;
-        let error = failures.observe(state.clock.monotonic(), task_error, requests);
+        let lasting = failures.observe(state.clock.monotonic(), task_error, requests);
+        let error = certain_error.or(lasting);
+        failures.is_failing = error.is_some();
         drop(failures);
         if was_failing != error.is_some() {
             if let Some(error) = error {
@@ -154,9 +175,7 @@ impl FailureDetector {
             .as_deref()
             .filter(|_| self.has_repeated_failure);
 
-        let error = of_tasks.or(of_requests);
-        self.is_failing = error.is_some();
-        error
+        of_tasks.or(of_requests)
     }
 }
 
@@ -196,6 +215,14 @@ pub(super) fn write(state: &BrokerState, page: &mut MetricsPage<'_>, topics_max:
     page.one(&names::FAILING, status.error.is_some());
     page.one(&names::FAILING_PARTITIONS, status.failing_count);
     page.one(&names::REPAIRING_PARTITIONS, status.repairing_count);
+    let now_ms = state.cluster_clock.now_ms();
+    let age_ms = status
+        .restorable_at
+        .map(|at| now_ms.saturating_sub(at).max(0).unsigned_abs());
+    page.one(
+        &names::RESTORABLE_AGE,
+        age_ms.map_or(f64::INFINITY, |ms| real(ms / 1000)),
+    );
     page.one(&names::CACHE, remote.reader.cache_bytes());
     page.one(
         &names::DISK_FULL_IN,

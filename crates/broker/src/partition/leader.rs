@@ -8,7 +8,7 @@ use bytes::Bytes;
 use replication::{
     AckError, FollowerAck, IsrLimits, IsrProposal, IsrProposalFailure, LeaderOffsets, LogExtent,
     MarkUrgency, NextSend, OpenDecision, OutboundRecords, ReconcileAction, SendInfo, SessionId,
-    TieredLeaderLog,
+    TieredEpochHistory, TieredLeaderLog,
 };
 use storage::{LogReader, ProducerSnapshotJob};
 use types::{BrokerEpoch, NodeId, Offset};
@@ -66,7 +66,7 @@ impl Partition {
         &self,
         follower: &LogExtent,
         restarted_at: Option<Offset>,
-        tiered_end: Offset,
+        pointer: &metadata::TieredState,
         skips_uploaded: bool,
     ) -> Option<Offset> {
         let state = self.state.lock();
@@ -75,10 +75,20 @@ impl Partition {
         let leader = TieredLeaderLog {
             extent: position(&log),
             high_watermark,
-            tiered_end,
+            tiered_end: pointer.end_offset,
+            tiered_epoch: pointer.last_epoch,
             skips_uploaded,
         };
-        leader.restart_offset(follower, restarted_at, &History(&log))
+        leader.restart_offset(follower, restarted_at, &self.leader_epochs(&History(&log)))
+    }
+
+    fn leader_epochs<'a>(&self, local: &'a History<'_>) -> TieredEpochHistory<'a> {
+        let pointer = self.tiered_pointer();
+        TieredEpochHistory {
+            local,
+            extent: position(local.0),
+            bucket_end: pointer.map(|pointer| (pointer.end_offset, pointer.last_epoch)),
+        }
     }
 
     /// Prepares the producer snapshot for a follower that starts at `offset`. `None` if the session is over.
@@ -109,7 +119,13 @@ impl Partition {
             let (start, history) = (log.log_start_offset(), History(&log));
             let by = (follower, session);
             let replica = &mut state.replica;
-            replica.on_position(by, position, start, &history, &mut wakes)?
+            replica.on_position(
+                by,
+                position,
+                start,
+                &self.leader_epochs(&history),
+                &mut wakes,
+            )?
         };
         let effects = state.effects(moved, wakes);
         drop(state);

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use metadata::TieredState;
 use protocol::records::BatchHeader;
+use replication::ReplicaRole;
 use storage::{Log, LogReader, ReadError};
-use tiering::{ElectedLog, LocalLogView, LocalSegment, LogRepair, log_repair};
-use types::{LeaderEpoch, Offset, TimestampMs};
+use tiering::{ElectedLog, LocalLogView, LocalSegment, LogRepair, RetentionLimits, log_repair};
+use types::{LeaderEpoch, NodeId, Offset, TimestampMs};
 
 use super::{FollowPartitionError, Partition};
 
@@ -18,6 +19,33 @@ pub(crate) struct ArchiveSource {
     pub(crate) reader: LogReader,
     /// Whether missing segment files prevent uploads.
     pub(crate) lacks_records: bool,
+}
+
+fn local_view(
+    log: &mut Log,
+    high_watermark: Offset,
+    now_ms: TimestampMs,
+) -> Result<LocalLogView, storage::Error> {
+    let summaries = log.segment_summaries()?;
+    let segments = summaries.iter().map(|summary| LocalSegment {
+        base_offset: summary.base_offset,
+        end_offset: summary.end_offset,
+        bytes: summary.bytes,
+        newest_ms: summary.times.newest(now_ms),
+    });
+    Ok(LocalLogView {
+        start_offset: log.log_start_offset(),
+        stable_offset: log
+            .last_stable_offset(high_watermark)
+            .min(log.first_open_transaction().unwrap_or(Offset::MAX)),
+        high_watermark,
+        segments: segments.collect(),
+        modified_ms: summaries
+            .last()
+            .map_or(now_ms, |active| active.times.modified),
+        // A damaged first batch must not stop the uploads of the segments before it.
+        first_ms: log.first_timestamp().ok().flatten(),
+    })
 }
 
 impl Partition {
@@ -35,9 +63,77 @@ impl Partition {
     /// Takes the pointer of a new image, before the partition takes its role from that image.
     pub(crate) fn set_tiered_state(&self, pointer: &Arc<TieredState>) {
         let former = self.tiered_state.swap(Some(Arc::clone(pointer)));
-        if former.map(|former| former.mode) != Some(pointer.mode) {
+        if former.as_ref().map(|former| former.mode) != Some(pointer.mode) {
             self.configure_log();
         }
+        if former.is_some_and(|former| former.start_offset < pointer.start_offset)
+            && let Err(error) = self.trim_as_follower(|_, _| Ok(0))
+        {
+            tracing::warn!(partition = %self.topic_partition, %error, "cannot remove deleted records");
+        }
+    }
+
+    /// The highest start offset that this follower takes from its leader. A new leader may have skipped the uploaded
+    /// records, which is no reason to remove them here if the disks are meant to keep everything.
+    pub(super) fn adopted_start_max(&self) -> Offset {
+        let Some(pointer) = self.tiered_pointer() else {
+            return Offset::MAX;
+        };
+        let settings = self.settings();
+        let (topic, remote) = (&settings.config, &settings.config.remote);
+        let keeps_all = (remote.local_retention_ms, remote.local_retention_bytes)
+            == (topic.retention_ms, topic.retention_bytes);
+        if keeps_all {
+            pointer.start_offset
+        } else {
+            Offset::MAX
+        }
+    }
+
+    /// Removes the uploaded segments of a follower that exceed `limits`. May wait for the disk.
+    pub(crate) fn apply_local_retention(
+        &self,
+        limits: RetentionLimits,
+        now_ms: TimestampMs,
+    ) -> Result<(), storage::Error> {
+        self.trim_as_follower(|log, limit| {
+            Ok(local_view(log, limit, now_ms)?.expired_end(limits, limit, now_ms))
+        })
+    }
+
+    /// Raises a tiered follower's start offset to the pointer's, or to `expired_end`, which gets the highest possible offset.
+    fn trim_as_follower(
+        &self,
+        expired_end: impl FnOnce(&mut Log, Offset) -> Result<Offset, storage::Error>,
+    ) -> Result<(), storage::Error> {
+        let mut state = self.state.lock();
+        let follows = matches!(state.replica.role(), ReplicaRole::Follower(_)) && !state.is_cutting;
+        let Some(pointer) = self.tiered_pointer().filter(|_| follows) else {
+            return Ok(());
+        };
+        let mut log = self.log.lock();
+        let limit = pointer
+            .end_offset
+            .min(state.replica.high_watermark())
+            .min(log.log_end_offset());
+        let offset = expired_end(&mut log, limit)?.max(pointer.start_offset.min(limit));
+        log.increment_log_start(offset)?;
+        state.replica.on_log_start(log.log_start_offset());
+        self.keep_start(&mut state, &log);
+        Ok(())
+    }
+
+    /// The followers whose logs are not known to start at `offset`, each with its start offset.
+    pub(crate) fn followers_not_starting_at(
+        &self,
+        offset: Offset,
+    ) -> Vec<(NodeId, Option<Offset>)> {
+        let state = self.state.lock();
+        let starts = state
+            .leader()
+            .into_iter()
+            .flat_map(|leader| leader.follower_log_starts());
+        starts.filter(|(_, start)| *start != Some(offset)).collect()
     }
 
     /// While records are only in the bucket, the log neither deletes nor compacts by itself, whatever the topic's
@@ -59,30 +155,15 @@ impl Partition {
     ) -> Result<Option<ArchiveSource>, storage::Error> {
         let needed_from = self.tiered_end();
         self.with_led_log(epoch, |log, high_watermark| {
-            let summaries = log.segment_summaries()?;
+            let mut view = local_view(log, high_watermark, now_ms)?;
             // A missing segment may also have had the markers of earlier records.
             let lacks_records = log
                 .missing()
                 .iter()
                 .any(|missing| missing.end > needed_from);
-            let stable_offset = log
-                .last_stable_offset(high_watermark)
-                .min(log.first_open_transaction().unwrap_or(Offset::MAX));
-            let segments = summaries.iter().map(|summary| LocalSegment {
-                base_offset: summary.base_offset,
-                end_offset: summary.end_offset,
-                bytes: summary.bytes,
-                newest_ms: summary.times.newest(now_ms),
-            });
-            let view = LocalLogView {
-                start_offset: log.log_start_offset(),
-                stable_offset: if lacks_records { 0 } else { stable_offset },
-                high_watermark,
-                segments: segments.collect(),
-                modified_ms: summaries
-                    .last()
-                    .map_or(now_ms, |active| active.times.modified),
-            };
+            if lacks_records {
+                view.stable_offset = 0;
+            }
             Ok(ArchiveSource {
                 view,
                 reader: log.reader(),

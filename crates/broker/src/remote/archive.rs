@@ -8,11 +8,12 @@ use metadata::{RemoteGeneration, TieredState, TieringMode};
 use protocol::records::BatchError;
 use storage::ReadError;
 use tiering::{
-    ArchiverAction, ArchiverInput, PartitionFolder, RemoteObject, RetentionLimits, TieringPolicy,
+    ArchiverAction, ArchiverInput, LocalLogView, PartitionFolder, RemoteObject, RetentionLimits,
+    TieringPolicy,
 };
 use tokio::time::sleep;
 use tracing::warn;
-use types::{ErrorCode, TimestampMs};
+use types::{ErrorCode, Offset, TimestampMs};
 
 use super::scheduler::ArchivedPartition;
 use super::{RemoteLogManager, policy};
@@ -21,6 +22,7 @@ use crate::state::BrokerState;
 
 /// How often the log may change during the uploads of one turn before that is reported.
 const OVERTAKEN_COUNT_MAX: u32 = 3;
+const READ_MANIFEST: &str = "read the manifest";
 
 /// Why a step of the archiver or of a repair failed.
 #[derive(Debug, thiserror::Error)]
@@ -33,6 +35,11 @@ pub(super) enum ArchiveError {
     MissingSegments,
     #[error("compaction or retention keeps changing the log before its upload is complete")]
     Overtaken,
+    #[error(
+        "tiering stays on, because the replicas start at different offsets ({0}), so a leader change would delete \
+         records; start the brokers that are down, and reassign the replicas that lack records or give those records up with `kcli topic trim`"
+    )]
+    StartsDiffer(String),
     #[error("a worker thread has panicked")]
     Panicked,
     #[error(transparent)]
@@ -53,6 +60,8 @@ struct Snapshot {
     generation: RemoteGeneration,
     source: ArchiveSource,
     policy: TieringPolicy,
+    /// The start offsets of the replicas, if they keep tiering from being switched off.
+    differing_starts: Option<String>,
     now_ms: TimestampMs,
 }
 
@@ -125,7 +134,19 @@ impl<'a> ArchiveTurn<'a> {
                 }
                 continue;
             }
-            let mut result = Box::pin(self.execute(&action, &snapshot)).await;
+            let is_deletion = matches!(action, ArchiverAction::Delete(_));
+            if is_deletion && let Some(hold) = self.remote.deletion_hold(self.state) {
+                let hold_ms = i64::try_from(hold.as_millis()).unwrap_or(0);
+                let until_ms = snapshot.now_ms.saturating_add(hold_ms + 1);
+                self.led.archiver.lock().postpone_deletions(until_ms);
+                continue;
+            }
+            let mut result = match self.may_run(&action).await {
+                Ok(true) => Box::pin(self.execute(&action, &snapshot)).await,
+                // The broker reports the lockout, and queues all partitions when it ends.
+                Ok(false) => return Ok(()),
+                Err(error) => Err(error.into()),
+            };
             if matches!(result, Err(ArchiveError::Read(ReadError::Changed))) {
                 overtaken_count += 1;
                 if overtaken_count > OVERTAKEN_COUNT_MAX {
@@ -149,7 +170,59 @@ impl<'a> ArchiveTurn<'a> {
         }
     }
 
+    /// Makes the records due that were in the log when `kcli remote flush` ran.
+    fn hasten_for_flush(
+        self,
+        pointer: Option<&TieredState>,
+        log: &LocalLogView,
+        policy: &mut TieringPolicy,
+    ) {
+        let (requested_ms, active) = (*self.remote.flush_ms.lock(), log.segments.last());
+        let mut flush = self.led.flush.lock();
+        let restorable_at = self.led.status.lock().restorable_at;
+        let Some(active) =
+            active.filter(|_| requested_ms > 0 && restorable_at < Some(requested_ms))
+        else {
+            return;
+        };
+        // The first observation after the request may have read the log before it, so the end is taken again if that is uploaded.
+        if flush.0 < requested_ms || pointer.is_some_and(|pointer| pointer.end_offset >= flush.1) {
+            *flush = (requested_ms, active.end_offset);
+        }
+        policy.copy_lag = RetentionLimits::ZERO;
+        if active.base_offset < flush.1 {
+            policy.roll_ms = 0;
+        }
+    }
+
+    async fn may_run(self, action: &ArchiverAction) -> Result<bool, bucket::Error> {
+        match action {
+            ArchiverAction::Upload(_)
+            | ArchiverAction::WriteManifest(_)
+            | ArchiverAction::Delete(_) => self.remote.owns_bucket(self.state).await,
+            _ => Ok(true),
+        }
+    }
+
+    /// Describes the local start offsets of the replicas if they differ. Without the bucket, followers adopt the leader's.
+    async fn differing_starts(self, own: Offset) -> Result<Option<String>, ArchiveError> {
+        let others = self.on_disk(move |partition| partition.followers_not_starting_at(own));
+        let mut starts = others.await?;
+        if starts.is_empty() {
+            return Ok(None);
+        }
+        starts.insert(0, (self.state.node_id(), Some(own)));
+        let named = starts.iter().map(|(id, start)| match start {
+            Some(offset) => format!("broker {id}: {offset}"),
+            None => format!("broker {id}: unknown"),
+        });
+        Ok(Some(named.collect::<Vec<_>>().join(", ")))
+    }
+
     fn on_idle(self, snapshot: &Snapshot) -> Result<(), ArchiveError> {
+        if let Some(starts) = &snapshot.differing_starts {
+            return Err(ArchiveError::StartsDiffer(starts.clone()));
+        }
         if snapshot.source.lacks_records && snapshot.policy.uploads {
             return Err(ArchiveError::MissingSegments);
         }
@@ -215,13 +288,42 @@ impl<'a> ArchiveTurn<'a> {
             // The restored retention may be outdated, and the operator needs time to correct it.
             policy.retention = RetentionLimits::default();
         }
+        let is_switching_off = policy.mode == Some(TieringMode::Disabled)
+            && pointer
+                .is_some_and(|pointer| pointer.mode == TieringMode::Tiered && !pointer.is_empty());
+        let mut differing_starts = None;
+        if is_switching_off {
+            differing_starts = self.differing_starts(source.view.start_offset).await?;
+        }
+        if differing_starts.is_some() {
+            (policy.mode, policy.uploads) = (None, false);
+        }
+        if self.remote.lockout(&self.state.image()).is_some() {
+            policy.local_retention = RetentionLimits::default();
+        }
+        self.hasten_for_flush(pointer.as_ref(), &source.view, &mut policy);
+        let restorable_at =
+            self.led
+                .restore_point
+                .lock()
+                .observe(pointer.as_ref(), &source.view, now_ms);
+        self.led.status.lock().restorable_at =
+            if policy.uploads && policy.mode != Some(TieringMode::Disabled) {
+                restorable_at
+            } else {
+                Some(TimestampMs::MAX)
+            };
         let mut waiting = source
             .view
             .closed_from(pointer.map_or(0, |pointer| pointer.end_offset));
         if !policy.uploads || policy.mode == Some(TieringMode::Disabled) {
             waiting = &[];
         }
+        let lacks_manifest = *self.led.failed_step.lock() == READ_MANIFEST;
         let mut status = self.led.status.lock();
+        if lacks_manifest && status.error.is_some() {
+            status.restorable_at = None;
+        }
         status.lag_bytes = waiting.iter().map(|segment| segment.bytes).sum();
         status.lag_segments = waiting.len() as u64;
         Ok(Snapshot {
@@ -229,6 +331,7 @@ impl<'a> ArchiveTurn<'a> {
             generation,
             source,
             policy,
+            differing_starts,
             now_ms,
         })
     }
@@ -263,10 +366,15 @@ impl<'a> ArchiveTurn<'a> {
                 })
                 .await??;
             }
-            ArchiverAction::LoadManifest(id) => {
-                let manifest = bucket.manifest(&folder, *id).await?;
-                archiver.lock().on_manifest_loaded(manifest);
-            }
+            ArchiverAction::LoadManifest(id) => match bucket.manifest(&folder, *id).await {
+                Err(error @ bucket::Error::NotFound(_))
+                    if self.replace_manifest(&folder, snapshot).await? =>
+                {
+                    let partition = self.led.partition.topic_partition();
+                    warn!(%partition, %error, "the manifest is lost; replacing it");
+                }
+                loaded => archiver.lock().on_manifest_loaded(loaded?),
+            },
             ArchiverAction::Upload(uploads) => {
                 let uploaded = self
                     .upload(&folder, &snapshot.source.reader, uploads)
@@ -297,6 +405,30 @@ impl<'a> ArchiveTurn<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Whether the log, or a later manifest, can replace the committed manifest, which does not exist.
+    async fn replace_manifest(
+        self,
+        folder: &PartitionFolder<'_>,
+        snapshot: &Snapshot,
+    ) -> Result<bool, ArchiveError> {
+        let (archiver, input) = (&self.led.archiver, snapshot.input());
+        if !self.remote.owns_bucket(self.state).await? {
+            return Ok(false);
+        }
+        if !snapshot.source.lacks_records && archiver.lock().on_manifest_lost(&input) {
+            return Ok(true);
+        }
+        let objects = self.list(folder, &snapshot.generation).await?.into_iter();
+        let Some(newest) = objects
+            .filter(|object| matches!(object, RemoteObject::Manifest(_)))
+            .max()
+        else {
+            return Ok(false);
+        };
+        let later = self.remote.bucket.manifest(folder, newest.id()).await?;
+        Ok(archiver.lock().on_later_manifest(later, &input))
     }
 
     /// Returns once the pointer has moved on, through this proposal or through another one.
@@ -367,7 +499,7 @@ fn describe(action: &ArchiverAction) -> &'static str {
         ArchiverAction::Propose(_) | ArchiverAction::Roll | ArchiverAction::TrimLocal(_) => {
             "archive the log"
         }
-        ArchiverAction::LoadManifest(_) => "read the manifest",
+        ArchiverAction::LoadManifest(_) => READ_MANIFEST,
         ArchiverAction::Upload(_) => "upload a segment",
         ArchiverAction::WriteManifest(_) => "write the manifest",
         ArchiverAction::List => "list objects",

@@ -1,11 +1,12 @@
 //! Uploads the metadata for `raudal format --restore`, on the broker that is the steward of the bucket.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metadata::backup::{self, MetadataBackup};
 use metadata::{MetadataImage, MetadataOffset};
 use tiering::names::backup_prefix;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 use types::TimestampMs;
 
@@ -17,11 +18,13 @@ use crate::state::BrokerState;
 /// A restore falls back to an older backup if the newest is damaged.
 const KEPT_COUNT: usize = 5;
 
-/// The metadata backups of this broker. Both fields are `None` unless it is the steward.
+/// The metadata backups of this broker. All fields are `None` unless it is the steward.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BackupStatus {
     /// The offset of the newest backup, and when this broker wrote or found it.
     pub(crate) last: Option<(MetadataOffset, TimestampMs)>,
+    /// The last time at which the backup was known to be current; `None` while it is.
+    pub(crate) outdated_after: Option<TimestampMs>,
     /// Why the last attempt failed.
     pub(crate) error: Option<String>,
 }
@@ -29,6 +32,16 @@ pub(crate) struct BackupStatus {
 impl RemoteLogManager {
     pub(crate) fn backup_status(&self) -> BackupStatus {
         self.backup.lock().clone()
+    }
+
+    /// Has the steward write its last backup again if the bucket has lost it.
+    pub(super) fn on_backups_listed(&self, names: &BTreeSet<String>) {
+        if let Some((offset, _)) = self.backup.lock().last {
+            let file = backup::object_name("/", offset);
+            if !names.iter().any(|name| name.ends_with(&file)) {
+                self.backup_wanted.notify_one();
+            }
+        }
     }
 }
 
@@ -50,11 +63,24 @@ pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
             Some(_)
                 if (covered.take()).is_some_and(|older| !backup::is_outdated(&older, &image)) =>
             {
-                covered = Some(image);
+                (covered, remote.backup.lock().outdated_after) = (Some(image), None);
             }
             Some(generation) => {
                 let taken_ms = state.cluster_clock.now_ms();
-                if let Err(error) = upload(remote, &image, generation, taken_ms).await {
+                remote
+                    .backup
+                    .lock()
+                    .outdated_after
+                    .get_or_insert(taken_ms - 1);
+                let result = match remote.owns_bucket(state).await {
+                    Ok(true) => upload(remote, &image, generation, taken_ms).await,
+                    Ok(false) => {
+                        sleep(config.retry_backoff.min(config.backup_interval)).await;
+                        continue;
+                    }
+                    Err(error) => Err(error),
+                };
+                if let Err(error) = result {
                     warn!(%error, "cannot back up the metadata to the bucket; retrying");
                     remote.backup.lock().error = Some(error.to_string());
                     sleep(backoff).await;
@@ -66,13 +92,26 @@ pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
                     "backed up the metadata to the bucket"
                 );
                 let last = Some((image.offset(), taken_ms));
-                *remote.backup.lock() = BackupStatus { last, error: None };
+                *remote.backup.lock() = BackupStatus {
+                    last,
+                    outdated_after: Some(taken_ms),
+                    error: None,
+                };
                 (covered, backoff) = (Some(image), config.retry_backoff);
-                sleep(config.backup_interval).await;
+                if timeout(config.backup_interval, remote.backup_wanted.notified())
+                    .await
+                    .is_ok()
+                {
+                    covered = None;
+                }
+                continue;
             }
         }
-        if offsets.changed().await.is_err() {
-            return;
+        tokio::select! {
+            changed = offsets.changed() => if changed.is_err() {
+                return;
+            },
+            () = remote.backup_wanted.notified() => covered = None,
         }
     }
 }

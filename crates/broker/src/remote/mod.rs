@@ -3,15 +3,20 @@
 
 mod archive;
 mod backup;
+mod claims;
+mod ownership;
 mod policy;
 mod proposals;
 pub(crate) mod read;
 mod repair;
 mod scheduler;
+mod take_over;
+mod trim;
 mod upkeep;
 mod upload;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use bucket::BucketClient;
 use config::ConfigValue;
@@ -22,7 +27,7 @@ use tiering::PartitionFolder;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
-use types::PartitionIndex;
+use types::{PartitionIndex, TimestampMs};
 
 use crate::error::BrokerError;
 use crate::metadata_cache::configs;
@@ -31,6 +36,8 @@ use crate::state::{BrokerOptions, BrokerState};
 use scheduler::ArchiveScheduler;
 
 pub(crate) use scheduler::ArchiveStatus;
+pub(crate) use take_over::TakeOverError;
+pub(crate) use upkeep::{UpkeepError, steward};
 
 /// The tiered storage of a broker that has a bucket.
 #[derive(Debug)]
@@ -40,7 +47,16 @@ pub(crate) struct RemoteLogManager {
     pub(crate) scheduler: ArchiveScheduler,
     pub(crate) reader: read::RemoteLogReader,
     backup: parking_lot::Mutex<backup::BackupStatus>,
+    /// The time of the last `kcli remote flush`, or 0.
+    flush_ms: parking_lot::Mutex<TimestampMs>,
+    /// Has the task of `backup` write a backup now, unless the bucket has it.
+    backup_wanted: tokio::sync::Notify,
     proposals: proposals::TieredProposalQueue,
+    ownership: ownership::OwnershipGuard,
+    /// Whether a pointer has changed since the last marker, which a copy of the disks may not know.
+    has_new_commits: AtomicBool,
+    /// Why the last request of `claims` to the bucket failed.
+    pub(crate) claim_error: parking_lot::Mutex<Option<String>>,
 }
 
 impl RemoteLogManager {
@@ -59,7 +75,12 @@ impl RemoteLogManager {
         Ok(Some(Self {
             scheduler: ArchiveScheduler::new(Arc::clone(&options.clock)),
             backup: parking_lot::Mutex::default(),
+            flush_ms: parking_lot::Mutex::new(0),
+            backup_wanted: tokio::sync::Notify::new(),
             proposals: proposals::TieredProposalQueue::new(),
+            ownership: ownership::OwnershipGuard::new(options.clock.monotonic()),
+            has_new_commits: AtomicBool::new(false),
+            claim_error: parking_lot::Mutex::default(),
             reader: read::RemoteLogReader::new(
                 &options.config,
                 options.config.memory.remote_cache_bytes,
@@ -81,6 +102,13 @@ impl RemoteLogManager {
             )));
         }
         Ok(())
+    }
+
+    /// Uploads everything that was written before `now_ms`, without the usual delays.
+    pub(crate) fn flush(&self, now_ms: TimestampMs) {
+        *self.flush_ms.lock() = now_ms;
+        self.scheduler.add_all();
+        self.backup_wanted.notify_one();
     }
 
     /// The partitions with tiered storage for which this broker is elected.
@@ -134,7 +162,9 @@ pub(crate) async fn run(
     state: Arc<BrokerState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
+    let claims = Box::pin(claims::run(&state));
     let Some(remote) = &state.remote else {
+        stop.run_until_cancelled(claims).await;
         return Ok(());
     };
     let work = remote.bucket.runtime().spawn(work(Arc::clone(&state)));
@@ -143,6 +173,7 @@ pub(crate) async fn run(
         tokio::select! {
             result = AbortOnDropHandle::new(work) => result,
             () = remote.proposals.run(&state) => Ok(()),
+            () = claims => Ok(()),
             () = upkeep::run(&state, remote) => Ok(()),
         }
     };

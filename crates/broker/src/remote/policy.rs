@@ -12,6 +12,8 @@ use crate::partition::Partition;
 const MERGED_BYTES_MAX: u64 = 128 << 20;
 /// Keeps a manifest at about 15 KiB.
 const PAGE_SEGMENTS: usize = 256;
+/// A copy is replaced at least this often while compaction removes records from it.
+const ERASURE_MS_MAX: i64 = 24 * 60 * 60 * 1000;
 
 pub(super) fn of_partition(
     partition: &Partition,
@@ -43,6 +45,7 @@ pub(super) fn of_partition(
         local_retention: limits(remote.local_retention_ms, remote.local_retention_bytes),
         copy_lag,
         roll_ms: millis(roll),
+        erasure_ms: topic.max_compaction_lag_ms.clamp(1, ERASURE_MS_MAX),
         retention_check_ms: millis(retention_check),
         delete_delay_ms: millis(config.delete_delay),
         backoff_ms: millis(config.retry_backoff),

@@ -9,11 +9,11 @@ use std::time::Duration;
 use metadata::{ConfigResourceType, MetadataDelta, MetadataImage, TieringMode};
 use parking_lot::Mutex;
 use replication::PartitionKey;
-use tiering::PartitionArchiver;
+use tiering::{PartitionArchiver, RestorePointTracker};
 use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{MissedTickBehavior, interval};
-use types::{Clock, DirectoryId, LeaderEpoch};
+use types::{Clock, DirectoryId, LeaderEpoch, Offset, TimestampMs};
 
 use super::archive::ArchiveTurn;
 use super::{RemoteLogManager, setting};
@@ -33,21 +33,27 @@ pub(crate) struct ArchiveStatus {
     /// The size of the closed segments that are not completely in the bucket.
     pub(crate) lag_bytes: u64,
     pub(crate) lag_segments: u64,
+    /// See [`RestorePointTracker`]. A partition that uploads nothing on purpose has the greatest time.
+    pub(crate) restorable_at: Option<TimestampMs>,
     /// Why the last step failed, until it succeeds or is no longer due.
     pub(crate) error: Option<String>,
     /// Whether the partition is not served, because its log is being repaired from the bucket.
     pub(crate) is_repairing: bool,
 }
 
-/// A partition in one leader epoch.
+/// A partition in one leader epoch and generation.
 #[derive(Debug)]
 pub(super) struct ArchivedPartition {
     pub(super) partition: Arc<Partition>,
     pub(super) epoch: LeaderEpoch,
+    generation: i64,
     /// The monotonic time at which this broker learned of its election.
     pub(super) elected_at: Duration,
     pub(super) archiver: Mutex<PartitionArchiver>,
     pub(super) status: Mutex<ArchiveStatus>,
+    pub(super) restore_point: Mutex<RestorePointTracker>,
+    /// The time of the last flush that the partition has seen, and its log end offset then.
+    pub(super) flush: Mutex<(TimestampMs, Offset)>,
     /// The kind of step that caused the error in `status`.
     pub(super) failed_step: Mutex<&'static str>,
 }
@@ -119,6 +125,11 @@ impl ArchiveScheduler {
         self.wake.notify_one();
     }
 
+    /// Queues every partition that has an archiver.
+    pub(super) fn add_all(&self) {
+        self.add(self.entries.lock().keys().copied());
+    }
+
     /// Queues the partitions that a published image has changed.
     pub(crate) fn on_image(
         &self,
@@ -135,6 +146,12 @@ impl ArchiveScheduler {
                     .iter()
                     .map(|partition| partition.key()),
             );
+        }
+        if let Some(remote) = state.remote.as_ref().filter(|_| !delta.tiered.is_empty()) {
+            remote
+                .has_new_commits
+                .store(true, std::sync::atomic::Ordering::Relaxed);
+            remote.ownership.news.notify_one();
         }
         self.add(delta.partitions().chain(delta.tiered.iter().copied()));
         let configured = delta
@@ -161,7 +178,8 @@ impl ArchiveScheduler {
     ) {
         let elected = elected(state, key);
         let mut entries = self.entries.lock();
-        if entries.get(&key).map(|entry| entry.led.epoch) != elected.as_ref().map(|led| led.epoch)
+        let term = |led: &ArchivedPartition| (led.epoch, led.generation);
+        if entries.get(&key).map(|entry| term(&entry.led)) != elected.as_ref().map(term)
             && let Some(Entry {
                 turn: Some(turn), ..
             }) = entries.remove(&key)
@@ -233,9 +251,12 @@ fn elected(state: &BrokerState, (topic_id, index): PartitionKey) -> Option<Archi
     (uses_bucket && registration.leader == Some(state.node_id())).then(|| ArchivedPartition {
         partition,
         epoch,
+        generation,
         elected_at: state.clock.monotonic(),
         archiver: Mutex::new(PartitionArchiver::new(topic_id, generation, epoch)),
         status: Mutex::default(),
+        restore_point: Mutex::default(),
+        flush: Mutex::default(),
         failed_step: Mutex::default(),
     })
 }
@@ -249,7 +270,8 @@ pub(super) async fn run(state: &Arc<BrokerState>, remote: &RemoteLogManager) {
         tokio::select! {
             _ = ticks.tick() => {
                 permits = scheduler.resize(state, permits);
-                scheduler.add(scheduler.entries.lock().keys().copied());
+                scheduler.add_all();
+                super::trim::trim_full_followers(state, remote);
             }
             () = scheduler.wake.notified() => {}
             Some(ended) = turns.join_next() => match ended {

@@ -22,7 +22,7 @@ use crate::state::BrokerState;
 const SLEEP_MAX: Duration = Duration::from_hours(1);
 
 #[derive(Debug, thiserror::Error)]
-enum UpkeepError {
+pub(crate) enum UpkeepError {
     #[error(transparent)]
     Controller(#[from] rpc::Error),
     #[error(transparent)]
@@ -37,8 +37,11 @@ impl BrokerState {
     }
 }
 
-/// The live broker with the lowest ID.
-pub(super) fn steward(image: &MetadataImage) -> Option<NodeId> {
+/// The live broker with the lowest ID, among those that have the cluster's bucket.
+pub(crate) fn steward(image: &MetadataImage) -> Option<NodeId> {
+    if let Some((_, id)) = image.cluster_bucket() {
+        return Some(id);
+    }
     image
         .brokers()
         .find(|broker| broker.is_live())
@@ -105,6 +108,12 @@ async fn do_due_work(
         }
         if !state.is_remote_steward(&state.image()) {
             return Ok(Some(remote.config.retry_backoff_max));
+        }
+        if let Some(hold) = remote.deletion_hold(state) {
+            return Ok(Some(hold));
+        }
+        if !remote.owns_bucket(state).await? {
+            return Ok(Some(remote.config.retry_backoff));
         }
         // An object that cannot be deleted must not hold up the other topics.
         let purged = purge(state, &remote.bucket, topic, generation).await;

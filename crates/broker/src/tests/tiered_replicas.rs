@@ -87,6 +87,48 @@ async fn a_new_replica_that_leads_knows_retries_and_aborts_from_below_its_start(
     }
 }
 
+/// Both replicas have four records, of which the bucket has three.
+async fn uploaded_pair() -> Pair {
+    let mut pair = led_alone(false).await;
+    pair.follower.receive();
+    for sequence in 0..4 {
+        pair.leader.produce(&sequenced(1, 0, sequence, &["a"]));
+        pair.ends_at(Offset::from(sequence) + 1).await;
+        pair.follower
+            .partition()
+            .log()
+            .lock()
+            .roll_active()
+            .expect("rolled");
+    }
+    pair.apply(&[pointer(0, 3)]).await;
+    pair
+}
+
+#[tokio::test]
+async fn a_follower_that_keeps_everything_does_not_adopt_its_leaders_local_start() {
+    let pair = uploaded_pair().await;
+    trim(&pair.leader, 3);
+    pair.leader.produce(&sequenced(1, 0, 4, &["a"]));
+    pair.ends_at(5).await;
+    assert_eq!(start_and_producers(&pair.follower).0, 0);
+    let differing = pair.leader.partition().followers_not_starting_at(3);
+    assert_eq!(Vec::from_iter(differing.iter().map(|(id, _)| id.0)), [2]);
+}
+
+#[tokio::test]
+async fn a_follower_trims_itself_only_up_to_the_tiered_end() {
+    let pair = uploaded_pair().await;
+    pair.leader.produce(&sequenced(1, 0, 4, &["a"]));
+    pair.ends_at(5).await;
+    let trimmed = pair
+        .follower
+        .partition()
+        .apply_local_retention(tiering::RetentionLimits::ZERO, START_MS);
+    trimmed.expect("trimmed");
+    assert_eq!(start_and_producers(&pair.follower).0, 3);
+}
+
 #[tokio::test]
 async fn a_snapshot_of_several_frames_arrives_between_those_of_other_partitions() {
     // Each producer takes 46 bytes, and a frame has 1 MiB.

@@ -206,7 +206,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("raudal.remote.gcs.credentials.path", "The JSON key file of a Google service account. Without a key, the machine's identity is used."),
     ("raudal.remote.purge.delay.ms", "How long the objects of a deleted topic stay in the bucket. Until then, kcli topic restore can undo the deletion."),
     ("raudal.remote.region", "The region of the S3 bucket, such as eu-west-1."),
-    ("raudal.remote.request.timeout.ms", "The timeout of a request to the bucket."),
+    ("raudal.remote.request.timeout.ms", "The time after which a request to the bucket fails if it has neither sent nor received data. It also limits how long a part of an upload is retried."),
     ("raudal.remote.roll.ms", "The time after which an active segment that has records is rolled, so that it can be uploaded. This limits how much a restore from the bucket loses."),
     ("raudal.remote.s3.access.key.id", "The ID of the S3 access key. Without an access key, the machine's identity is used."),
     ("raudal.remote.s3.path.style.enable", "Whether S3 requests name the bucket in the path instead of the host name. If it is not set, it is true with raudal.remote.endpoint or a bucket name that contains a dot."),

@@ -1,7 +1,7 @@
 //! Decides a broker's request about tiered storage, and maps its errors to Kafka's codes.
 
-use metadata::MetadataImage;
 use metadata::feature::{RaudalVersion, TIERED_STORAGE_NEEDS};
+use metadata::{BrokerBucket, MetadataImage};
 use rpc::{
     RemoteStorageChange, RemoteStorageRequest, RemoteStorageResponse, TieredStateError,
     TieredStateProposal,
@@ -67,6 +67,20 @@ fn evaluate(
         RemoteStorageChange::TakeOver(generation) => {
             decide::take_over_ancestors(image, *generation).map(Vec::from_iter)
         }
+        RemoteStorageChange::Announce { url, address } => {
+            let announced = BrokerBucket {
+                epoch,
+                url: url.clone(),
+                address: address.clone(),
+            };
+            decide::announce_bucket(image, broker, announced).map(Vec::from_iter)
+        }
+        RemoteStorageChange::Claim(generation, claim) => {
+            decide::claim_bucket(image, *generation, claim).map(Vec::from_iter)
+        }
+        RemoteStorageChange::RenewGeneration(former) => {
+            decide::renew_generation(image, *former, now_ms).map(Vec::from_iter)
+        }
     };
     Ok(ControllerResult {
         records: records.map_err(|error| ControllerRequestError::code(code(&error), &error))?,
@@ -98,6 +112,8 @@ fn evaluate_proposals(
 const fn code(error: &RemoteStorageError) -> ErrorCode {
     match error {
         RemoteStorageError::UnknownDeletedTopic(_) => ErrorCode::UnknownTopicId,
+        RemoteStorageError::NoOwnership => ErrorCode::UnsupportedVersion,
+        RemoteStorageError::StaleClaim => ErrorCode::InvalidUpdateVersion,
         RemoteStorageError::PurgeNotBegun(_) | RemoteStorageError::OtherGeneration(_) => {
             ErrorCode::InvalidRequest
         }

@@ -29,6 +29,12 @@ pub enum RemoteStorageError {
     /// The request was meant for another cluster with the same ID.
     #[error("The generation of this cluster is not {0}.")]
     OtherGeneration(i64),
+    /// The level of `raudal.version` is too low, or no broker has a bucket.
+    #[error("The cluster does not mark its bucket yet. Run `kcli cluster upgrade`.")]
+    NoOwnership,
+    /// Another broker's claim was committed first.
+    #[error("The claim on the bucket does not follow the committed one.")]
+    StaleClaim,
     /// The restored topic cannot be created.
     #[error(transparent)]
     Creation(#[from] CreateTopicError),

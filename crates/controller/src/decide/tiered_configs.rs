@@ -84,6 +84,16 @@ fn check_enabling(
     // A dedicated controller without the switch learns from the generation that brokers have a bucket.
     let has_bucket =
         config::remote::is_system_enabled(&settings.file) || image.remote_generation().is_some();
+    // A broker without a bucket would not start again once it has a replica of the topic.
+    let mut brokers = image.live_broker_buckets();
+    if let Some((id, _)) =
+        brokers.find(|(_, announced)| announced.is_some_and(|it| it.url.is_none()))
+    {
+        return Err(ConfigError::Conflict(format!(
+            "Tiered Storage functionality is disabled in the broker. Topic cannot be configured \
+             with remote log storage. Broker {id} has no raudal.remote.url."
+        )));
+    }
     let message = if !RaudalVersion::of(image).has_tiered_storage() {
         TIERED_STORAGE_NEEDS
     } else if !has_bucket {

@@ -19,6 +19,7 @@ families! {
     FAILING Gauge "raudal_remote_failing" [] "1 while this broker's requests to the bucket or its uploads keep failing.";
     FAILING_PARTITIONS Gauge "raudal_remote_failing_partitions" [] "Number of partitions that this broker leads and whose latest tiered storage task failed.";
     REPAIRING_PARTITIONS Gauge "raudal_remote_repairing_partitions" [] "Number of partitions that are unavailable until this broker, their leader, has repaired its log from the bucket.";
+    RESTORABLE_AGE Gauge "raudal_remote_restorable_age_seconds" [] "Age of the time up to which the bucket has the records of the partitions that this broker leads. It is +Inf if there is no such time. Aggregate with max.";
     CACHE Gauge "raudal_remote_cache_bytes" [] "Memory used to cache data from the bucket, in bytes.";
     DISK_FULL_IN Gauge "raudal_remote_disk_full_seconds" [] "Estimated time until a disk of this broker is full if no local segment can be deleted, at the recent write rate. It is +Inf while nothing is written.";
 }

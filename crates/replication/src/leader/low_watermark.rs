@@ -20,6 +20,16 @@ impl LeaderState {
         progress.is_some_and(|progress| progress.report_log_start(log_start_offset))
     }
 
+    /// The log start offset of each follower; `None` for one that has not reported it.
+    pub fn follower_log_starts(&self) -> impl Iterator<Item = (NodeId, Option<Offset>)> {
+        self.followers
+            .iter()
+            .map(|(node, progress)| match progress.log_start() {
+                ReportedLogStart::At(offset) => (*node, Some(offset)),
+                ReportedLogStart::Unknown | ReportedLogStart::NotReported => (*node, None),
+            })
+    }
+
     /// The least log start offset of all replicas whose brokers are alive, in sync or not; the leader's own is
     /// `log_start_offset`. `None` while one of them has not told its own. Replicas of the former
     /// version never tell it, and are left out.

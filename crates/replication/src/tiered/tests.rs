@@ -15,6 +15,7 @@ const LEADER: TieredLeaderLog = TieredLeaderLog {
     extent: extent(50, 100, 5),
     high_watermark: 90,
     tiered_end: 80,
+    tiered_epoch: LeaderEpoch(3),
     skips_uploaded: true,
 };
 
@@ -79,7 +80,7 @@ fn an_empty_follower_keeps_its_offset_under_a_stale_high_watermark() {
 }
 
 #[test]
-fn an_empty_leader_verifies_only_its_own_epoch() {
+fn an_empty_leader_verifies_only_its_own_epoch_and_the_buckets() {
     let leader = TieredLeaderLog {
         extent: extent(80, 80, 5),
         high_watermark: 80,
@@ -88,6 +89,7 @@ fn an_empty_leader_verifies_only_its_own_epoch() {
     let restart = |follower| leader.restart_offset(&follower, None, &Epochs(vec![(5, 80)], 80));
     assert_eq!(restart(extent(0, 80, 4)), Some(80));
     assert_eq!(restart(extent(0, 80, 5)), None);
+    assert_eq!(restart(extent(0, 80, 3)), None);
 }
 
 proptest! {
@@ -98,7 +100,7 @@ proptest! {
         skips_uploaded: bool,
     ) {
         let own = extent(local_start, 100, 5);
-        let leader = TieredLeaderLog { extent: own, high_watermark, tiered_end, skips_uploaded };
+        let leader = TieredLeaderLog { extent: own, high_watermark, tiered_end, skips_uploaded, ..LEADER };
         if let Some(offset) = restart(leader, extent(start, start + count, epoch), None) {
             prop_assert!((local_start..=tiered_end.max(local_start)).contains(&offset));
             let restarted = extent(offset, offset, -1);
@@ -107,5 +109,29 @@ proptest! {
             let action = reconcile(&restarted, offsets, 100, &Epochs(Vec::new(), 100));
             prop_assert_eq!(action, ReconcileAction::Follow { offset, offsets });
         }
+    }
+}
+
+#[test]
+fn a_former_leader_that_wrote_nothing_keeps_its_log_under_an_empty_leader() {
+    let leader = TieredLeaderLog {
+        extent: extent(80, 80, 5),
+        high_watermark: 80,
+        ..LEADER
+    };
+    let history = TieredEpochHistory {
+        local: &Epochs(vec![(5, 80)], 80),
+        extent: leader.extent,
+        bucket_end: Some((80, LeaderEpoch(3))),
+    };
+    assert_eq!(
+        history.end_offset_for_epoch(LeaderEpoch(4)),
+        (LeaderEpoch(3), 80)
+    );
+    for (epoch, expected) in [(2, Some(80)), (3, None), (4, None), (5, None)] {
+        assert_eq!(
+            leader.restart_offset(&extent(0, 80, epoch), None, &history),
+            expected
+        );
     }
 }

@@ -31,7 +31,7 @@ struct Snapshot {
 
 impl Snapshot {
     fn of(replica: &TieredReplica, now_ms: TimestampMs) -> Self {
-        let log = replica.log.lock();
+        let mut log = replica.log.lock();
         let summaries = log.segment_summaries().expect("the disk works");
         let segments = summaries.iter().map(|summary| LocalSegment {
             base_offset: summary.base_offset,
@@ -50,6 +50,7 @@ impl Snapshot {
             modified_ms: summaries
                 .last()
                 .map_or(now_ms, |active| active.times.modified),
+            first_ms: log.first_timestamp().expect("the disk works"),
         };
         Self {
             metadata: Rc::clone(&replica.metadata),

@@ -101,6 +101,7 @@ impl TieringPlan {
             },
             roll_ms: *random.of(&[400, 2_000]),
             delete_delay_ms: *random.of(&[0, 200, 1_000]),
+            erasure_ms: 3_000,
             retention_check_ms: 100,
             backoff_ms: 20,
             backoff_ms_max: 200,

@@ -81,6 +81,7 @@ impl TieringWorld<'_> {
                 extent: leader.extent(),
                 high_watermark: leader.high_watermark,
                 tiered_end: pointer.end_offset,
+                tiered_epoch: pointer.last_epoch,
                 skips_uploaded: self.plan.skips_uploaded,
             };
             log.restart_offset(&position, restarted_at, leader)

@@ -110,7 +110,10 @@ impl Log {
     }
 
     /// Largest timestamp of the active segment's first batch.
-    fn first_timestamp(&mut self) -> Result<Option<TimestampMs>, Error> {
+    ///
+    /// # Errors
+    /// If that batch cannot be read.
+    pub fn first_timestamp(&mut self) -> Result<Option<TimestampMs>, Error> {
         if self.active.first_timestamp.is_some() || self.active_segment().is_empty() {
             return Ok(self.active.first_timestamp);
         }

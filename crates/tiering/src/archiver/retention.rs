@@ -57,10 +57,10 @@ pub(super) fn local_start_offset(state: &TieredState, input: &ArchiverInput<'_>)
         return 0;
     }
     let limit = state.end_offset.min(input.log.high_watermark);
-    let expired = input
+    let expired_end = input
         .log
-        .exceeding(local_limits(input), (0, limit), input.now_ms);
-    end_of(expired).max(state.start_offset.min(limit))
+        .expired_end(input.policy.local_limits(), limit, input.now_ms);
+    expired_end.max(state.start_offset.min(limit))
 }
 
 /// Whether retention waits only for the active segment to be closed.
@@ -73,16 +73,7 @@ pub(super) fn has_expired(
     state.mode == TieringMode::Tiered
         && input.log.closed_from(0).is_empty()
         && active.end_offset <= input.log.high_watermark
-        && (exceeds(input.policy.retention) || exceeds(local_limits(input)))
-}
-
-fn local_limits(input: &ArchiverInput<'_>) -> RetentionLimits {
-    // Once tiering is being switched off, the disks have the only copy that stays.
-    if input.policy.uploads && input.policy.mode != Some(TieringMode::Disabled) {
-        input.policy.local_retention
-    } else {
-        RetentionLimits::default()
-    }
+        && (exceeds(input.policy.retention) || exceeds(input.policy.local_limits()))
 }
 
 fn end_of(segments: &[LocalSegment]) -> Offset {

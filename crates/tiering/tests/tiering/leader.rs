@@ -42,6 +42,7 @@ impl TestLeader {
                 local_retention: RetentionLimits::default(),
                 copy_lag: RetentionLimits::ZERO,
                 roll_ms: 100_000,
+                erasure_ms: 1_000_000,
                 retention_check_ms: 5_000,
                 delete_delay_ms: DELETE_DELAY_MS,
                 backoff_ms: 10,
@@ -74,6 +75,9 @@ impl TestLeader {
 
     pub(crate) fn append(&mut self, count: Offset) {
         let active = self.log.segments.last_mut().expect("an active segment");
+        if active.bytes == 0 {
+            self.log.first_ms = Some(self.now_ms);
+        }
         active.end_offset += count;
         active.bytes += count.unsigned_abs();
         active.newest_ms = self.now_ms;
@@ -169,6 +173,21 @@ impl TestLeader {
             ArchiverAction::TrimLocal(offset) => {
                 self.log.start_offset = offset;
                 format!("trim {offset}")
+            }
+            ArchiverAction::LoadManifest(id)
+                if !self.bucket.contains_key(&RemoteObject::Manifest(id)) =>
+            {
+                let manifests = self
+                    .bucket
+                    .keys()
+                    .filter(|object| matches!(object, RemoteObject::Manifest(_)));
+                let later = manifests.max().map(|newest| self.load(newest.id()));
+                if !self.archiver.on_manifest_lost(input)
+                    && !later.is_some_and(|later| self.archiver.on_later_manifest(later, input))
+                {
+                    self.archiver.on_failed(&action, input.policy, self.now_ms);
+                }
+                "lost".into()
             }
             ArchiverAction::LoadManifest(id) => {
                 self.archiver.on_manifest_loaded(self.load(id));

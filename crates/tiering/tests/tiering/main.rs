@@ -2,5 +2,6 @@
 
 mod formats;
 mod leader;
+mod ownership;
 mod repair;
 mod transcripts;

@@ -319,3 +319,115 @@ fn apply_event(leader: &mut TestLeader, kind: u8, amount: u8) {
         _ => leader.add_segments(&[i64::from(amount) + 1]),
     }
 }
+
+#[test]
+fn a_leader_change_does_not_postpone_the_upload_of_the_active_segment() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.append(1);
+    leader.run();
+    leader.run_after(leader.policy.roll_ms - 1);
+    leader.append(1);
+    leader.reelect(1);
+    assert_eq!(leader.run(), "");
+    assert!(leader.run_after(1).starts_with("roll"));
+}
+
+#[test]
+fn a_copy_loses_one_compacted_record_within_the_erasure_period_despite_a_leader_change() {
+    let mut leader = TestLeader::new(&[100, 100]);
+    leader.policy.mode = Some(TieringMode::Copied);
+    leader.settle();
+    leader.log.segments[0].bytes -= 1;
+    assert_eq!(leader.run_after(leader.policy.erasure_ms / 2), "");
+    leader.reelect(1);
+    assert_eq!(leader.run(), "");
+    leader.run_after(leader.policy.erasure_ms / 2);
+    assert_eq!(leader.state.expect("a pointer").bytes, 199);
+    leader.settle();
+    assert_eq!(leader.run_after(leader.policy.erasure_ms), "");
+}
+
+#[test]
+fn the_restore_point_follows_the_uploads_and_survives_a_leader_change() {
+    let mut leader = TestLeader::settled(&[10]);
+    let mut tracker = tiering::RestorePointTracker::default();
+    let mut observe =
+        |leader: &TestLeader| tracker.observe(leader.state.as_ref(), &leader.log, leader.now_ms);
+    leader.now_ms = 5_000;
+    assert_eq!(
+        observe(&leader),
+        Some(5_000),
+        "an idle partition is complete"
+    );
+    leader.now_ms = 6_000;
+    leader.append(1);
+    leader.now_ms = 7_000;
+    assert_eq!(observe(&leader), Some(5_000));
+    let successor =
+        tiering::RestorePointTracker::default().observe(leader.state.as_ref(), &leader.log, 8_000);
+    assert_eq!(successor, Some(6_000));
+    leader.roll();
+    leader.now_ms = 9_000;
+    leader.append(1);
+    assert_eq!(observe(&leader), Some(5_000));
+    leader.run();
+    assert_eq!(observe(&leader), Some(7_000));
+}
+
+#[test]
+fn a_lost_manifest_is_replaced_only_from_a_complete_log() {
+    for (mode, local_start, end_offset) in [
+        (TieringMode::Copied, 0, 30),
+        (TieringMode::Tiered, 0, 30),
+        (TieringMode::Tiered, 10, 20),
+    ] {
+        let mut leader = TestLeader::new(&[10, 10]);
+        leader.policy.mode = Some(mode);
+        leader.settle();
+        leader.log.start_offset = local_start;
+        leader
+            .bucket
+            .retain(|object, _| !matches!(object, tiering::RemoteObject::Manifest(_)));
+        let segments = leader.bucket.clone();
+        leader.reelect(1);
+        leader.add_segments(&[10]);
+        leader.settle();
+        let state = leader.state.expect("a pointer");
+        assert_eq!((state.start_offset, state.end_offset), (0, end_offset));
+        if local_start == 0 {
+            assert_eq!(leader.manifest().segments.len(), 3);
+        } else {
+            assert_eq!(leader.bucket, segments);
+        }
+    }
+}
+
+#[test]
+fn after_a_take_over_of_an_empty_bucket_nothing_is_trimmed_before_it_is_uploaded_again() {
+    let mut leader = TestLeader::settled(&[10, 10]);
+    leader.bucket.clear();
+    (leader.owns_ancestors, leader.policy.local_retention) = (true, RetentionLimits::ZERO);
+    leader.reelect(2);
+    assert_eq!(
+        leader.run(),
+        "lost, upload 0..10 10..20, manifest, Tiered 0..20, trim 20"
+    );
+}
+
+#[test]
+fn a_rolled_back_leader_finds_its_segments_in_the_manifest_of_the_abandoned_history() {
+    let mut leader = TestLeader::new(&[10, 10]);
+    leader.policy.local_retention = RetentionLimits::ZERO;
+    leader.settle();
+    let (state, log, segments) = (leader.state, leader.log.clone(), leader.manifest().segments);
+    leader.add_segments(&[10, 10, 10]);
+    leader.settle();
+    (leader.state, leader.log, leader.owns_ancestors) = (state, log, true);
+    leader.reelect(2);
+    leader.settle();
+    assert_eq!(leader.manifest().segments, segments);
+    assert_eq!(
+        leader.manifest().objects(),
+        leader.bucket.keys().copied().collect()
+    );
+}

@@ -7,9 +7,10 @@ pub(super) mod status;
 
 use std::time::Duration;
 
-use types::ErrorCode;
+use security::acl::{CLUSTER, Operation, ResourceKind};
+use types::{ErrorCode, TimestampMs};
 
-use super::Refused;
+use super::{Asking, Refused};
 use crate::remote::RemoteLogManager;
 use crate::state::BrokerState;
 
@@ -21,6 +22,14 @@ pub(super) fn manager(state: &BrokerState) -> Result<&RemoteLogManager, Refused>
         let message = "the broker has no bucket; set raudal.remote.url";
         Refused::new(ErrorCode::InvalidConfig, message)
     })
+}
+
+/// Starts the uploads of `kcli remote flush`, and returns its time. Requires Alter on the cluster.
+pub(super) fn flush(asking: &Asking) -> Result<TimestampMs, Refused> {
+    asking.require(Operation::Alter, ResourceKind::Cluster, CLUSTER)?;
+    let now_ms = asking.state.cluster_clock.now_ms();
+    manager(&asking.state)?.flush(now_ms);
+    Ok(now_ms)
 }
 
 /// Runs work that uses the bucket, within the limits on its duration and concurrency.

@@ -16,6 +16,7 @@ use super::audit::{audit, cause, check_topic_name_length, require};
 use super::remote::manager;
 use super::{Asking, Refused};
 use crate::random_id::random_uuid;
+use crate::remote::{TakeOverError, UpkeepError};
 
 /// The restorable topics that the client may describe.
 pub(super) fn list(
@@ -101,14 +102,21 @@ pub(super) async fn take_over(asking: Asking, query: BucketTakeOverQuery) -> Res
         api,
         (Operation::Alter, ResourceKind::Cluster, CLUSTER),
     )?;
-    manager(&asking.state)?;
+    let remote = manager(&asking.state)?;
     audit(
         &asking,
         api,
         &[CLUSTER],
         "asked the controller to take over the bucket",
     );
-    commit(&asking, RemoteStorageChange::TakeOver(query.generation)).await
+    let taken = Box::pin(remote.take_over(&asking.state, query, cause(&asking))).await;
+    taken.map_err(|error| match error {
+        TakeOverError::Refused(reason) => Refused::new(ErrorCode::InvalidRequest, reason),
+        TakeOverError::Failed(UpkeepError::Controller(error)) => not_committed(error),
+        TakeOverError::Failed(error) => {
+            Refused::new(ErrorCode::KafkaStorageError, error.to_string())
+        }
+    })
 }
 
 fn authorize_restore(asking: &Asking, query: &TopicRestoreQuery) -> Result<(), Refused> {
@@ -159,16 +167,16 @@ fn find(asking: &Asking, query: &TopicRestoreQuery) -> Result<Arc<DeletedRemoteT
 }
 
 async fn commit(asking: &Asking, change: RemoteStorageChange) -> Result<(), Refused> {
-    match asking
-        .state
-        .alter_remote_storage(change, cause(asking))
-        .await
-    {
-        Ok(_) => Ok(()),
-        Err(rpc::Error::Rejected { code, message }) => Err(Refused::new(code, message)),
-        Err(error) => {
+    let committed = asking.state.alter_remote_storage(change, cause(asking));
+    committed.await.map(drop).map_err(not_committed)
+}
+
+fn not_committed(error: rpc::Error) -> Refused {
+    match error {
+        rpc::Error::Rejected { code, message } => Refused::new(code, message),
+        error => {
             let message = format!("{error}; the change may still take effect");
-            Err(Refused::new(ErrorCode::RequestTimedOut, message))
+            Refused::new(ErrorCode::RequestTimedOut, message)
         }
     }
 }

@@ -289,8 +289,10 @@ impl LedPartitions for StreamLeaderPartitions {
         let (state, image) = (&self.state, self.state.image());
         let value =
             state.with_broker_layers(&image, |layers| layers.broker_value(SKIPS_UPLOADED_KEY));
-        let skips_uploaded = value == Some(ConfigValue::Boolean(true));
-        partition.restart_offset(position, restarted_at, tiered.end_offset, skips_uploaded)
+        // Tiering is switched off only when all replicas start at the same offset.
+        let skips_uploaded = value == Some(ConfigValue::Boolean(true))
+            && partition.settings().tiering_mode != Some(TieringMode::Disabled);
+        partition.restart_offset(position, restarted_at, &tiered, skips_uploaded)
     }
 
     fn read_producers(

@@ -51,6 +51,23 @@ fn tiered_cluster() -> Cluster {
     cluster
 }
 
+#[test]
+fn no_topic_becomes_tiered_after_the_bucket_was_removed_from_a_broker() {
+    let mut cluster = tiered_cluster();
+    let broker = cluster.image.brokers().next().expect("a broker");
+    let announced = metadata::BrokerBucket {
+        epoch: broker.epoch,
+        url: None,
+        address: String::new(),
+    };
+    let record = crate::decide::announce_bucket(&cluster.image, broker.id, announced);
+    cluster.commit(record.expect("accepted").as_slice());
+    assert_refused(
+        create(&mut cluster, "later", &[ENABLE]),
+        "has no raudal.remote.url",
+    );
+}
+
 #[track_caller]
 fn assert_refused((_, message): Answer, reason: &str) {
     let message = message.expect("a refusal");

@@ -125,6 +125,9 @@ alerts! {
     RemoteCopyLagGrowing warning "30m"
         "min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes{@,topic=\"\"}[15m]) > min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes{@,topic=\"\"}[15m] offset 15m)"
         "The uploads of {{ $labels.instance }} are falling behind: {{ $value | humanize1024 }}B are waiting.";
+    RestorePointOld warning "15m"
+        "max by (job) (raudal_remote_restorable_age_seconds{@}) > 2 * 3600"
+        "A restore from the bucket would lose more than two hours of records.";
     PartitionsRepairing critical "5m"
         "sum by (job) (raudal_remote_repairing_partitions{@}) > 0"
         "{{ $value }} partitions are unavailable until their logs are repaired from the bucket.";

@@ -68,7 +68,7 @@ pub(super) async fn run(args: &RemoteStatusArgs, context: &CommandContext) -> Re
     } else {
         ("topics", topic_fields(), by_topic.clone())
     };
-    let (json, facts) = summary(&remote)
+    let (json, facts) = summary(&remote, &partitions)
         .json_only("problems", fact(&problems))
         .json_only(key, fact(fields.objects(&rows)))
         .into_parts();
@@ -172,7 +172,7 @@ async fn led_by(admin: &Admin, id: i32, topic: Option<&str>) -> Result<Vec<Remot
     }
 }
 
-fn summary(remote: &ClusterRemoteStatus) -> ObjectFields {
+fn summary(remote: &ClusterRemoteStatus, partitions: &[RemotePartitionStatus]) -> ObjectFields {
     let statuses = || remote.statuses().map(|(_, status)| status);
     let generation = match statuses().find_map(|status| status.generation) {
         Some(generation) => fact(generation),
@@ -191,6 +191,13 @@ fn summary(remote: &ClusterRemoteStatus) -> ObjectFields {
         Some(at) => fact(at).shown(time_spec::display(at)),
         None => fact(()).shown("none reported").toned(ColorTone::Warn),
     };
+    let has_all_leaders = partitions
+        .iter()
+        .all(|partition| partition.leader.is_some());
+    let restorable = match remote.restorable_at().filter(|_| has_all_leaders) {
+        Some(at) => fact(at).shown(time_spec::display(at)),
+        None => fact(()).shown("unknown").toned(ColorTone::Warn),
+    };
     ObjectFields::default()
         .with(
             "bucket",
@@ -200,6 +207,7 @@ fn summary(remote: &ClusterRemoteStatus) -> ObjectFields {
         .with("generation", "generation", generation)
         .with("take-over", "isTakeOverPending", take_over)
         .with("metadata backup", "metadataBackupAt", backup)
+        .with("restorable as of", "restorableAt", restorable)
 }
 
 fn topic_fields<'a>() -> RowFields<'a, Row<'a>> {

@@ -111,7 +111,13 @@ pub(crate) fn audit_finds_removed_and_changed_objects(binary: &Path) {
     fields::of_lines_stay(
         &cluster,
         "remote.txt",
-        &[audit, "remote check", "remote status", "remote status t"],
+        &[
+            audit,
+            "remote check",
+            "remote flush",
+            "remote status",
+            "remote status t",
+        ],
     );
 
     let objects = files(&cluster.path("bucket"));
@@ -258,7 +264,15 @@ pub(crate) fn check_finds_brokers_that_do_not_share_the_bucket(binary: &Path) {
     };
     set_bucket(1, "one");
     set_bucket(2, "other");
-    cluster.kcli("cluster health --wait 60s").ok();
+    until(&cluster, "cluster health", |health| {
+        let reasons = health["reasons"].as_array().expect("a list");
+        let is_lockout = |reason: &Value| {
+            reason["message"]
+                .to_string()
+                .contains("correct raudal.remote.url")
+        };
+        matches!(&reasons[..], [only] if is_lockout(only))
+    });
     fails(
         &cluster,
         "remote check",
@@ -318,4 +332,37 @@ pub(crate) fn commands_require_their_acls(binary: &Path) {
     cluster.kcli(&ana("remote check")).exits(4);
     cluster.kcli(&ana("audit --remote t")).exits(4);
     cluster.kcli(&admin("remote check")).ok();
+}
+
+/// Nothing is uploaded by itself here, because the delays are the defaults.
+pub(crate) fn a_flush_brings_the_recovery_point_up_to_now(binary: &Path) {
+    let cluster = Cluster::new(2);
+    let (line, bucket) = (cluster.start_line(binary), cluster.path("bucket"));
+    cluster
+        .kcli(&format!(
+            "{line} -c raudal.remote.url=file://{}",
+            bucket.display()
+        ))
+        .ok();
+    cluster
+        .kcli("topic create t -p 2 -r 2 -c remote.storage.enable=true")
+        .ok();
+    let mut restorable_at = 0;
+    for _ in 0..2 {
+        cluster.kcli("perf produce t -n 10").ok();
+        cluster.kcli("remote flush").ok();
+        let status = cluster.kcli("remote status t -o json").json();
+        let partitions = status["partitions"].as_array().expect("a list");
+        for partition in partitions
+            .iter()
+            .filter(|partition| partition["logEndOffset"] != 0)
+        {
+            assert_eq!(partition["tieredEndOffset"], partition["logEndOffset"]);
+        }
+        let former = std::mem::replace(
+            &mut restorable_at,
+            status["restorableAt"].as_i64().expect("a time"),
+        );
+        assert!(former < restorable_at);
+    }
 }

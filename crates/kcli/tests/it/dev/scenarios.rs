@@ -71,6 +71,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         super::remote::check_finds_brokers_that_do_not_share_the_bucket,
     ),
     (
+        "remote_flush_brings_the_recovery_point_up_to_now",
+        super::remote::a_flush_brings_the_recovery_point_up_to_now,
+    ),
+    (
         "remote_commands_require_their_acls",
         super::remote::commands_require_their_acls,
     ),

@@ -245,10 +245,9 @@ fn nothing_is_uploaded_to_a_directory_that_is_not_mounted() {
     node.fill("old", &["a"]);
     node.server.kill();
     let empty = tempfile::TempDir::new().expect("a folder");
-    let mut node = TieredServer::start_in(node.dir, empty, &[]);
+    let node = TieredServer::start_in(node.dir, empty, &[]);
     node.create_topic("new", &TIERED);
     assert_eq!(node.client.produce("new", &["b"]), Ok(0));
-    let failure = "a step of tiered storage failed and will be retried";
-    while !node.server.wait_for(failure).to_string().contains("mount") {}
+    node.await_lockout("mount");
     assert!(node.objects("log").is_empty() && node.objects("backup").is_empty());
 }

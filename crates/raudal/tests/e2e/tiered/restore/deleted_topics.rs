@@ -14,12 +14,12 @@ use crate::locked::{FILE, allow, connect};
 use crate::share_delivery::member::eventually;
 use crate::tiered::{TIERED, TieredServer};
 
-async fn anonymous(node: &TieredServer) -> Admin {
+pub(super) async fn anonymous(node: &TieredServer) -> Admin {
     let config = Config::new(vec![Address::new("localhost", node.server.port())]);
     Admin::new(client::Client::connect(config).await.expect("connected"))
 }
 
-async fn delete(admin: &Admin, topic: &str) {
+pub(super) async fn delete(admin: &Admin, topic: &str) {
     let results = admin.delete_topics(&[topic.to_owned()]).await;
     results.expect("a response").remove(0).1.expect("deleted");
 }

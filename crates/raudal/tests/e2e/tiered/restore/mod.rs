@@ -3,6 +3,7 @@
 mod clients;
 mod damage;
 mod deleted_topics;
+mod ownership;
 mod records;
 mod sources;
 
