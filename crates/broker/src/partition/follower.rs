@@ -127,7 +127,7 @@ impl Partition {
             .follower()?
             .on_follow(session, offset, log_end_offset)
             .map_err(FollowPartitionError::Refused)?;
-        state.on_offsets(session, offsets, self.adopted_start_max(), &mut log)?;
+        state.on_offsets(session, offsets, || self.adopted_start_max(), &mut log)?;
         self.keep_start(&mut state, &log);
         Ok(self.acknowledge(&mut state, &log))
     }
@@ -163,7 +163,7 @@ impl Partition {
         self.load.bytes_in.add_len(len);
         self.traffic().on_appended_as_follower(len);
         state.watchers.on_append(len);
-        state.on_offsets(session, offsets, self.adopted_start_max(), &mut log)?;
+        state.on_offsets(session, offsets, || self.adopted_start_max(), &mut log)?;
         self.keep_start(&mut state, &log);
         Ok(self.acknowledge(&mut state, &log))
     }
@@ -187,7 +187,7 @@ impl Partition {
         let mut state = self.state.lock();
         state.follower()?;
         let mut log = self.log.lock();
-        state.on_offsets(session, offsets, self.adopted_start_max(), &mut log)?;
+        state.on_offsets(session, offsets, || self.adopted_start_max(), &mut log)?;
         self.keep_start(&mut state, &log);
         Ok(())
     }
@@ -222,7 +222,7 @@ impl State {
         &mut self,
         session: SessionId,
         offsets: LeaderOffsets,
-        start_max: Offset,
+        start_max: impl FnOnce() -> Offset,
         log: &mut Log,
     ) -> Result<(), FollowPartitionError> {
         self.follower()?;
@@ -235,8 +235,8 @@ impl State {
             let bytes = self.watchers.on_readable(moved.is_everything);
             (self.stable_watchers).on_high_watermark_of(log, moved.high_watermark, bytes);
         }
-        let start = start.min(start_max);
         if start > log.log_start_offset() {
+            let start = start.min(start_max());
             log.increment_log_start(start).map_err(storage_failure)?;
         }
         self.replica.on_log_start(log.log_start_offset());

@@ -9,7 +9,7 @@ use metadata::{BucketClaim, BucketOwnership, MetadataImage, OwnerMarker, v1};
 use rpc::RemoteStorageChange;
 use tiering::RemoteObject;
 use tiering::names::backup_prefix;
-use tiering::ownership::{OwnershipVerdict, marker_name, seal_name};
+use tiering::ownership::{OwnershipVerdict, marker_name};
 use tokio::time::{sleep, timeout};
 use tracing::{error, warn};
 
@@ -20,6 +20,8 @@ use crate::state::BrokerState;
 
 /// Older markers are deleted. A listing that overlaps a renewal still finds one of these.
 const KEPT_MARKER_COUNT: usize = 2;
+/// For a broker without a bucket, which has no configured backoff.
+const ANNOUNCEMENT_BACKOFF: Duration = Duration::from_secs(1);
 /// A bucket without markers is searched for this many of the committed manifests.
 const SAMPLED_MANIFEST_COUNT: usize = 16;
 
@@ -41,7 +43,7 @@ pub(super) async fn run(state: &BrokerState) {
         loop {
             offsets.mark_unchanged();
             match announce(state, false).await {
-                Err(_) => sleep(Duration::from_secs(1)).await,
+                Err(_) => sleep(ANNOUNCEMENT_BACKOFF).await,
                 Ok(()) if offsets.changed().await.is_err() => return,
                 Ok(()) => {}
             }
@@ -294,11 +296,8 @@ async fn dispute(
         && check.listing.judge(None, committed_marker(&image)) == OwnershipVerdict::Foreign
     {
         error!("another copy of this cluster has marked the bucket; sealing the generation");
-        let prefix = backup_prefix(state.cluster_id(), check.generation);
-        remote
-            .bucket
-            .put(&seal_name(&prefix, check.generation), bytes::Bytes::new())
-            .await?;
+        let own = check.generation;
+        remote.seal(state, &[own].into(), own).await?;
     }
     Ok(())
 }

@@ -106,7 +106,7 @@ impl RemoteLogManager {
         }
     }
 
-    async fn seal(
+    pub(super) async fn seal(
         &self,
         state: &BrokerState,
         generations: &BTreeSet<i64>,
