@@ -271,6 +271,7 @@ export interface Cluster {
   internalTopics: number;
   leaderlessPartitions: number;
   partitions: number;
+  tieredStorage: TieredStorage | null;
   topics: number;
   underReplicatedPartitions: number;
   unreachable: Unreached[];
@@ -312,6 +313,10 @@ export interface Reason {
   code: string;
   message: string;
   remedy?: string;
+}
+export interface TieredStorage {
+  bucket: string | null;
+  restorableAt: number | null;
 }
 export interface ClusterEvent {
   about: string;
@@ -831,6 +836,12 @@ export interface Subjects {
   isOn: boolean;
   subjects: SubjectSummary[];
 }
+export interface Tiering {
+  lagBytes: number | null;
+  localBytes: number | null;
+  mode: string | null;
+  remoteBytes: number | null;
+}
 export interface TopicFacts {
   cleanupPolicy: string | null;
   id: string;
@@ -841,6 +852,7 @@ export interface TopicFacts {
   replicationFactor: number;
   sizeBytes: number | null;
   state: PartitionState;
+  tiering: Tiering | null;
   underReplicated: number;
 }
 export interface TopicReader {
@@ -860,6 +872,7 @@ export interface TopicPartition {
   replicas: number[];
   sizeBytes: number | null;
   state: PartitionState;
+  tiering: Tiering | null;
 }
 export interface TopicTraffic {
   bytesPerSecond: number | null;

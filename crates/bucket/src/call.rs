@@ -4,13 +4,13 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hyper_util::client::legacy::connect::CaptureConnection;
+use net::http_client::RequestProgress;
 use object_store::{BackoffConfig, RetryConfig};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
+use crate::Error;
 use crate::stats::{BucketOperation, BucketStatsRecorder};
-use crate::{Error, socket};
 
 /// Google documents an exponential backoff with jitter between these two values.
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
@@ -61,7 +61,7 @@ pub(crate) struct BucketCall {
 struct CallProgress {
     latest_at: Instant,
     /// The connection of the latest request, until a response arrives and the pool can give it to another call.
-    connection: Option<CaptureConnection>,
+    connection: Option<RequestProgress>,
     failing_since: Option<Instant>,
 }
 
@@ -99,8 +99,13 @@ impl BucketCall {
                 return outcome;
             }
             if self.deadline() <= Instant::now() {
+                let progress = self.progress.lock();
+                let route = progress
+                    .connection
+                    .as_ref()
+                    .map_or("", RequestProgress::route);
                 return Err(Error::Timeout(format!(
-                    "the request timed out after {:?} without progress",
+                    "the request timed out after {:?} without progress{route}",
                     self.timeout
                 )));
             }
@@ -109,11 +114,14 @@ impl BucketCall {
 
     fn deadline(&self) -> Instant {
         let progress = self.progress.lock();
-        let written_at = progress.connection.as_ref().and_then(socket::written_at);
+        let written_at = progress
+            .connection
+            .as_ref()
+            .and_then(RequestProgress::written_at);
         written_at.map_or(progress.latest_at, |at| at.max(progress.latest_at)) + self.timeout
     }
 
-    pub(crate) fn on_request(&self, connection: CaptureConnection) {
+    pub(crate) fn on_request(&self, connection: RequestProgress) {
         self.stats.on_request(self.operation);
         let mut progress = self.progress.lock();
         progress.latest_at = Instant::now();

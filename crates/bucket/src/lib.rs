@@ -1,7 +1,7 @@
 //! Object storage for tiered topics: GCS, S3, Azure or a folder, with a deadline for each request.
 //!
 //! ```text
-//! any runtime ─► BucketClient ─► its own threads ─► object_store ─► hyper and net's TLS, or files
+//! any runtime ─► BucketClient ─► its own threads ─► object_store ─► net's HTTP client, or files
 //! ```
 //!
 //! This is the only crate that uses `object_store`. Signing, TLS and file IO never run on the caller's thread. The crate
@@ -16,7 +16,7 @@ mod error;
 mod folder;
 mod objects;
 mod permissions;
-mod socket;
+mod restore;
 mod stats;
 mod transport;
 mod writer;
@@ -24,5 +24,6 @@ mod writer;
 pub use check::BucketCheckStep;
 pub use client::{BucketClient, ListedObject};
 pub use error::Error;
+pub use restore::if_intact;
 pub use stats::{BucketOperationStats, BucketStats};
 pub use writer::ObjectWriter;

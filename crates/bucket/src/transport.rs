@@ -1,18 +1,13 @@
-//! HTTP/1.1 for `object_store`, on hyper's connection pool and `net`'s TLS. The caller applies the deadlines.
+//! Runs `object_store` on `net`'s HTTP client. The caller applies the deadlines.
 
-use std::error::Error as StdError;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::BoxFuture;
-use http::header::{CONTENT_LENGTH, CONTENT_RANGE, USER_AGENT};
-use http::{HeaderValue, Method, StatusCode, Uri};
+use http::header::{CONTENT_LENGTH, CONTENT_RANGE};
+use http::{HeaderValue, Method, StatusCode};
 use http_body_util::{BodyExt as _, Collected, Limited};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::{HttpConnector as TcpConnector, capture_connection};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use net::http_client::{self, HttpClientOptions, ProxySettings};
 use net::tls::{ReloadingTlsConnector, TlsSettings};
 use object_store::ClientOptions;
 use object_store::client::{
@@ -23,41 +18,34 @@ use object_store::client::{
 use crate::Error;
 use crate::call::CURRENT_CALL;
 use crate::checksum::ContentMd5;
-use crate::error::{from_response, root_cause};
-use crate::socket::{BucketSocket, limit_unsent_bytes};
+use crate::error::from_response;
 
 /// The most that one read returns.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 1 << 30;
 const ERROR_BYTES_MAX: usize = 64 << 10;
 /// Leaves time within the default deadline to try again, and to report which host is unreachable.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
-/// S3 closes idle connections after about 20 seconds.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 const IDLE_CONNECTIONS_MAX: usize = 32;
-const AGENT: &str = concat!("raudal/", env!("CARGO_PKG_VERSION"));
 
 /// One pool of connections, for the bucket and for the service that issues its tokens.
 #[derive(Clone, Debug)]
 pub(crate) struct BucketTransport {
-    client: Client<SocketConnector, HttpRequestBody>,
+    client: http_client::HttpClient<HttpRequestBody>,
     checksum: Option<ContentMd5>,
 }
 
 impl BucketTransport {
     /// Reads the system's CA certificates. Blocks.
     pub(crate) fn new(checksum: Option<ContentMd5>) -> Self {
-        let mut tcp = TcpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
         let tls = TlsSettings::read(|_key| None)
             .and_then(|settings| ReloadingTlsConnector::new(&settings))
             .ok();
-        let client = Client::builder(TokioExecutor::new())
-            .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
-            .build(SocketConnector { tcp, tls });
+        let client = http_client::HttpClient::new(HttpClientOptions {
+            tls,
+            proxies: ProxySettings::from_environment(),
+            connect_timeout: CONNECT_TIMEOUT,
+            idle_connections_max: IDLE_CONNECTIONS_MAX,
+        });
         Self { client, checksum }
     }
 }
@@ -76,8 +64,6 @@ impl HttpService for BucketTransport {
             let length = request.body().content_length();
             request.headers_mut().insert(CONTENT_LENGTH, length.into());
         }
-        let agent = HeaderValue::from_static(AGENT);
-        request.headers_mut().insert(USER_AGENT, agent);
         if let Some(checksum) = &self.checksum {
             let invalid = |error| HttpError::new_boxed(HttpErrorKind::InvalidRequest, error);
             checksum.add_to(&mut request).await.map_err(invalid)?;
@@ -85,9 +71,9 @@ impl HttpService for BucketTransport {
         let host = request.uri().host().unwrap_or_default().to_owned();
         let call = CURRENT_CALL.try_with(Arc::clone).ok();
         if let Some(call) = &call {
-            call.on_request(capture_connection(&mut request));
+            call.on_request(self.client.watch(&mut request));
         }
-        let outcome = self.client.request(request).await;
+        let outcome = self.client.send(request).await;
         let status = outcome.as_ref().ok().map(http::Response::status);
         let is_exhausted = call
             .as_ref()
@@ -100,7 +86,7 @@ impl HttpService for BucketTransport {
             HttpErrorKind::Request
         };
         let response = outcome.map_err(|error| {
-            let reason = format!("the request to {host} failed: {}", root_cause(&error));
+            let reason = format!("the request to {host} failed: {error}");
             HttpError::new(kind, Error::Other(reason))
         })?;
         if is_exhausted {
@@ -138,42 +124,4 @@ fn is_retriable(status: StatusCode) -> bool {
 fn would_overflow(range: &HeaderValue) -> bool {
     let mut numbers = range.to_str().unwrap_or_default().split(['-', '/']);
     numbers.any(|number| number.parse() == Ok(u64::MAX))
-}
-
-#[derive(Clone, Debug)]
-struct SocketConnector {
-    tcp: TcpConnector,
-    /// `None` on a system without CA certificates, which can still use plain HTTP.
-    tls: Option<ReloadingTlsConnector>,
-}
-
-impl tower::Service<Uri> for SocketConnector {
-    type Response = TokioIo<BucketSocket>;
-    type Error = Box<dyn StdError + Send + Sync>;
-    type Future = BoxFuture<'static, Result<Self::Response, Self::Error>>;
-
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        self.tcp.poll_ready(context).map_err(Into::into)
-    }
-
-    fn call(&mut self, uri: Uri) -> Self::Future {
-        let connecting = self.tcp.call(uri.clone());
-        let tls = self.tls.clone();
-        Box::pin(async move {
-            let tcp = connecting.await?.into_inner();
-            limit_unsent_bytes(&tcp);
-            let socket = if uri.scheme_str() == Some("http") {
-                BucketSocket::new(tcp)
-            } else {
-                let tls = tls.ok_or(
-                    "this system has no CA certificates: install them, or set SSL_CERT_FILE",
-                )?;
-                let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-                // The pool can finish a connection in the background, where no request's deadline applies.
-                let handshake = tokio::time::timeout(CONNECT_TIMEOUT, tls.connect(host, tcp)).await;
-                BucketSocket::new(handshake.map_err(|_elapsed| "the TLS handshake timed out")??)
-            };
-            Ok(TokioIo::new(socket))
-        })
-    }
 }

@@ -25,6 +25,7 @@ mod quorum_configs;
 pub mod reasons;
 pub mod reassignments;
 pub mod remote;
+pub mod remote_partitions;
 pub mod schema_records;
 pub mod schema_text;
 mod state;

@@ -58,6 +58,12 @@ impl ClusterRemoteStatus {
         brokers.filter_map(|(id, status)| Some((*id, status.as_ref().ok()?)))
     }
 
+    /// The bucket's URL, if any broker reports one.
+    pub fn bucket(&self) -> Option<&str> {
+        self.statuses()
+            .find_map(|(_, status)| status.bucket.as_deref())
+    }
+
     /// The time up to which the bucket has the metadata and all uploaded topics; `None` unless every broker reports one.
     pub fn restorable_at(&self) -> Option<i64> {
         let times = self
@@ -65,6 +71,17 @@ impl ClusterRemoteStatus {
             .values()
             .map(|status| status.as_ref().ok()?.restorable_at);
         times.min().flatten()
+    }
+
+    /// The time that users see as `restorable as of`. `leaders` has the leader of each partition.
+    ///
+    /// A broker's time covers only the partitions that it leads, so the result is `None` if any partition has no leader
+    /// among the brokers that responded.
+    pub fn recovery_point(&self, leaders: impl IntoIterator<Item = Option<i32>>) -> Option<i64> {
+        let is_covered =
+            |leader: Option<i32>| leader.is_some_and(|id| self.brokers.contains_key(&id));
+        self.restorable_at()
+            .filter(|_| leaders.into_iter().all(is_covered))
     }
 
     /// One reason for each broker whose requests or uploads keep failing.
@@ -183,6 +200,21 @@ mod tests {
         let snapshot = snapshot(|[_, second]| second.repairing_count = 1);
         assert!(!ClusterHealth::of(&snapshot, 0).is_healthy);
         assert_eq!(reasons::all(&snapshot, 0)[0].code, "partitionRepairing");
+    }
+
+    #[test]
+    fn the_recovery_point_is_the_oldest_time_if_it_covers_every_partition() {
+        let recovery_point = |second_time, second_leader| {
+            let snapshot = snapshot(|[first, second]| {
+                first.restorable_at = Some(20);
+                second.restorable_at = second_time;
+            });
+            snapshot.remote.recovery_point([Some(1), second_leader])
+        };
+        assert_eq!(recovery_point(Some(10), Some(2)), Some(10));
+        assert_eq!(recovery_point(None, Some(2)), None);
+        assert_eq!(recovery_point(Some(10), None), None);
+        assert_eq!(recovery_point(Some(10), Some(3)), None);
     }
 
     #[test]

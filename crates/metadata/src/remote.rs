@@ -98,6 +98,7 @@ impl From<&RemoteGeneration> for v1::RemoteGeneration {
             current: generation.current,
             ancestors: generation.ancestors.clone(),
             owns_ancestors: generation.owns_ancestors,
+            accepts_data_loss: generation.accepts_data_loss,
         }
     }
 }

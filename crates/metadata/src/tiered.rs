@@ -118,6 +118,8 @@ pub struct RemoteGeneration {
     pub ancestors: Vec<i64>,
     /// Whether this cluster may delete the objects of its ancestors (`kcli remote take-over`).
     pub owns_ancestors: bool,
+    /// Whether a restore with `--accept-data-loss` began this generation, so that a repair may skip the ancestors' damaged segments.
+    pub accepts_data_loss: bool,
 }
 
 /// How far the purge of a deleted topic has advanced. It never goes back.

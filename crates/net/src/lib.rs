@@ -11,6 +11,7 @@
 //! [`server::RequestService`] in the order of arrival. It writes the responses in the same order,
 //! while later requests are already being processed. [`client`] is the other end. Both can use
 //! [`tls`], and [`login`] authenticates a client with SASL. [`threads`] runs the server's tasks.
+//! [`http_client`] calls the services that a node or a client depends on.
 //!
 //! This crate knows frames, not their contents: requests, error codes and clusters belong to its callers. Its
 //! invariants:
@@ -24,6 +25,7 @@ pub mod budget;
 mod buffers;
 pub mod client;
 mod frames;
+pub mod http_client;
 pub mod login;
 mod send_queue;
 pub mod server;

@@ -9,8 +9,8 @@ use std::time::Duration;
 use config::otel::OtlpExportConfig;
 use config::server::ServerConfig;
 use metrics::MetricsRegistry;
-use net::login::RemoteDocument;
-use security::sasl::bearer::OAuthEndpoint;
+use net::http_client::HttpEndpoint;
+use net::tls::TlsSettings;
 use telemetry::{ExportOrigin, export_requests};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{MissedTickBehavior, interval, timeout};
@@ -28,11 +28,11 @@ const WARNING_INTERVAL: Duration = Duration::from_mins(10);
 ///
 /// # Errors
 /// Its truststore cannot be used.
-pub(crate) fn receiver(config: &ServerConfig) -> Result<Option<RemoteDocument>, FatalError> {
+pub(crate) fn receiver(config: &ServerConfig) -> Result<Option<HttpEndpoint>, FatalError> {
     let checked = config.otel.as_ref().map(|export| {
-        let remote =
-            RemoteDocument::new(OAuthEndpoint::Web(export.endpoint.clone()), &export.trust)?;
-        remote.check().map(|()| remote)
+        let trust = TlsSettings::from_pairs(&export.trust)?;
+        let endpoint = HttpEndpoint::new(export.endpoint.clone(), trust);
+        endpoint.check().map(|()| endpoint)
     });
     let failure =
         |invalid| FatalError::Config(format!("raudal.otel.truststore.location: {invalid}"));
@@ -41,7 +41,7 @@ pub(crate) fn receiver(config: &ServerConfig) -> Result<Option<RemoteDocument>, 
 
 /// Starts to export, if there is a receiver. It ends when the set is dropped.
 pub(crate) fn start(
-    receiver: Option<RemoteDocument>,
+    receiver: Option<HttpEndpoint>,
     config: &ServerConfig,
     cluster_id: &str,
     registry: &Arc<MetricsRegistry>,
@@ -85,7 +85,7 @@ pub(crate) fn start(
 }
 
 struct Exporter {
-    receiver: RemoteDocument,
+    receiver: HttpEndpoint,
     export: OtlpExportConfig,
     origin: ExportOrigin,
     registry: Arc<MetricsRegistry>,

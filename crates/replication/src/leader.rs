@@ -74,6 +74,8 @@ pub struct LeaderState {
     /// The time of the ISR check since which periodic checks may be skipped; `None` while they are
     /// needed.
     rests_since: Option<Duration>,
+    /// Whether followers are extending their logs from the bucket.
+    log_starts_may_fall: bool,
 }
 
 impl LeaderState {
@@ -88,6 +90,7 @@ impl LeaderState {
             high_watermark: start.high_watermark.min(start.log_end_offset),
             log_end_offset: start.log_end_offset,
             followers: BTreeMap::new(),
+            log_starts_may_fall: false,
             registration: CommittedPartition {
                 partition_epoch: PartitionEpoch::NONE,
                 ..start.registration.clone()

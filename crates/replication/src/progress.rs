@@ -146,9 +146,15 @@ impl FollowerProgress {
 
     /// The replica acknowledged something, with its log start offset if its version tells it. Returns whether that
     /// is news.
-    pub(crate) fn report_log_start(&mut self, log_start_offset: Option<Offset>) -> bool {
+    pub(crate) fn report_log_start(
+        &mut self,
+        log_start_offset: Option<Offset>,
+        may_fall: bool,
+    ) -> bool {
         let told = match (self.log_start, log_start_offset) {
-            (ReportedLogStart::At(known), Some(offset)) => ReportedLogStart::At(known.max(offset)),
+            (ReportedLogStart::At(known), Some(offset)) if !may_fall => {
+                ReportedLogStart::At(known.max(offset))
+            }
             (_, Some(offset)) => ReportedLogStart::At(offset),
             (ReportedLogStart::Unknown, None) => ReportedLogStart::NotReported,
             (known, None) => known,

@@ -83,6 +83,20 @@ pub(crate) fn check_for_move(disk: &dyn Disk, dir: &Path, size_bytes: u64) -> Re
         })
 }
 
+/// Checks whether so many bytes may be downloaded from the bucket. That leaves room for the records that are produced
+/// meanwhile: a twentieth of the file system, at most 4 GiB.
+///
+/// # Errors
+/// The error of a full disk, if too little would be left.
+pub(crate) fn check_for_backfill(
+    disk: &dyn Disk,
+    dir: &Path,
+    size_bytes: u64,
+) -> Result<(), Error> {
+    let spare_bytes = (space(disk, dir).total_bytes / 20).min(4 << 30);
+    check_for_move(disk, dir, size_bytes.saturating_add(spare_bytes))
+}
+
 /// Some network file systems do not tell their size. There only a failed write says that there is no room.
 fn space(disk: &dyn Disk, dir: &Path) -> FileSystemSpace {
     let space = disk.space(dir).ok().filter(|space| space.total_bytes > 0);

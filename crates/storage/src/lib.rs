@@ -55,9 +55,10 @@ pub use discarded_records::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;
 pub use log::{
-    AppendInfo, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps, LogOpenOptions, LogReader,
-    ProducerSnapshotJob, ReadResult, RecoveryReport, RetiredSegment, SegmentSummary, SegmentTimes,
-    TimestampOffset, ValidatedBatch, verify_batches, verify_segment_files,
+    AppendInfo, BackfillSegment, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps,
+    LogOpenOptions, LogReader, ProducerSnapshotJob, ReadResult, RecoveryReport, RetiredSegment,
+    SegmentSummary, SegmentTimes, TimestampOffset, ValidatedBatch, verify_batches,
+    verify_segment_files,
 };
 pub use producers::{
     AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,

@@ -95,6 +95,10 @@ pub struct PartitionArchiver {
     last_id: RemoteObjectId,
     /// The committed manifest, once it was needed.
     manifest: Option<RemoteManifest>,
+    /// The mode, start offset and end offset of the committed manifest, while it is released from memory.
+    released: Option<(TieringMode, Offset, Offset)>,
+    /// Whether a new manifest is due although nothing has changed.
+    must_rewrite: bool,
     pending: Option<PendingManifest>,
     collector: GarbageCollector,
     /// Whether the cleaner has passed the end of a copy, so that the copy cannot be continued.
@@ -127,6 +131,8 @@ impl PartitionArchiver {
                 number: 0,
             },
             manifest: None,
+            released: None,
+            must_rewrite: false,
             pending: None,
             collector: GarbageCollector::default(),
             must_replace: false,
@@ -182,7 +188,33 @@ impl PartitionArchiver {
 
     /// The committed manifest was read.
     pub fn on_manifest_loaded(&mut self, manifest: RemoteManifest) {
-        self.manifest = Some(manifest);
+        (self.manifest, self.released) = (Some(manifest), None);
+    }
+
+    /// Makes a new manifest due, in case the bucket has lost the committed one.
+    pub const fn rewrite_manifest(&mut self) {
+        self.must_rewrite = true;
+    }
+
+    /// Whether that manifest is not committed yet.
+    #[must_use]
+    pub const fn is_rewriting(&self) -> bool {
+        self.must_rewrite
+    }
+
+    /// The memory that [`PartitionArchiver::release_manifest`] would free.
+    #[must_use]
+    pub fn manifest_bytes(&self) -> usize {
+        self.manifest
+            .as_ref()
+            .map_or(0, |manifest| size_of_val(&*manifest.segments))
+    }
+
+    /// Drops the committed manifest from memory, unless a commit is under way. It is loaded again when it is needed.
+    pub fn release_manifest(&mut self) {
+        if self.pending.is_none() && self.manifest_bytes() > 0 {
+            self.released = self.manifest.take().as_ref().map(extent);
+        }
     }
 
     /// The committed manifest does not exist. Returns whether the log still has all records, so that they can be uploaded again.
@@ -190,6 +222,9 @@ impl PartitionArchiver {
         self.is_manifest_lost = input
             .state
             .is_some_and(|state| can_upload_again(state, input));
+        if self.is_manifest_lost && self.released.take().is_some() {
+            self.collector.on_abandoned();
+        }
         self.is_manifest_lost
     }
 
@@ -276,6 +311,7 @@ impl PartitionArchiver {
 
     fn observe(&mut self, state: &TieredState, input: &ArchiverInput<'_>) {
         self.collector.observe(input);
+        self.must_rewrite &= !state.is_empty();
         let Some(pending) = self.pending.take_if(|pending| {
             state.manifest == Some(pending.manifest.id) || state.mode != pending.manifest.mode
         }) else {
@@ -284,8 +320,8 @@ impl PartitionArchiver {
         if state.manifest == Some(pending.manifest.id) {
             self.collector
                 .on_committed(self.manifest.as_ref(), &pending.manifest, input);
-            self.manifest = Some(pending.manifest);
-            (self.backoff, self.is_manifest_lost) = (None, false);
+            (self.manifest, self.released) = (Some(pending.manifest), None);
+            (self.backoff, self.is_manifest_lost, self.must_rewrite) = (None, false, false);
         } else {
             self.collector.on_abandoned();
         }
@@ -296,6 +332,7 @@ impl PartitionArchiver {
     fn is_unverified(&self, state: &TieredState, input: &ArchiverInput<'_>) -> bool {
         input.owns_ancestors
             && self.manifest.is_none()
+            && self.released.is_none()
             && state
                 .manifest
                 .is_some_and(|id| id.generation != self.last_id.generation)
@@ -369,18 +406,27 @@ impl PartitionArchiver {
         if let Some(pending) = &self.pending {
             return Some(ArchiverAction::WriteManifest(pending.manifest.encode()));
         }
-        if let Some(action) = self.collector.next_action(input.now_ms) {
-            return Some(action);
+        if self.released.take_if(|_| state.is_empty()).is_some() {
+            // A listing finds the objects of the released manifest.
+            self.collector.on_abandoned();
+        }
+        match self.collector.next_action(input.now_ms) {
+            Some(ArchiverAction::List) if self.released.is_some() => {
+                return state.manifest.map(ArchiverAction::LoadManifest);
+            }
+            Some(action) => return Some(action),
+            None => {}
         }
         self.is_manifest_lost &= can_upload_again(state, input);
         let uploads = self.plan_uploads(state, input);
         if self.is_manifest_lost {
             return (!uploads.is_empty()).then_some(ArchiverAction::Upload(uploads));
         }
-        let is_outdated = self.collector.needs_manifest(state)
-            || self.manifest.as_ref().is_some_and(|manifest| {
-                (manifest.mode, manifest.start_offset, manifest.end_offset())
-                    != (state.mode, state.start_offset, state.end_offset)
+        let written = self.manifest.as_ref().map(extent).or(self.released);
+        let is_outdated = self.must_rewrite
+            || self.collector.needs_manifest(state)
+            || written.is_some_and(|written| {
+                written != (state.mode, state.start_offset, state.end_offset)
             });
         let has_work = !uploads.is_empty()
             || is_outdated
@@ -495,6 +541,10 @@ impl PartitionArchiver {
         self.last_id.number += 1;
         self.last_id
     }
+}
+
+fn extent(manifest: &RemoteManifest) -> (TieringMode, Offset, Offset) {
+    (manifest.mode, manifest.start_offset, manifest.end_offset())
 }
 
 /// Whether the closed segments of the log have every record that counts in the bucket.

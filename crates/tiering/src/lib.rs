@@ -15,6 +15,7 @@ mod codec;
 mod local_log;
 mod manifest;
 pub mod names;
+mod object_sizes;
 pub mod ownership;
 pub mod queries;
 mod repair;
@@ -27,6 +28,9 @@ pub use codec::ObjectFormatError;
 pub use local_log::{LocalLogView, LocalSegment, RetentionLimits, TieringPolicy};
 pub use manifest::{RemoteManifest, RemoteSegment, UploadedSegment};
 pub use names::{PartitionFolder, RemoteObject};
+pub use object_sizes::RemoteObjectSizes;
 pub use repair::{ElectedLog, LogRepair, log_repair};
-pub use restore_point::RestorePointTracker;
+pub use restore_point::{
+    BrokerRestorePoints, ClusterRestorePoints, RestorePoint, RestorePointTracker,
+};
 pub use segment_index::{CHUNK_BYTES, RemoteChunk, RemoteSegmentIndex, RemoteTransaction};

@@ -1,7 +1,9 @@
-//! The names of objects, below the prefix of the bucket's URL. No name is ever written with two contents.
+//! The names of objects, below the prefix of the bucket's URL. No name is ever written with two contents,
+//! except that brokers replace their restore points and a damaged backup.
 //!
 //! ```text
 //! <cluster id>/<generation>/metadata/<metadata offset>.backup
+//!                                   /<broker id>.restore-points
 //! <cluster id>/<generation>/<topic id>/<partition>/manifest/<leader epoch>-<number>
 //!                                                 /page/<leader epoch>-<number>
 //!                                                 /<leader epoch>-<number>/<base offset>.log
@@ -9,7 +11,7 @@
 //! ```
 
 use metadata::RemoteObjectId;
-use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use types::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 
 /// An object of one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -44,6 +46,16 @@ pub fn topic_prefix(cluster_id: &str, generation: i64, folder: TopicId) -> Strin
 #[must_use]
 pub fn backup_prefix(cluster_id: &str, generation: i64) -> String {
     format!("{cluster_id}/{generation}/metadata/")
+}
+
+/// The end of the name of a broker's [`BrokerRestorePoints`](crate::BrokerRestorePoints).
+pub const RESTORE_POINTS_SUFFIX: &str = ".restore-points";
+
+/// The full name of a broker's restore points.
+#[must_use]
+pub fn restore_points_name(cluster_id: &str, generation: i64, broker: NodeId) -> String {
+    let prefix = backup_prefix(cluster_id, generation);
+    format!("{prefix}{broker}{RESTORE_POINTS_SUFFIX}")
 }
 
 /// The place of one partition's objects.

@@ -1,4 +1,4 @@
-//! The JSON requests and responses of `kcli topic restore` and `kcli remote take-over`. Any broker serves them.
+//! The JSON requests and responses of the commands that prepare, test or finish a restore. Any broker serves them.
 
 use serde::{Deserialize, Serialize};
 use types::{Offset, PartitionIndex, TimestampMs};
@@ -79,4 +79,23 @@ pub struct BucketTakeOverQuery {
 impl BucketTakeOverQuery {
     /// The subject of the request.
     pub const SUBJECT: &str = "tiered storage take-over";
+}
+
+/// The subject that has a broker write its [`BrokerRestorePoints`](crate::BrokerRestorePoints) now. The request and the
+/// response are `null`.
+pub const WRITE_RESTORE_POINTS_SUBJECT: &str = "tiered storage restore points";
+
+/// What a restore would find of the metadata. Only the steward can tell whether a newer backup is overdue.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct MetadataBackupAudit {
+    /// When the backup that a restore would use was taken; `None` if there is none.
+    pub backup_at: Option<TimestampMs>,
+    /// Why a restore would fail, warn, or lose metadata.
+    pub findings: Vec<String>,
+}
+
+impl MetadataBackupAudit {
+    /// The subject of the request, which has no fields.
+    pub const SUBJECT: &str = "tiered storage metadata audit";
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use bytes::{Buf as _, BufMut as _, Bytes, TryGetError};
 use types::{Offset, ProducerId, TimestampMs};
 
+use crate::RemoteSegment;
 use crate::codec::{self, ObjectFormatError, get_list, put_list};
 
 const MAGIC: [u8; 4] = *b"RDSI";
@@ -68,6 +69,15 @@ impl RemoteSegmentIndex {
     #[must_use]
     pub fn log_bytes(&self) -> u64 {
         self.chunks.last().map_or(0, |chunk| chunk.positions.end)
+    }
+
+    /// Whether this is the index of `segment`. Another segment's has a correct checksum too, and would make readers skip records.
+    #[must_use]
+    pub fn describes(&self, segment: &RemoteSegment) -> bool {
+        let is_within = |chunk: &RemoteChunk| {
+            segment.base_offset < chunk.end_offset && chunk.end_offset <= segment.end_offset
+        };
+        self.log_bytes() == segment.bytes && self.chunks.iter().all(is_within)
     }
 
     /// The chunks that have records at or after `offset`.

@@ -62,6 +62,11 @@ impl AppState {
         &self.inner.config
     }
 
+    /// Whether this node is configured for tiered storage.
+    pub(crate) fn has_bucket(&self) -> bool {
+        self.config().remote.is_some()
+    }
+
     /// The time.
     #[must_use]
     pub fn clock(&self) -> &dyn Clock {

@@ -41,6 +41,9 @@ const OWNERS: &[(&str, &[&str])] = &[
 
 /// Text that only the named folder's sources may contain: the seam inside the crate.
 const WORDS: &[(&str, &[&str])] = &[
+    // One HTTP client, so that every request follows the proxy settings. Tests of the HTTP listeners have their own.
+    ("hyper_util::client", &["crates/net/src/http_client"]),
+    ("hyper::client", &["crates/raudal/tests"]),
     (
         "openraft::",
         &["crates/controller/src/quorum", "crates/controller/tests"],

@@ -43,5 +43,7 @@ export default {
   bytesIn: 'Bytes in',
   bytesOut: 'Bytes out',
   allCharts: 'All charts',
+  restorableAt: 'Restorable as of',
+  bucket: 'Tiered storage bucket',
   lately: 'Last failover',
 };

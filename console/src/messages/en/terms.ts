@@ -55,6 +55,14 @@ export default {
   offline: 'The partition has no leader, so it cannot be read or written.',
   retention:
     'How long, or up to what size, records are kept. A compacted topic keeps the latest record of each key.',
+  tieringMode:
+    'Tiered: old records leave the disks and are read from the bucket. Copied: the whole log stays on the disks, and the bucket has a backup of it.',
+  localBytes: 'The size on the brokers’ disks, without replication.',
+  remoteBytes: 'The size in the tiered storage bucket. Recent records can be both there and on the disks.',
+  lagBytes:
+    'The size of the closed segments that are not in the bucket yet. The active segment is not counted.',
+  restorableAt:
+    'The bucket has the metadata and the records of all uploaded topics up to this time. It is unknown while a partition is offline or a broker reports none, and without the DESCRIBE permission on the cluster.',
   rack: 'The location of the broker, such as a rack or a zone. Replicas are spread across racks.',
   subject:
     'The name under which the versions of a schema are registered, usually the topic name followed by -key or -value.',

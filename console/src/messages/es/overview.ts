@@ -48,6 +48,8 @@ const es: typeof en = {
   bytesIn: 'Bytes de entrada',
   bytesOut: 'Bytes de salida',
   allCharts: 'Todos los gráficos',
+  restorableAt: 'Restaurable hasta',
+  bucket: 'Bucket del almacenamiento por niveles',
   lately: 'Último failover',
 };
 

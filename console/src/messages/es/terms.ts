@@ -63,6 +63,15 @@ const es: typeof en = {
   offline: 'La partición no tiene líder, así que no se puede leer ni escribir.',
   retention:
     'Cuánto tiempo, o hasta qué tamaño, se guardan los registros. Un topic compactado conserva el último registro de cada clave.',
+  tieringMode:
+    'Por niveles (tiered): los registros antiguos salen de los discos y se leen del bucket. Copiado: todo el log sigue en los discos, y el bucket tiene una copia de seguridad.',
+  localBytes: 'El tamaño en los discos de los brokers, sin contar la replicación.',
+  remoteBytes:
+    'El tamaño en el bucket del almacenamiento por niveles. Los registros recientes pueden estar a la vez en él y en los discos.',
+  lagBytes:
+    'El tamaño de los segmentos cerrados que aún no están en el bucket (upload lag). No incluye el segmento activo.',
+  restorableAt:
+    'El bucket tiene los metadatos y los registros de todos los topics subidos hasta este momento. Se desconoce si una partición no tiene líder, si un broker no lo comunica o si falta el permiso DESCRIBE sobre el clúster.',
   rack: 'La ubicación del broker, como un rack o una zona. Las réplicas se reparten entre racks.',
   subject:
     'El nombre con el que se registran las versiones de un esquema, normalmente el del topic seguido de -key o -value.',

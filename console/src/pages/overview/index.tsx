@@ -12,6 +12,7 @@ import es from '../../messages/es/overview.ts';
 import shared_es from '../../messages/es/shared.ts';
 import { BrokerCards } from './BrokerCards.tsx';
 import { PartitionMap } from './PartitionMap.tsx';
+import { RecoveryPoint } from './RecoveryPoint.tsx';
 import { Throughput } from './Throughput.tsx';
 import { Verdict } from './Verdict.tsx';
 
@@ -23,10 +24,11 @@ export default function Overview() {
     <div className="page">
       <h1 className="unseen">{shared.overview}</h1>
       <Answer of={cluster} down={cluster.data?.health.brokersFenced}>
-        {({ health, brokers, controller }) => (
+        {({ health, brokers, controller, tieredStorage }) => (
           <>
             <Verdict health={health} isStale={cluster.isError} />
             <LastFailover />
+            {tieredStorage && <RecoveryPoint of={tieredStorage} />}
             <BrokerCards brokers={brokers} controller={controller} />
             <PartitionMap brokers={brokers} />
             <Throughput />

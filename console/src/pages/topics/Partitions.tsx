@@ -3,17 +3,19 @@ import { Link } from 'wouter';
 import type { TopicDetail } from '../../api/types.ts';
 import { useSession } from '../../app/session.ts';
 import { Button } from '../../components/controls.tsx';
-import { Facts } from '../../components/Facts.tsx';
+import { type Fact, Facts } from '../../components/Facts.tsx';
 import { Legend, Replicas } from '../../components/Replicas.tsx';
 import { GroupState, PartitionState } from '../../components/states.tsx';
 import { counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
 import { Bytes, Count, Duration, Offset } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
+import { mayBeInBucket } from '../../lib/tiering.ts';
 import { groupHref, topicHref } from '../../lib/url.ts';
 import en from '../../messages/en/topics.ts';
 import es from '../../messages/es/topics.ts';
 import { AddPartitions, DeleteTopic, Purge } from './dialogs.tsx';
+import { sizeColumns, TieringFacts } from './tiering.tsx';
 
 const DIALOGS = { grow: AddPartitions, purge: Purge, delete: DeleteTopic };
 type Action = keyof typeof DIALOGS;
@@ -31,19 +33,22 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
       : kept === '-1'
         ? t.forever
         : kept && <Duration ms={Number(kept)} />;
+  const withRemote = mayBeInBucket(topic.tiering);
+  const size: Fact[] = withRemote ? [] : [[t.size, <Bytes of={topic.sizeBytes} />]];
   const records = (partition: number) => `${topicHref(topic.name, 'records')}?partition=${partition}`;
   return (
     <>
       <Facts
         of={[
           [t.records, <Count of={topic.records} />],
-          [t.size, <Bytes of={topic.sizeBytes} />],
+          ...size,
           [t.partitions, <Count of={topic.partitions.length} />, 'partition'],
           [t.copies, topic.replicationFactor, 'replicationFactor'],
           [t.minIsr, topic.minInSyncReplicas, 'minIsr'],
           [t.retention, retention, 'retention'],
         ]}
       />
+      {withRemote && <TieringFacts topic={topic} />}
       <section className="section">
         <div className="page-head">
           <h2>{t.partitions}</h2>
@@ -103,7 +108,7 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
             { ...counted('leaderEpoch', t.epoch), term: 'epoch', isExtra: true },
             { ...counted('earliest', t.earliest, Offset), term: 'logStart', isExtra: true },
             { ...counted('latest', t.latest, Offset), term: 'highWatermark' },
-            { ...counted('sizeBytes', t.size, Bytes), isExtra: true },
+            ...sizeColumns(t, withRemote),
           ]}
         />
       </section>

@@ -12,6 +12,7 @@ import es from '../../messages/es/topics.ts';
 import { Records } from '../records/Records.tsx';
 import { EventList } from '../timeline/EventList.tsx';
 import { Partitions } from './Partitions.tsx';
+import { TieringBadge } from './tiering.tsx';
 
 /** One topic: its partitions and readers, its records, its settings, and what happened to it. */
 export function TopicPage({ name, tab }: { name: string; tab: string }) {
@@ -24,6 +25,7 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
           <Text of={name} />
         </h1>
         {topic.data && <PartitionState of={topic.data.state} />}
+        {topic.data && <TieringBadge of={topic.data.tiering} />}
         <span className="actions small">
           <Link href="/topics">{t.all}</Link>
         </span>

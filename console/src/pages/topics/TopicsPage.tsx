@@ -7,13 +7,14 @@ import { Button, Check, Filter } from '../../components/controls.tsx';
 import { Answer, Empty, ErrorNote } from '../../components/notes.tsx';
 import { PartitionState } from '../../components/states.tsx';
 import { type Column, counted, Table } from '../../components/Table.tsx';
-import { Bytes } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
+import { mayBeInBucket } from '../../lib/tiering.ts';
 import { SCHEMAS_TOPIC } from '../../lib/topics.ts';
 import { topicHref, useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/topics.ts';
 import es from '../../messages/es/topics.ts';
 import { CreateTopic } from './dialogs.tsx';
+import { sizeColumns, TieringBadge } from './tiering.tsx';
 import { useTrafficColumns } from './useTrafficColumns.tsx';
 
 /** Which topics are there, how large, how well copied? */
@@ -28,16 +29,20 @@ export function TopicsPage() {
   const topics = useApi<Topics>('/topics', { params: { internal: internal !== '' }, every: 5000 });
   const isWanted = ({ name }: TopicSummary) =>
     (internal !== '' || name !== SCHEMAS_TOPIC) && name.toLowerCase().includes(text.toLowerCase());
+  const withRemote = topics.data?.topics.some(it => mayBeInBucket(it.tiering)) ?? false;
   const columns: Column<TopicSummary>[] = [
     {
       id: 'name',
       header: t.name,
-      width: traffic === '' ? '34%' : '22%',
+      width: traffic === '' && !withRemote ? '34%' : '22%',
       sortBy: it => it.name,
       cell: it => (
-        <Link href={topicHref(it.name)} className="name">
-          {it.name}
-        </Link>
+        <>
+          <Link href={topicHref(it.name)} className="name">
+            {it.name}
+          </Link>
+          <TieringBadge of={it.tiering} />
+        </>
       ),
     },
     {
@@ -50,7 +55,7 @@ export function TopicsPage() {
     { ...counted('partitions', t.partitions), term: 'partition', isExtra: true },
     { ...counted('replicationFactor', t.copies), term: 'replicationFactor', isExtra: true },
     { ...counted('records', t.records), isExtra: traffic !== '' },
-    { ...counted('sizeBytes', t.size, Bytes), isExtra: true },
+    ...sizeColumns(t, withRemote),
     ...trafficColumns,
   ];
   return (

@@ -33,7 +33,10 @@ use serde::de::DeserializeOwned;
 use tiering::queries::{
     RemoteAuditQuery, RemoteBrokerStatus, RemoteCheckQuery, RemotePartitionQuery,
 };
-use tiering::restore_queries::{BucketTakeOverQuery, RestorableTopicsQuery, TopicRestoreQuery};
+use tiering::restore_queries::{
+    BucketTakeOverQuery, MetadataBackupAudit, RestorableTopicsQuery, TopicRestoreQuery,
+    WRITE_RESTORE_POINTS_SUBJECT,
+};
 use types::ErrorCode;
 
 use crate::access::ClientIdentity;
@@ -65,6 +68,12 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         RemotePartitionQuery::SUBJECT => call(asking, body, remote::status::of_partitions),
         RemoteCheckQuery::SUBJECT => call(asking, body, remote::check::answer),
         RemoteAuditQuery::SUBJECT => call(asking, body, remote::audit::answer),
+        MetadataBackupAudit::SUBJECT => call(asking, body, |asking, ()| {
+            remote::backup_audit::answer(asking)
+        }),
+        WRITE_RESTORE_POINTS_SUBJECT => call(asking, body, |asking, ()| {
+            remote::write_restore_points(asking)
+        }),
         RestorableTopicsQuery::SUBJECT => call(asking, body, |asking, query| {
             ready(restore::list(&asking, &query))
         }),

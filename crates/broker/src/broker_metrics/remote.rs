@@ -59,7 +59,10 @@ impl RemoteStorageMonitor {
             .is_some_and(|lockout| !lockout.may_be_transient());
         let lockout = lockout.map(|lockout| lockout.to_string());
         let claim_error = remote.claim_error.lock().clone();
-        let other_error = backup.error.or_else(|| remote.reader.error());
+        let other_error = backup
+            .error
+            .or_else(|| remote.reader.error())
+            .or_else(|| remote.backfills.error());
         // A lockout explains the errors that follow from it.
         let task_error = (claim_error.as_deref().or(lockout.as_deref()))
             .or_else(|| errors().next())

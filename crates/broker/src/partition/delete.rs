@@ -126,7 +126,11 @@ impl Partition {
 impl Partition {
     /// Asks for the log start offset to be written down, if it is beyond what a restart keeps.
     pub(super) fn keep_start(&self, state: &mut State, log: &Log) {
-        if state.kept_start.look(log.log_start_offset()) {
+        let start = log.log_start_offset();
+        if start > state.kept_start.offset() && self.tiered_pointer().is_some() {
+            state.kept_start.on_tiered_start(start);
+        }
+        if state.kept_start.look(start) {
             self.sync_queue.load().push_log_start(self.key());
         }
     }
@@ -142,7 +146,7 @@ impl Partition {
     pub(crate) fn on_start_written(&self, log_start_offset: Offset) {
         let mut state = self.state.lock();
         if state.kept_start.end(log_start_offset) {
-            state.tell_start();
+            state.report_start();
         }
         // A log that is being cut is locked for long; it is looked at again when its leader goes on.
         if matches!(state.replica.role(), ReplicaRole::Follower(_)) && !state.is_cutting {
@@ -155,7 +159,7 @@ impl Partition {
 impl State {
     /// Repeats the last acknowledgement, with the log start offset that is new. Before the first one there is nothing
     /// to repeat, and it will tell.
-    fn tell_start(&self) {
+    pub(super) fn report_start(&self) {
         if let ReplicaRole::Follower(follower) = self.replica.role()
             && let Some((session, log_end_offset)) = follower.last_acknowledged()
         {

@@ -152,6 +152,8 @@ enum StartTurn {
 #[derive(Debug)]
 pub(super) struct DurableLogStart {
     offset: Offset,
+    /// For a tiered log, the highest start offset that a restart may find.
+    tiered_offset: Offset,
     turn: StartTurn,
 }
 
@@ -160,12 +162,13 @@ impl DurableLogStart {
     pub(super) fn new(log_start_offset: Offset) -> Self {
         Self {
             offset: log_start_offset,
+            tiered_offset: 0,
             turn: StartTurn::Idle,
         }
     }
 
     pub(super) fn offset(&self) -> Offset {
-        self.offset
+        self.offset.max(self.tiered_offset)
     }
 
     /// The log begins there. Returns whether that is to be queued for being written down.
@@ -180,8 +183,22 @@ impl DurableLogStart {
     /// The log was cut, and begins there; 0 if that is not known.
     pub(super) fn on_cut(&mut self, log_start_offset: Offset) {
         self.offset = self.offset.min(log_start_offset);
+        self.tiered_offset = self.tiered_offset.min(log_start_offset);
         if self.turn == StartTurn::Writing {
             self.turn = StartTurn::Void;
+        }
+    }
+
+    /// A tiered log's start offset counts before it is checkpointed. The pointer makes deletions durable, and a lower
+    /// offset would tell the leader that this replica has records that it lacks.
+    pub(super) fn on_tiered_start(&mut self, log_start_offset: Offset) {
+        self.tiered_offset = self.tiered_offset.max(log_start_offset);
+    }
+
+    /// The log was extended down to this offset, which is checkpointed.
+    pub(super) fn lower_to(&mut self, log_start_offset: Offset) {
+        if log_start_offset < self.offset() {
+            self.on_cut(log_start_offset);
         }
     }
 

@@ -235,6 +235,7 @@ impl State {
             let bytes = self.watchers.on_readable(moved.is_everything);
             (self.stable_watchers).on_high_watermark_of(log, moved.high_watermark, bytes);
         }
+        self.leader_start = start;
         if start > log.log_start_offset() {
             let start = start.min(start_max());
             log.increment_log_start(start).map_err(storage_failure)?;
@@ -270,6 +271,7 @@ impl State {
     fn on_cut(&mut self, high_watermark: Offset, log_start_offset: Offset) {
         self.replica.on_cut(high_watermark);
         self.kept_start.on_cut(log_start_offset);
+        self.leader_start = 0;
     }
 }
 
@@ -352,9 +354,11 @@ impl Partition {
                 );
             }
             // No loss is reported: diverged records above `offset` were truncated before, and others are copied again.
-            return self.cut(state, log, offset, |log| {
+            let extent = self.cut(state, log, offset, |log| {
                 log.start_at_with_producers(offset, producers)
-            });
+            })?;
+            self.state.lock().kept_start.on_tiered_start(offset);
+            return Ok(extent);
         }
         tracing::info!(
             %partition, from = end, to = offset,

@@ -126,6 +126,8 @@ struct State {
     stable_watchers: LastStableOffsetWatchers,
     deletions: DeletionWaiters,
     kept_start: DurableLogStart,
+    /// The start offset that a leader has last sent. A tiered follower may not have adopted it.
+    leader_start: Offset,
     /// Whether the partition is queued for an ISR check.
     is_isr_queued: bool,
     /// The log is being cut, which waits for the disk: no thread may wait for it with this lock held.
@@ -184,6 +186,7 @@ impl Partition {
             stable_watchers: LastStableOffsetWatchers::new(Arc::clone(&log)),
             deletions: DeletionWaiters::default(),
             kept_start: DurableLogStart::new(start),
+            leader_start: 0,
             is_isr_queued: false,
             is_cutting: false,
             health: Health::default(),
@@ -243,6 +246,7 @@ impl Partition {
         self.settings.store(settings);
         self.configure_log();
         self.set_sync_rule(rule);
+        self.adopt_start();
     }
 }
 

@@ -82,6 +82,11 @@ impl TopicSettings {
         self.rules.compression_levels != CompressionLevels::DEFAULT
     }
 
+    /// Whether tiering is being switched off, and the replicas download the bucket's records first.
+    pub(crate) fn downloads_before_disabling(&self) -> bool {
+        self.tiering_mode == Some(TieringMode::Disabled) && self.config.remote.download_on_disable
+    }
+
     /// Whether old records may be deleted at all, which a topic that is only compacted refuses.
     pub(crate) fn may_delete_records(&self) -> bool {
         self.config.cleanup_delete || !self.config.cleanup_compact

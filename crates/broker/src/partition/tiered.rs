@@ -66,9 +66,14 @@ impl Partition {
         if former.as_ref().map(|former| former.mode) != Some(pointer.mode) {
             self.configure_log();
         }
-        if former.is_some_and(|former| former.start_offset < pointer.start_offset)
-            && let Err(error) = self.trim_as_follower(|_, _| Ok(0))
-        {
+        if former.is_some_and(|former| former.start_offset < pointer.start_offset) {
+            self.adopt_start();
+        }
+    }
+
+    /// Trims a tiered follower after its pointer or its configs have changed. An idle leader does not repeat its start offset.
+    pub(super) fn adopt_start(&self) {
+        if let Err(error) = self.trim_as_follower(|_, _| Ok(0)) {
             tracing::warn!(partition = %self.topic_partition, %error, "cannot remove deleted records");
         }
     }
@@ -83,7 +88,7 @@ impl Partition {
         let (topic, remote) = (&settings.config, &settings.config.remote);
         let keeps_all = (remote.local_retention_ms, remote.local_retention_bytes)
             == (topic.retention_ms, topic.retention_bytes);
-        if keeps_all {
+        if keeps_all || settings.downloads_before_disabling() {
             pointer.start_offset
         } else {
             Offset::MAX
@@ -101,7 +106,8 @@ impl Partition {
         })
     }
 
-    /// Raises a tiered follower's start offset to the pointer's, or to `expired_end`, which gets the highest possible offset.
+    /// Raises a tiered follower's start offset to the pointer's, to the adopted one, or to `expired_end`, which gets the
+    /// highest possible offset.
     fn trim_as_follower(
         &self,
         expired_end: impl FnOnce(&mut Log, Offset) -> Result<Offset, storage::Error>,
@@ -116,24 +122,50 @@ impl Partition {
             .end_offset
             .min(state.replica.high_watermark())
             .min(log.log_end_offset());
-        let offset = expired_end(&mut log, limit)?.max(pointer.start_offset.min(limit));
+        let adopted = state.leader_start.min(self.adopted_start_max());
+        let offset =
+            expired_end(&mut log, limit)?.max(pointer.start_offset.max(adopted).min(limit));
         log.increment_log_start(offset)?;
         state.replica.on_log_start(log.log_start_offset());
         self.keep_start(&mut state, &log);
         Ok(())
     }
 
-    /// The followers whose logs are not known to start at `offset`, each with its start offset.
+    /// The pointer, if this replica is to download the records that are only in the bucket.
+    pub(crate) fn backfill_pointer(&self) -> Option<TieredState> {
+        let pointer = *self.tiered_pointer()?;
+        (self.settings().downloads_before_disabling() && !pointer.is_empty()).then_some(pointer)
+    }
+
+    /// Whether the start offset of a backfilled log is lower than the one that a restart is known to keep.
+    pub(crate) fn has_unrecorded_start(&self, log_start_offset: Offset) -> bool {
+        log_start_offset < self.state.lock().kept_start.offset()
+    }
+
+    /// A restart keeps the log from this offset on. A follower reports that to its leader, also if it has not changed.
+    pub(crate) fn on_start_lowered(&self, log_start_offset: Offset) {
+        let mut state = self.state.lock();
+        state.kept_start.lower_to(log_start_offset);
+        // A leader has not noted its own trimming.
+        state.kept_start.on_tiered_start(log_start_offset);
+        state.report_start();
+    }
+
+    /// The followers whose logs are not known to start at `offset`, each with its start offset. During a download, the
+    /// leader accepts lower ones from then on.
     pub(crate) fn followers_not_starting_at(
         &self,
         offset: Offset,
     ) -> Vec<(NodeId, Option<Offset>)> {
-        let state = self.state.lock();
-        let starts = state
-            .leader()
-            .into_iter()
-            .flat_map(|leader| leader.follower_log_starts());
-        starts.filter(|(_, start)| *start != Some(offset)).collect()
+        let mut state = self.state.lock();
+        let Some(leading) = state.replica.leading_mut() else {
+            return Vec::new();
+        };
+        let starts = leading.leader.follower_log_starts();
+        let others: Vec<_> = starts.filter(|(_, start)| *start != Some(offset)).collect();
+        let may_fall = !others.is_empty() && self.settings().downloads_before_disabling();
+        leading.leader.wake().set_log_starts_may_fall(may_fall);
+        others
     }
 
     /// While records are only in the bucket, the log neither deletes nor compacts by itself, whatever the topic's

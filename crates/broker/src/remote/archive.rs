@@ -13,9 +13,10 @@ use tiering::{
 };
 use tokio::time::sleep;
 use tracing::warn;
-use types::{ErrorCode, Offset, TimestampMs};
+use types::{ErrorCode, NodeId, TimestampMs};
 
 use super::scheduler::ArchivedPartition;
+use super::switch_off::SwitchOffDelay;
 use super::{RemoteLogManager, policy};
 use crate::partition::{ArchiveSource, FollowPartitionError, Partition};
 use crate::state::BrokerState;
@@ -37,9 +38,13 @@ pub(super) enum ArchiveError {
     Overtaken,
     #[error(
         "tiering stays on, because the replicas start at different offsets ({0}), so a leader change would delete \
-         records; start the brokers that are down, and reassign the replicas that lack records or give those records up with `kcli topic trim`"
+         records; set raudal.remote.download.on.disable=true or give the records up with `kcli topic trim`"
     )]
     StartsDiffer(String),
+    #[error(
+        "tiering stays on until broker {0} replicates the partition; start it, or reassign its replica"
+    )]
+    AbsentReplica(NodeId),
     #[error("a worker thread has panicked")]
     Panicked,
     #[error(transparent)]
@@ -60,8 +65,7 @@ struct Snapshot {
     generation: RemoteGeneration,
     source: ArchiveSource,
     policy: TieringPolicy,
-    /// The start offsets of the replicas, if they keep tiering from being switched off.
-    differing_starts: Option<String>,
+    switch_off_delay: Option<SwitchOffDelay>,
     now_ms: TimestampMs,
 }
 
@@ -153,8 +157,13 @@ impl<'a> ArchiveTurn<'a> {
                     result = Err(ArchiveError::Overtaken);
                 }
             }
-            // The manifest follows its upload without another wait.
-            permit.take_if(|_| !matches!(action, ArchiverAction::Upload(_)));
+            // The next step follows without another wait, so the queued partitions hold no manifests.
+            permit.take_if(|_| {
+                !matches!(
+                    action,
+                    ArchiverAction::Upload(_) | ArchiverAction::LoadManifest(_)
+                )
+            });
             match &result {
                 Err(_) if !action.needs_bucket() => return result,
                 Err(_) => {
@@ -170,7 +179,7 @@ impl<'a> ArchiveTurn<'a> {
         }
     }
 
-    /// Makes the records due that were in the log when `kcli remote flush` ran.
+    /// Makes the records due that were in the log when `kcli remote flush` ran, and a new manifest.
     fn hasten_for_flush(
         self,
         pointer: Option<&TieredState>,
@@ -185,6 +194,9 @@ impl<'a> ArchiveTurn<'a> {
         else {
             return;
         };
+        if flush.0 < requested_ms && restorable_at.is_some() && pointer.is_some() {
+            self.led.archiver.lock().rewrite_manifest();
+        }
         // The first observation after the request may have read the log before it, so the end is taken again if that is uploaded.
         if flush.0 < requested_ms || pointer.is_some_and(|pointer| pointer.end_offset >= flush.1) {
             *flush = (requested_ms, active.end_offset);
@@ -204,24 +216,17 @@ impl<'a> ArchiveTurn<'a> {
         }
     }
 
-    /// Describes the local start offsets of the replicas if they differ. Without the bucket, followers adopt the leader's.
-    async fn differing_starts(self, own: Offset) -> Result<Option<String>, ArchiveError> {
-        let others = self.on_disk(move |partition| partition.followers_not_starting_at(own));
-        let mut starts = others.await?;
-        if starts.is_empty() {
-            return Ok(None);
-        }
-        starts.insert(0, (self.state.node_id(), Some(own)));
-        let named = starts.iter().map(|(id, start)| match start {
-            Some(offset) => format!("broker {id}: {offset}"),
-            None => format!("broker {id}: unknown"),
-        });
-        Ok(Some(named.collect::<Vec<_>>().join(", ")))
-    }
-
     fn on_idle(self, snapshot: &Snapshot) -> Result<(), ArchiveError> {
-        if let Some(starts) = &snapshot.differing_starts {
-            return Err(ArchiveError::StartsDiffer(starts.clone()));
+        // The archiver has only now seen the last commit.
+        self.publish_progress(&snapshot.input());
+        match &snapshot.switch_off_delay {
+            Some(SwitchOffDelay::StartsDiffer(starts)) => {
+                return Err(ArchiveError::StartsDiffer(starts.clone()));
+            }
+            Some(SwitchOffDelay::AbsentReplica(id)) => {
+                return Err(ArchiveError::AbsentReplica(*id));
+            }
+            Some(SwitchOffDelay::Download) | None => {}
         }
         if snapshot.source.lacks_records && snapshot.policy.uploads {
             return Err(ArchiveError::MissingSegments);
@@ -277,63 +282,63 @@ impl<'a> ArchiveTurn<'a> {
         let source = self.on_disk(move |partition| partition.archive_source(epoch, now_ms));
         let source = source.await??.ok_or(ArchiveError::NotLeader)?;
         let (pointer, generation) = self.committed()?;
-        let retention_check = self.state.config.logs.log_retention_check_interval;
-        let mut policy =
-            policy::of_partition(&self.led.partition, &self.remote.config, retention_check);
-        if !may_expire {
-            policy.retention = RetentionLimits::default();
+        let mut policy = self.policy(&generation, may_expire);
+        let mut switch_off_delay = None;
+        if policy.mode == Some(TieringMode::Disabled) {
+            let own = source.view.start_offset;
+            switch_off_delay = self.switch_off_delay(pointer.as_ref(), own).await?;
         }
-        let is_restored = !generation.ancestors.is_empty() && !generation.owns_ancestors;
-        if is_restored && self.state.clock.monotonic() < self.led.elected_at + retention_check {
-            // The restored retention may be outdated, and the operator needs time to correct it.
-            policy.retention = RetentionLimits::default();
-        }
-        let is_switching_off = policy.mode == Some(TieringMode::Disabled)
-            && pointer
-                .is_some_and(|pointer| pointer.mode == TieringMode::Tiered && !pointer.is_empty());
-        let mut differing_starts = None;
-        if is_switching_off {
-            differing_starts = self.differing_starts(source.view.start_offset).await?;
-        }
-        if differing_starts.is_some() {
+        if switch_off_delay.is_some() {
             (policy.mode, policy.uploads) = (None, false);
         }
-        if self.remote.lockout(&self.state.image()).is_some() {
-            policy.local_retention = RetentionLimits::default();
-        }
         self.hasten_for_flush(pointer.as_ref(), &source.view, &mut policy);
-        let restorable_at =
-            self.led
-                .restore_point
-                .lock()
-                .observe(pointer.as_ref(), &source.view, now_ms);
-        self.led.status.lock().restorable_at =
-            if policy.uploads && policy.mode != Some(TieringMode::Disabled) {
-                restorable_at
-            } else {
-                Some(TimestampMs::MAX)
-            };
-        let mut waiting = source
-            .view
-            .closed_from(pointer.map_or(0, |pointer| pointer.end_offset));
-        if !policy.uploads || policy.mode == Some(TieringMode::Disabled) {
-            waiting = &[];
-        }
-        let lacks_manifest = *self.led.failed_step.lock() == READ_MANIFEST;
-        let mut status = self.led.status.lock();
-        if lacks_manifest && status.error.is_some() {
-            status.restorable_at = None;
-        }
-        status.lag_bytes = waiting.iter().map(|segment| segment.bytes).sum();
-        status.lag_segments = waiting.len() as u64;
-        Ok(Snapshot {
+        let snapshot = Snapshot {
             pointer,
             generation,
             source,
             policy,
-            differing_starts,
+            switch_off_delay,
             now_ms,
-        })
+        };
+        self.publish_progress(&snapshot.input());
+        Ok(snapshot)
+    }
+
+    /// The configured policy, without the retention that is suspended.
+    fn policy(self, generation: &RemoteGeneration, may_expire: bool) -> TieringPolicy {
+        let retention_check = self.state.config.logs.log_retention_check_interval;
+        let mut policy =
+            policy::of_partition(&self.led.partition, &self.remote.config, retention_check);
+        // A restored retention may be outdated, and the operator needs time to correct it.
+        let is_just_restored = !generation.ancestors.is_empty()
+            && !generation.owns_ancestors
+            && self.state.clock.monotonic() < self.led.elected_at + retention_check;
+        if !may_expire || is_just_restored {
+            policy.retention = RetentionLimits::default();
+        }
+        if self.remote.lockout(&self.state.image()).is_some() {
+            policy.local_retention = RetentionLimits::default();
+        }
+        policy
+    }
+
+    /// Updates the lag and the restore point in the partition's status.
+    fn publish_progress(self, input: &ArchiverInput<'_>) {
+        let (pointer, log) = (input.state, input.log);
+        let mut restorable_at = (self.led.restore_point.lock()).observe(pointer, log, input.now_ms);
+        let mut waiting = log.closed_from(pointer.map_or(0, |pointer| pointer.end_offset));
+        if !input.policy.uploads || input.policy.mode == Some(TieringMode::Disabled) {
+            (restorable_at, waiting) = (Some(TimestampMs::MAX), &[]);
+        }
+        let lacks_manifest = *self.led.failed_step.lock() == READ_MANIFEST;
+        let is_rewriting = self.led.archiver.lock().is_rewriting();
+        let mut status = self.led.status.lock();
+        if is_rewriting {
+            restorable_at = restorable_at.min(status.restorable_at);
+        }
+        status.restorable_at = restorable_at.filter(|_| !lacks_manifest || status.error.is_none());
+        status.lag_bytes = waiting.iter().map(|segment| segment.bytes).sum();
+        status.lag_segments = waiting.len() as u64;
     }
 
     async fn execute(
@@ -472,25 +477,12 @@ impl<'a> ArchiveTurn<'a> {
             .remote_folder(pointer, self.led.partition.topic_partition().partition)
     }
 
-    /// Runs a job that may wait for the partition's locks or for its disk.
     pub(super) async fn on_disk<T: Send + 'static>(
         self,
         job: impl FnOnce(&Partition) -> T + Send + 'static,
     ) -> Result<T, ArchiveError> {
-        let partition = Arc::clone(&self.led.partition);
-        if self.state.is_on_failed_disk(&partition) {
-            return Err(ArchiveError::NotLeader);
-        }
-        let directory = self
-            .state
-            .log_dirs
-            .directory_of(partition.topic_partition());
-        let queued = self
-            .remote
-            .scheduler
-            .run_on_disk(directory, move || job(&partition));
-        let result = queued.map_err(|_stopped| ArchiveError::NotLeader)?.await;
-        result.map_err(|_dropped| ArchiveError::Panicked)
+        let partition = &self.led.partition;
+        self.remote.on_disk(self.state, partition, job).await
     }
 }
 

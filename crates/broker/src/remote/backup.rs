@@ -116,7 +116,7 @@ pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
     }
 }
 
-/// Writes the backup unless the bucket has it, and deletes the oldest ones.
+/// Writes the backup unless the bucket has it intact, and deletes the oldest ones.
 async fn upload(
     remote: &RemoteLogManager,
     image: &MetadataImage,
@@ -138,14 +138,15 @@ async fn upload(
         .map(|object| object.name.clone())
         .collect();
     names.retain(|name| backup::is_object_name(&prefix, name));
-    if !names.contains(&name) {
+    let is_listed = names.contains(&name);
+    if !is_listed || !is_intact(remote, &name).await? {
         let image = image.clone();
         let bytes = run_blocking(move || backup::encode(&MetadataBackup { image, taken_ms })).await;
         let bytes = bytes.map_err(|error| bucket::Error::Other(error.to_string()))?;
         let mut writer = remote.bucket.writer(&name);
         writer.write(bytes.into()).await?;
         writer.finish().await?;
-        names.push(name);
+        names.extend((!is_listed).then_some(name));
     }
     names.sort_unstable();
     names.truncate(names.len().saturating_sub(KEPT_COUNT));
@@ -153,4 +154,10 @@ async fn upload(
         warn!(%error, "cannot delete old metadata backups from the bucket");
     }
     Ok(())
+}
+
+async fn is_intact(remote: &RemoteLogManager, name: &str) -> Result<bool, bucket::Error> {
+    let bytes = remote.bucket.get(name).await?;
+    let decoded = run_blocking(move || backup::decode(&bytes).is_ok()).await;
+    decoded.map_err(|error| bucket::Error::Other(error.to_string()))
 }

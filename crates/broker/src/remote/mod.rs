@@ -2,6 +2,7 @@
 //! so neither TLS nor a hanging bucket holds up a request thread.
 
 mod archive;
+mod backfill;
 mod backup;
 mod claims;
 mod ownership;
@@ -9,7 +10,9 @@ mod policy;
 mod proposals;
 pub(crate) mod read;
 mod repair;
+mod restore_points;
 mod scheduler;
+mod switch_off;
 mod take_over;
 mod trim;
 mod upkeep;
@@ -46,11 +49,14 @@ pub(crate) struct RemoteLogManager {
     pub(crate) config: RemoteStorageConfig,
     pub(crate) scheduler: ArchiveScheduler,
     pub(crate) reader: read::RemoteLogReader,
+    pub(crate) backfills: backfill::BackfillQueue,
     backup: parking_lot::Mutex<backup::BackupStatus>,
     /// The time of the last `kcli remote flush`, or 0.
     flush_ms: parking_lot::Mutex<TimestampMs>,
     /// Has the task of `backup` write a backup now, unless the bucket has it.
     backup_wanted: tokio::sync::Notify,
+    /// Keeps older restore points from replacing newer ones.
+    restore_points_permit: tokio::sync::Semaphore,
     proposals: proposals::TieredProposalQueue,
     ownership: ownership::OwnershipGuard,
     /// Whether a pointer has changed since the last marker, which a copy of the disks may not know.
@@ -73,10 +79,15 @@ impl RemoteLogManager {
             opened => opened.map_err(BrokerError::Bucket)?,
         };
         Ok(Some(Self {
-            scheduler: ArchiveScheduler::new(Arc::clone(&options.clock)),
+            scheduler: ArchiveScheduler::new(
+                Arc::clone(&options.clock),
+                read::manifest_budget(options.config.memory.remote_cache_bytes),
+            ),
+            backfills: backfill::BackfillQueue::default(),
             backup: parking_lot::Mutex::default(),
             flush_ms: parking_lot::Mutex::new(0),
             backup_wanted: tokio::sync::Notify::new(),
+            restore_points_permit: tokio::sync::Semaphore::new(1),
             proposals: proposals::TieredProposalQueue::new(),
             ownership: ownership::OwnershipGuard::new(options.clock.monotonic()),
             has_new_commits: AtomicBool::new(false),
@@ -190,6 +201,8 @@ async fn work(state: Arc<BrokerState>) {
     tokio::join!(
         scheduler::run(&state, remote),
         read::run(&state),
+        backfill::run(&state, remote),
         backup::run(&state, remote),
+        restore_points::run(&state, remote),
     );
 }

@@ -1,29 +1,30 @@
 //! Repairs the log of an elected replica from the bucket: see [`tiering::LogRepair`]. After a crash at any point,
 //! [`tiering::log_repair`] finds that the repair is incomplete.
 //!
-//! A damaged object stops the repair, unless the manifest is the one that a restore has chosen. The restore has reported
-//! such objects and required `--accept-data-loss`, so their segments are skipped.
+//! A damaged object stops the repair. Its segment is skipped only if a restore with `--accept-data-loss` has chosen the manifest.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use metadata::{TieredState, TieringMode};
 use protocol::records::{
-    Batch, BatchBuilder, BatchError, BatchHeader, Compression, crc32c, empty_batch, split_batches,
+    Batch, BatchBuilder, BatchError, BatchHeader, Compression, empty_batch, header_for_producer,
+    split_batches,
 };
 use storage::Log;
 use storage::producers::describe_snapshot;
 use tiering::{LogRepair, RemoteManifest, RemoteSegment, RemoteSegmentIndex};
 use tokio::time::sleep;
 use tracing::{info, warn};
-use types::Offset;
+use types::{Offset, ProducerIdAndEpoch};
 
 use super::archive::{ArchiveError, ArchiveTurn};
 use crate::partition::Partition;
 
-/// The position of the CRC in a batch. It covers all bytes after it.
-const CRC_POSITION: std::ops::Range<usize> = 17..21;
+fn corrupt(object: &str, error: &BatchError) -> bucket::Error {
+    bucket::Error::Corrupt(format!("{object}: {error}"))
+}
 
 impl ArchiveTurn<'_> {
     /// Retries until the replica leads, or is no longer elected.
@@ -57,7 +58,8 @@ impl ArchiveTurn<'_> {
         };
         // Switching tiering off is the way out if the bucket is lost for good.
         let off = TieringMode::Disabled;
-        if self.led.partition.settings().tiering_mode == Some(off) && pointer.mode != off {
+        let is_wanted = self.led.partition.settings().tiering_mode == Some(off);
+        if is_wanted && pointer.mode != off && self.led.partition.backfill_pointer().is_none() {
             return self
                 .propose(TieredState::empty_after(
                     Some(&pointer),
@@ -134,11 +136,14 @@ impl ArchiveTurn<'_> {
         .await
     }
 
-    /// Whether the pointer still names the manifest that a restore has chosen.
-    fn is_restored(self, pointer: &TieredState) -> bool {
+    /// Whether the pointer still names the manifest that a restore with `--accept-data-loss` has chosen.
+    fn is_loss_accepted(self, pointer: &TieredState) -> bool {
         let image = self.state.image();
-        (pointer.manifest.zip(image.remote_generation()))
-            .is_some_and(|(id, generation)| generation.ancestors.contains(&id.generation))
+        let generation = image.remote_generation();
+        (pointer
+            .manifest
+            .zip(generation.filter(|own| own.accepts_data_loss)))
+        .is_some_and(|(id, generation)| generation.ancestors.contains(&id.generation))
     }
 
     /// Fails unless the manifest is still readable. In a wrong or unmounted bucket, every object seems to be missing.
@@ -152,7 +157,7 @@ impl ArchiveTurn<'_> {
         Ok(())
     }
 
-    /// `None` if the index is missing or corrupt in a restored partition.
+    /// `None` if the index is missing or corrupt, and that loss is accepted.
     async fn index_unless_lost(
         self,
         pointer: &TieredState,
@@ -165,7 +170,7 @@ impl ArchiveTurn<'_> {
             .await
         {
             Err(bucket::Error::NotFound(_) | bucket::Error::Corrupt(_))
-                if self.is_restored(pointer) =>
+                if self.is_loss_accepted(pointer) =>
             {
                 self.require_manifest(pointer).await?;
                 Ok(None)
@@ -174,37 +179,27 @@ impl ArchiveTurn<'_> {
         }
     }
 
-    /// The segments of a copy, without those that a restored partition has lost.
+    /// The segments of a copy, without those whose loss is accepted.
     async fn intact_segments(
         self,
         pointer: &TieredState,
         manifest: &RemoteManifest,
     ) -> Result<Vec<RemoteSegment>, ArchiveError> {
         let segments = manifest.segments_from(pointer.start_offset);
-        if !self.is_restored(pointer) {
+        if !self.is_loss_accepted(pointer) {
             return Ok(segments.to_vec());
         }
-        let (folder, mut sizes) = (self.folder(pointer), BTreeMap::new());
-        let generations: BTreeSet<_> = segments
-            .iter()
-            .map(|segment| segment.id.generation)
-            .collect();
-        for generation in generations {
-            let objects = self.remote.bucket.list(&folder.prefix(generation)).await?;
-            sizes.extend(
-                objects
-                    .into_iter()
-                    .map(|object| (object.name, object.bytes)),
-            );
-        }
+        let (bucket, folder) = (&self.remote.bucket, self.folder(pointer));
+        let sizes = bucket.object_sizes(&folder, segments).await?;
         self.require_manifest(pointer).await?;
-        let mut intact = Vec::new();
+        let (mut intact, mut problems) = (Vec::new(), Vec::new());
         for segment in segments {
-            let bytes = sizes.get(&folder.name(segment.log())).copied().unwrap_or(0);
             // Only the index tells which records of a segment were aborted.
-            if bytes == segment.bytes && self.index_unless_lost(pointer, segment).await?.is_some() {
+            let index = bucket.intact_index(&folder, segment, &sizes, &mut problems);
+            if index.await?.is_some() {
                 intact.push(*segment);
             } else {
+                self.require_manifest(pointer).await?;
                 self.give_up(pointer, segment).await?;
             }
         }
@@ -256,7 +251,8 @@ impl ArchiveTurn<'_> {
             let name = folder.name(segment.log());
             for chunk in index.chunks_from(pointer.start_offset) {
                 let batches = bucket.get_range(&name, chunk.positions.clone()).await?;
-                split_batches(batches).try_for_each(|batch| batch?.check_crc())?;
+                let checked = split_batches(batches).try_for_each(|batch| batch?.check_crc());
+                checked.map_err(|error| corrupt(&name, &error))?;
             }
         }
         Ok(())
@@ -279,9 +275,10 @@ impl ArchiveTurn<'_> {
             for chunk in index.chunks_from(start_offset) {
                 let name = folder.name(segment.log());
                 let mut batches = bucket.get_range(&name, chunk.positions.clone()).await?;
-                skip_deleted(&mut batches, start_offset)?;
+                skip_deleted(&mut batches, start_offset).map_err(|error| corrupt(&name, &error))?;
                 if is_damaged {
-                    batches = resolve_transactions(batches, &index)?;
+                    batches = resolve_transactions(batches, &index)
+                        .map_err(|error| corrupt(&name, &error))?;
                 }
                 let append = move |log: &mut Log| match log.append_as_follower(batches) {
                     Ok(_) => Ok(()),
@@ -386,10 +383,13 @@ fn resolve_transactions(batches: Bytes, index: &RemoteSegmentIndex) -> Result<By
         if aborted.any(|transaction| transaction.producer_id == header.producer_id) {
             resolved.extend_from_slice(&empty_batch(&header).1);
         } else {
-            let mut bytes = [&header.encode()[..], &batch.payload()].concat();
-            let crc = crc32c(&bytes[CRC_POSITION.end..]);
-            bytes[CRC_POSITION].copy_from_slice(&crc.to_be_bytes());
-            resolved.append(&mut bytes);
+            let producer = ProducerIdAndEpoch {
+                id: header.producer_id,
+                epoch: header.producer_epoch,
+            };
+            header.crc = header_for_producer(&batch, producer, header.base_sequence).crc;
+            resolved.extend_from_slice(&header.encode());
+            resolved.extend_from_slice(&batch.payload());
         }
     }
     Ok(resolved.into())

@@ -10,12 +10,12 @@ use metadata::{ConfigResourceType, MetadataDelta, MetadataImage, TieringMode};
 use parking_lot::Mutex;
 use replication::PartitionKey;
 use tiering::{PartitionArchiver, RestorePointTracker};
-use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{MissedTickBehavior, interval};
 use types::{Clock, DirectoryId, LeaderEpoch, Offset, TimestampMs};
 
-use super::archive::ArchiveTurn;
+use super::archive::{ArchiveError, ArchiveTurn};
 use super::{RemoteLogManager, setting};
 use crate::executor::throttler::IoThrottler;
 use crate::executor::workers::{WorkerPool, WorkerPoolBusy};
@@ -64,6 +64,8 @@ struct Entry {
     turn: Option<AbortHandle>,
     /// Whether the partition became due during its turn.
     is_due_again: bool,
+    /// The share of `manifest_budget` for the archiver's manifest.
+    manifest_bytes: Option<OwnedSemaphorePermit>,
 }
 
 /// The queue of due partitions, and the limits that their turns share.
@@ -79,12 +81,14 @@ pub(crate) struct ArchiveScheduler {
     pub(super) repair_permits: Semaphore,
     /// Long repairs take one of these first, so that they leave room for short ones.
     pub(super) download_permits: Semaphore,
+    /// One permit for each byte of the manifests that archivers keep between their turns.
+    manifest_budget: Arc<Semaphore>,
     /// One pool for each log directory, so that a hanging disk holds up only its own partitions.
     disks: Mutex<BTreeMap<Option<DirectoryId>, WorkerPool>>,
 }
 
 impl ArchiveScheduler {
-    pub(super) fn new(clock: Arc<dyn Clock>) -> Self {
+    pub(super) fn new(clock: Arc<dyn Clock>, manifest_bytes_max: usize) -> Self {
         Self {
             entries: Mutex::default(),
             due: Mutex::default(),
@@ -93,11 +97,14 @@ impl ArchiveScheduler {
             throttler: IoThrottler::new(clock),
             repair_permits: Semaphore::new(REPAIRS_MAX),
             download_permits: Semaphore::new(REPAIRS_MAX / 2),
+            manifest_budget: Arc::new(Semaphore::new(
+                manifest_bytes_max.min(Semaphore::MAX_PERMITS),
+            )),
             disks: Mutex::default(),
         }
     }
 
-    pub(super) fn run_on_disk<T: Send + 'static>(
+    fn run_on_disk<T: Send + 'static>(
         &self,
         directory: Option<DirectoryId>,
         job: impl FnOnce() -> T + Send + 'static,
@@ -163,6 +170,11 @@ impl ArchiveScheduler {
         }
     }
 
+    pub(super) fn led(&self) -> Vec<Arc<ArchivedPartition>> {
+        let entries = self.entries.lock();
+        Vec::from_iter(entries.values().map(|entry| Arc::clone(&entry.led)))
+    }
+
     pub(super) fn status(&self) -> Vec<(Arc<Partition>, ArchiveStatus)> {
         let entries = self.entries.lock();
         let led = entries.values().map(|entry| &entry.led);
@@ -193,6 +205,7 @@ impl ArchiveScheduler {
             led: Arc::new(elected),
             turn: None,
             is_due_again: false,
+            manifest_bytes: None,
         });
         entry.is_due_again = entry.turn.is_some();
         let (state, led) = (Arc::clone(state), Arc::clone(&entry.led));
@@ -217,7 +230,13 @@ impl ArchiveScheduler {
         if let Some(entry) = self.entries.lock().get_mut(&key)
             && Arc::ptr_eq(&entry.led, led)
         {
-            entry.turn = None;
+            (entry.turn, entry.manifest_bytes) = (None, None);
+            let mut archiver = led.archiver.lock();
+            let bytes = u32::try_from(archiver.manifest_bytes()).unwrap_or(u32::MAX);
+            match Arc::clone(&self.manifest_budget).try_acquire_many_owned(bytes) {
+                Ok(permit) => entry.manifest_bytes = Some(permit),
+                Err(_exhausted) => archiver.release_manifest(),
+            }
             self.due.lock().extend(entry.is_due_again.then_some(key));
         }
     }
@@ -232,6 +251,27 @@ impl ArchiveScheduler {
         let wanted = usize::try_from(wanted).unwrap_or(1);
         self.permits.add_permits(wanted.saturating_sub(permits));
         wanted.max(permits) - self.permits.forget_permits(permits.saturating_sub(wanted))
+    }
+}
+
+impl RemoteLogManager {
+    /// Runs a job that may wait for the partition's locks or for its disk.
+    pub(super) async fn on_disk<T: Send + 'static>(
+        &self,
+        state: &BrokerState,
+        partition: &Arc<Partition>,
+        job: impl FnOnce(&Partition) -> T + Send + 'static,
+    ) -> Result<T, ArchiveError> {
+        if state.is_on_failed_disk(partition) {
+            return Err(ArchiveError::NotLeader);
+        }
+        let directory = state.log_dirs.directory_of(partition.topic_partition());
+        let partition = Arc::clone(partition);
+        let queued = self
+            .scheduler
+            .run_on_disk(directory, move || job(&partition));
+        let result = queued.map_err(|_stopped| ArchiveError::NotLeader)?.await;
+        result.map_err(|_dropped| ArchiveError::Panicked)
     }
 }
 
@@ -282,6 +322,7 @@ pub(super) async fn run(state: &Arc<BrokerState>, remote: &RemoteLogManager) {
         let due = std::mem::take(&mut *scheduler.due.lock());
         for key in due {
             scheduler.start_turn(state, key, &mut turns);
+            remote.backfills.on_change(state, key);
         }
     }
 }

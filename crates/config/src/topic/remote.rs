@@ -6,6 +6,7 @@ use crate::layers::ConfigLayers;
 
 /// The tiered storage settings of a topic, with the special values -2 and -1 resolved.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a config key")]
 pub struct RemoteTopicConfig {
     /// `remote.storage.enable`.
     pub storage_enable: bool,
@@ -13,6 +14,8 @@ pub struct RemoteTopicConfig {
     pub copy_disable: bool,
     /// `remote.log.delete.on.disable`.
     pub delete_on_disable: bool,
+    /// `raudal.remote.download.on.disable`.
+    pub download_on_disable: bool,
     /// Uploaded segments leave the disk after this time; `None` means no limit.
     pub local_retention_ms: Option<i64>,
     /// Uploaded segments leave the disk beyond this size; `None` means no limit.
@@ -30,6 +33,7 @@ impl RemoteTopicConfig {
             storage_enable: reader.boolean("remote.storage.enable"),
             copy_disable: reader.boolean("remote.log.copy.disable"),
             delete_on_disable: reader.boolean("remote.log.delete.on.disable"),
+            download_on_disable: reader.boolean("raudal.remote.download.on.disable"),
             local_retention_ms: limit(ms.local),
             local_retention_bytes: limit(bytes.local),
             copy_lag_ms: ms.effective_lag(),
@@ -66,7 +70,8 @@ const DISABLED_WITHOUT_DELETION: &str = "It is invalid to disable remote storage
     remote data. If you want to keep the remote data and turn to read only, please set \
     `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote \
     storage and delete all remote data, please set \
-    `remote.storage.enable=false,remote.log.delete.on.disable=true`.";
+    `remote.storage.enable=false,remote.log.delete.on.disable=true`. To move the remote data to the \
+    disks instead of losing it, set `raudal.remote.download.on.disable=true` first.";
 
 /// The limits in one unit, which must satisfy `lag ≤ local ≤ total`.
 struct RetentionLimits {

@@ -65,6 +65,7 @@ pub fn renew_generation(
         current: now_ms.max(former.saturating_add(1)),
         ancestors: [&generation.ancestors[..], &[former]].concat(),
         owns_ancestors: true,
+        accepts_data_loss: false,
     };
     Ok(Some(next.into()))
 }

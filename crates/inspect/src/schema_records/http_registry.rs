@@ -2,20 +2,13 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use config::Properties;
-use http_body_util::{BodyExt as _, Empty, Limited};
-use hyper::client::conn::http1;
-use hyper::header::{ACCEPT, AUTHORIZATION, HOST, HeaderValue};
-use hyper::{Request, Uri};
-use hyper_util::rt::TokioIo;
+use http::header::{ACCEPT, AUTHORIZATION};
+use http::{HeaderValue, Request, Uri};
+use net::http_client::{HttpClient, HttpClientOptions, ProxySettings};
 use net::tls::{ReloadingTlsConnector, TlsSettings};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
-use tokio_util::task::AbortOnDropHandle;
 
 use crate::bytes_text::base64;
 
@@ -30,8 +23,8 @@ type HttpResult<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 /// The addresses of a registry, and the credentials for it.
 #[derive(Debug)]
 pub struct HttpSchemaRegistry {
-    /// Each URL with its connector, if it is `https`.
-    servers: Vec<(Uri, Option<ReloadingTlsConnector>)>,
+    servers: Vec<Uri>,
+    client: HttpClient,
     authorization: Option<HeaderValue>,
     request_timeout: Duration,
 }
@@ -72,14 +65,18 @@ impl HttpSchemaRegistry {
             let connector = settings.and_then(|settings| ReloadingTlsConnector::new(&settings));
             connector.map_err(|error| format!("{PREFIX}{}: {}", error.key, error.reason))
         };
-        let mut servers = Vec::new();
-        for url in urls.split(',') {
-            let url = parse_url(url.trim())?;
-            let is_encrypted = url.scheme_str() == Some("https");
-            servers.push((url, is_encrypted.then(connector).transpose()?));
-        }
+        let servers = urls.split(',').map(|url| parse_url(url.trim()));
+        let servers = servers.collect::<Result<Vec<_>, _>>()?;
+        let is_encrypted = servers.iter().any(|url| url.scheme_str() == Some("https"));
+        let client = HttpClient::new(HttpClientOptions {
+            tls: is_encrypted.then(connector).transpose()?,
+            proxies: ProxySettings::from_environment(),
+            connect_timeout: request_timeout,
+            idle_connections_max: 0,
+        });
         Ok(Self {
             servers,
+            client,
             authorization,
             request_timeout,
         })
@@ -100,43 +97,31 @@ impl HttpSchemaRegistry {
         let separator = if query.is_empty() { "" } else { "?" };
         let target = format!("{}{separator}{}", path.join("/"), query.join("&"));
         let mut failures = Vec::new();
-        for (url, connector) in &self.servers {
-            let request = Box::pin(self.request(url, connector.as_ref(), &target));
-            let reason = match timeout(self.request_timeout, request).await {
-                Ok(Ok((status @ 500.., _))) => format!("HTTP status {status}"),
-                Ok(Ok(response)) => return Ok(response),
-                Ok(Err(error)) => error.to_string(),
-                Err(_) => format!("no response within {:?}", self.request_timeout),
+        for url in &self.servers {
+            let reason = match self.request(url, &target).await {
+                Ok((status @ 500.., _)) => format!("HTTP status {status}"),
+                Ok(response) => return Ok(response),
+                Err(error) => error.to_string(),
             };
             failures.push(format!("{url}: {reason}"));
         }
         Err(failures.join("; "))
     }
 
-    async fn request(
-        &self,
-        url: &Uri,
-        connector: Option<&ReloadingTlsConnector>,
-        target: &str,
-    ) -> HttpResult<(u16, Value)> {
+    async fn request(&self, url: &Uri, target: &str) -> HttpResult<(u16, Value)> {
+        let scheme = url.scheme_str().unwrap_or_default();
         let authority = url.authority().map_or("", |authority| authority.as_str());
-        let mut request = Request::get(format!("{}/{target}", url.path().trim_end_matches('/')))
-            .header(HOST, authority)
+        let base = url.path().trim_end_matches('/');
+        let mut request = Request::get(format!("{scheme}://{authority}{base}/{target}"))
             .header(ACCEPT, MEDIA_TYPES);
         if let Some(authorization) = &self.authorization {
             request = request.header(AUTHORIZATION, authorization);
         }
-        let request = request.body(Empty::new())?;
-        let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-        let default_port = if connector.is_some() { 443 } else { 80 };
-        let socket = TcpStream::connect((host, url.port_u16().unwrap_or(default_port))).await?;
-        match connector {
-            Some(connector) => {
-                let stream = Box::pin(connector.connect(host, socket)).await?;
-                Box::pin(exchange(stream, request)).await
-            }
-            None => exchange(socket, request).await,
-        }
+        let request = request.body("".into())?;
+        let response = (self.client).fetch(request, RESPONSE_BYTES_MAX, self.request_timeout);
+        let response = Box::pin(response).await?;
+        let body = serde_json::from_slice(response.body()).unwrap_or_default();
+        Ok((response.status().as_u16(), body))
     }
 }
 
@@ -147,17 +132,4 @@ fn parse_url(text: &str) -> Result<Uri, &'static str> {
     let url = text.parse::<Uri>().ok();
     url.filter(|url| matches!(url.scheme_str(), Some("http" | "https")))
         .ok_or("expected a URL such as http://localhost:8081")
-}
-
-async fn exchange<IO>(io: IO, request: Request<Empty<Bytes>>) -> HttpResult<(u16, Value)>
-where
-    IO: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
-    let (mut sender, connection) = http1::handshake(TokioIo::new(io)).await?;
-    let _connection = AbortOnDropHandle::new(tokio::spawn(connection));
-    let response = sender.send_request(request).await?;
-    let status = response.status().as_u16();
-    let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX);
-    let body = body.collect().await?.to_bytes();
-    Ok((status, serde_json::from_slice(&body).unwrap_or_default()))
 }

@@ -301,6 +301,7 @@ fn after_a_restore_with_a_bucket_only_the_loss_of_all_disks_is_accepted_automati
         current: NOW_MS,
         ancestors: vec![1],
         owns_ancestors: false,
+        accepts_data_loss: false,
     };
     let state = crate::TieredState::empty_after(None, id, crate::TieringMode::Tiered, 5);
     let pointer = v1::TieredPartition::new(id, 0, &state);

@@ -66,6 +66,7 @@ impl Replay {
             current: body.current,
             ancestors: body.ancestors.clone(),
             owns_ancestors: body.owns_ancestors,
+            accepts_data_loss: body.accepts_data_loss,
         }));
         self.delta.remote = true;
         Ok(())

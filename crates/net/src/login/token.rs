@@ -5,16 +5,14 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bytes::Bytes;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
-use hyper::{Request, StatusCode, Uri};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
+use http::{Request, StatusCode, Uri};
 use parking_lot::Mutex;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use security::sasl::bearer::OAuthEndpoint;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 
-use super::remote_document::target;
 use super::{Error, RemoteDocument};
 
 /// After this part of a token's life the client asks for another one, so that a login does not fail because of a clock.
@@ -124,21 +122,22 @@ impl TokenSource {
         if let Some(scope) = &grant.scope {
             form += &format!("&scope={}", utf8_percent_encode(scope, NON_ALPHANUMERIC));
         }
-        let request = Request::post(target(uri))
+        let request = Request::post(uri)
             .header(AUTHORIZATION, secret)
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         let asked = Instant::now();
-        let response = self.remote.ask(uri, request, Bytes::from(form)).await;
+        let response = self.remote.endpoint(uri).send(request, form.into()).await;
         let response = response.map_err(|reason| self.failed(reason, false))?;
+        let (response, body) = response.into_parts();
         if response.status != StatusCode::OK {
-            let denied: Option<Denied> = serde_json::from_slice(&response.body).ok();
+            let denied: Option<Denied> = serde_json::from_slice(&body).ok();
             let why = denied.map_or_else(String::new, |it| format!(": {}", shown(&it.error)));
             let reason = format!("the server responded with {}{why}", response.status);
             let passes = [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS];
             let is_final = response.status.is_client_error() && !passes.contains(&response.status);
             return Err(self.failed(reason, is_final));
         }
-        let granted: Result<Granted, _> = serde_json::from_slice(&response.body);
+        let granted: Result<Granted, _> = serde_json::from_slice(&body);
         let granted = granted
             .map_err(|_error| self.failed("the response has no access_token".to_owned(), true))?;
         let token = self.checked(&granted.access_token, true)?;

@@ -66,6 +66,17 @@ pub(super) enum ClientAuth {
 }
 
 impl TlsSettings {
+    /// Reads the settings from keys and their values.
+    ///
+    /// # Errors
+    /// As [`TlsSettings::read`].
+    pub fn from_pairs(pairs: &[(String, String)]) -> Result<Self, TlsConfigError> {
+        Self::read(|key| {
+            let found = pairs.iter().find(|(name, _)| name == key);
+            found.map(|(_, value)| value.as_str())
+        })
+    }
+
     /// Reads the settings with `get`, which returns the value of a key. Keys without a value have Kafka's defaults.
     ///
     /// # Errors

@@ -17,15 +17,23 @@ impl LeaderState {
     ) -> bool {
         let progress = self.followers.get_mut(&follower);
         let progress = progress.filter(|it| it.session.is_some_and(|now| now.id == session));
-        progress.is_some_and(|progress| progress.report_log_start(log_start_offset))
+        progress.is_some_and(|progress| {
+            progress.report_log_start(log_start_offset, self.log_starts_may_fall)
+        })
     }
 
-    /// The log start offset of each follower; `None` for one that has not reported it.
+    /// Acknowledgements can overtake each other, so the greatest log start offset of a session counts. While followers
+    /// download from the bucket, the last one counts instead, and they repeat it.
+    pub const fn set_log_starts_may_fall(&mut self, may_fall: bool) {
+        self.log_starts_may_fall = may_fall;
+    }
+
+    /// The log start offset of each follower; `None` for one that has not reported it in a current session.
     pub fn follower_log_starts(&self) -> impl Iterator<Item = (NodeId, Option<Offset>)> {
         self.followers
             .iter()
             .map(|(node, progress)| match progress.log_start() {
-                ReportedLogStart::At(offset) => (*node, Some(offset)),
+                ReportedLogStart::At(offset) => (*node, progress.session.and(Some(offset))),
                 ReportedLogStart::Unknown | ReportedLogStart::NotReported => (*node, None),
             })
     }
@@ -104,6 +112,17 @@ mod tests {
         follow(&mut leader, 2, 2, 10);
         assert!(!leader.on_log_start(NodeId(2), SessionId(1), Some(5)));
         assert_eq!(leader.low_watermark(5, NOT_3), None);
+    }
+
+    #[test]
+    fn a_lower_log_start_counts_only_during_a_backfill() {
+        let mut leader = leader(&[1, 2], 1, 10, 10);
+        follow(&mut leader, 2, 1, 10);
+        leader.on_log_start(NodeId(2), SessionId(1), Some(5));
+        assert!(!leader.on_log_start(NodeId(2), SessionId(1), Some(0)));
+        leader.set_log_starts_may_fall(true);
+        assert!(leader.on_log_start(NodeId(2), SessionId(1), Some(0)));
+        assert_eq!(leader.low_watermark(5, NOT_3), Some(0));
     }
 
     #[test]

@@ -132,7 +132,9 @@ impl Host {
         &self.text
     }
 
-    fn has(&self, address: IpAddr) -> bool {
+    /// Whether the address matches.
+    #[must_use]
+    pub fn has(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
         match self.range {
             Range::All => true,

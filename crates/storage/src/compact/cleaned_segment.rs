@@ -11,7 +11,6 @@ use crate::disk::{DiskFile, write_all_at};
 use crate::files::names::LogFileKind;
 use crate::log::{CleanedFiles, SegmentGroup};
 use crate::segment::abort_index::encode_aborts;
-use crate::segment::index::IndexEntry;
 use crate::segment::{BuiltIndexes, IndexBuilder, LogSegment, SegmentIndexes};
 use crate::{AbortedTransaction, Error, LogConfig, free_space};
 
@@ -159,8 +158,8 @@ impl CleanedSegment {
         let Some(files) = &self.files else {
             return Ok(Ok(()));
         };
-        let written = write(&*files.offsets, &encode(&self.indexes.offsets), 0)
-            .and_then(|()| write(&*files.times, &encode(&self.indexes.times), 0))
+        let written = files
+            .write_indexes(&self.indexes)
             .and_then(|()| match aborts_file {
                 Some(file) => write(&**file, &encode_aborts(&self.aborts), 0),
                 None => Ok(()),
@@ -218,10 +217,4 @@ fn write(file: &dyn DiskFile, bytes: &[u8], position: u64) -> io::Result<()> {
         return Ok(());
     }
     write_all_at(file, &mut [IoSlice::new(bytes)], position)
-}
-
-fn encode<E: IndexEntry>(entries: &[E]) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(entries.len() * E::SIZE);
-    entries.iter().for_each(|entry| entry.encode(&mut bytes));
-    bytes
 }

@@ -17,6 +17,7 @@
 
 mod aborts;
 mod append;
+mod backfill;
 mod cleaning;
 mod copy;
 mod damage;
@@ -71,6 +72,7 @@ use crate::{Error, LogConfig};
 pub use crate::segment::timestamps::TimestampOffset;
 use aborts::AbortIndexState;
 pub(crate) use aborts::aborted_for_cleaning;
+pub use backfill::BackfillSegment;
 pub use cleaning::CleanableBytes;
 pub(crate) use cleaning::CleaningView;
 use cleaning::LogCleaningState;
@@ -132,7 +134,7 @@ pub struct Log {
     /// Whether the log exists only in memory, because nothing was written to it yet.
     is_in_memory: bool,
     epochs_file: EpochsFile,
-    /// Counts truncations. A flush that began before one does not move the recovery point.
+    /// Counts truncations and backfills. A flush that began before one does not move the recovery point.
     truncation_count: u64,
     /// Files of deleted segments.
     removals: DelayedRemovals,

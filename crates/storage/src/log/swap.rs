@@ -15,6 +15,7 @@
 //! Files are created, renamed and removed only under the log's lock, and while the log is online: afterwards another
 //! log may have files of the same names.
 
+use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -23,9 +24,10 @@ use types::{Offset, TimestampMs};
 use super::Log;
 use super::cleaning::PendingSwap;
 use crate::Error;
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, write_all_at};
 use crate::files::names::{self, LogFileKind};
-use crate::segment::LogSegment;
+use crate::segment::index::IndexEntry;
+use crate::segment::{BuiltIndexes, LogSegment};
 
 /// The kinds of files of a compacted segment, in the order in which they are renamed.
 const KINDS: [LogFileKind; 4] = [
@@ -43,6 +45,22 @@ pub(crate) struct CleanedFiles {
     pub(crate) log: Arc<dyn DiskFile>,
     pub(crate) offsets: Arc<dyn DiskFile>,
     pub(crate) times: Arc<dyn DiskFile>,
+}
+
+impl CleanedFiles {
+    pub(crate) fn write_indexes(&self, indexes: &BuiltIndexes) -> io::Result<()> {
+        write_entries(&*self.offsets, &indexes.offsets)?;
+        write_entries(&*self.times, &indexes.times)
+    }
+}
+
+fn write_entries<E: IndexEntry>(file: &dyn DiskFile, entries: &[E]) -> io::Result<()> {
+    let mut bytes = Vec::with_capacity(entries.len() * E::SIZE);
+    entries.iter().for_each(|entry| entry.encode(&mut bytes));
+    if bytes.is_empty() {
+        return Ok(());
+    }
+    write_all_at(file, &mut [IoSlice::new(&bytes)], 0)
 }
 
 /// Segments that are merged into one, and their end offset (exclusive).
@@ -202,7 +220,7 @@ impl Log {
             match self.disk().rename(&from, &to) {
                 Ok(()) => {}
                 Err(error)
-                    if error.kind() == std::io::ErrorKind::NotFound
+                    if error.kind() == io::ErrorKind::NotFound
                         && kind == LogFileKind::TransactionIndex => {}
                 Err(error) => {
                     let error = Error::io(&from, error);

@@ -13,6 +13,7 @@ use crate::{AppendError, ReadError};
 
 mod admission;
 mod append;
+mod backfill;
 mod checksums;
 mod damage;
 mod disk;

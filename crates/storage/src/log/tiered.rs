@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use parking_lot::Mutex;
 use protocol::records::{BatchBuilder, Compression, EndTxnMarker, Outcome, empty_batch};
-use types::{LeaderEpoch, Offset, ProducerId};
+use types::{LeaderEpoch, Offset, ProducerId, TimestampMs};
 
 use super::{Log, SegmentTimes, ValidatedBatch};
 use crate::files::names::{self, LogFileKind};
@@ -70,16 +70,10 @@ impl Log {
     /// If the disk returns an error.
     pub fn skip_to(&mut self, offset: Offset) -> Result<(), Error> {
         if offset > self.log_end_offset {
-            let mut builder = BatchBuilder::new(Compression::None);
-            builder.set_base_offset(offset - 1);
-            builder.set_leader_epoch(self.latest_epoch().max(LeaderEpoch(0)));
+            let epoch = self.latest_epoch().max(LeaderEpoch(0));
             let timestamp = self.active.builder.max_timestamp();
             let timestamp = timestamp.unwrap_or_else(|| self.now_ms());
-            builder
-                .append(timestamp, None, None, &[])
-                .map_err(invalid)?;
-            let (_, bytes) = empty_batch(&builder.build().map_err(invalid)?.header);
-            self.append_as_follower(Bytes::copy_from_slice(&bytes))
+            self.append_as_follower(gap_batch(offset, epoch, timestamp)?)
                 .map_err(append_failure)?;
         }
         self.flush()
@@ -163,6 +157,22 @@ pub(crate) fn prepare_trim(shared: &Mutex<Log>) -> Result<(), Error> {
     }
 }
 
+/// A batch without records that ends at `end_offset`.
+pub(super) fn gap_batch(
+    end_offset: Offset,
+    epoch: LeaderEpoch,
+    timestamp: TimestampMs,
+) -> Result<Bytes, Error> {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.set_base_offset(end_offset - 1);
+    builder.set_leader_epoch(epoch);
+    builder
+        .append(timestamp, None, None, &[])
+        .map_err(invalid)?;
+    let (_, bytes) = empty_batch(&builder.build().map_err(invalid)?.header);
+    Ok(Bytes::copy_from_slice(&bytes))
+}
+
 fn append_failure(error: AppendError) -> Error {
     match error {
         AppendError::Storage(error) => error,
@@ -170,6 +180,6 @@ fn append_failure(error: AppendError) -> Error {
     }
 }
 
-fn invalid(error: impl std::fmt::Display) -> Error {
+pub(super) fn invalid(error: impl std::fmt::Display) -> Error {
     Error::Invalid(error.to_string())
 }

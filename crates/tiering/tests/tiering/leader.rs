@@ -15,7 +15,7 @@ const ACTIONS_MAX: usize = 300;
 
 /// Each record has one byte.
 pub(crate) struct TestLeader {
-    archiver: PartitionArchiver,
+    pub(crate) archiver: PartitionArchiver,
     epoch: LeaderEpoch,
     pub(crate) state: Option<TieredState>,
     pub(crate) log: LocalLogView,

@@ -4,4 +4,5 @@ mod formats;
 mod leader;
 mod ownership;
 mod repair;
+mod restore_points;
 mod transcripts;

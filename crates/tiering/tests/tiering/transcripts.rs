@@ -28,6 +28,19 @@ fn an_idle_archiver_does_nothing_even_after_an_election() {
 }
 
 #[test]
+fn a_released_manifest_is_loaded_only_when_it_is_needed() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.archiver.release_manifest();
+    assert_eq!(leader.archiver.manifest_bytes(), 0);
+    assert_eq!(leader.run_after(1 << 40), "");
+    leader.add_segments(&[10]);
+    assert_eq!(leader.run(), "load, upload 10..20, manifest, Tiered 0..20");
+    leader.archiver.release_manifest();
+    leader.delete_records(10);
+    assert_eq!(leader.run(), "trim 10, load, manifest, Tiered 10..20");
+}
+
+#[test]
 fn uploads_merge_segments_and_stop_at_the_last_stable_offset() {
     let mut leader = TestLeader::new(&[10, 10, 10]);
     leader.policy.merged_bytes_max = 100;
@@ -273,7 +286,7 @@ fn objects_of_an_earlier_generation_stay_until_the_take_over() {
 proptest! {
     #[test]
     fn next_action_never_spins_and_leaves_no_garbage(
-        events in prop::collection::vec((0..12_u8, 0..30_u8, 0..6_usize), 0..60),
+        events in prop::collection::vec((0..14_u8, 0..30_u8, 0..6_usize), 0..60),
     ) {
         let mut leader = TestLeader::new(&[10]);
         for (kind, amount, step_count) in events {
@@ -316,6 +329,7 @@ fn apply_event(leader: &mut TestLeader, kind: u8, amount: u8) {
         7 => leader.policy.copy_lag = limits,
         8 => leader.policy.mode = modes.get(usize::from(amount % 4)).copied(),
         9 => leader.compacted_below = leader.log.high_watermark,
+        10 | 11 => leader.archiver.release_manifest(),
         _ => leader.add_segments(&[i64::from(amount) + 1]),
     }
 }

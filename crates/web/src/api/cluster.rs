@@ -2,8 +2,8 @@
 
 use axum::Json;
 use axum::extract::State;
-use inspect::ClusterHealth;
 use inspect::brokers::ClusterCounts;
+use inspect::{ClusterHealth, ClusterSnapshot};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -30,7 +30,37 @@ pub(super) struct ClusterView {
     /// The version of the node that responds.
     version: &'static str,
     health: ClusterHealth,
+    /// Null if the node that responds has no bucket.
+    #[schema(required)]
+    tiered_storage: Option<TieredStorageView>,
     unreachable: Vec<UnreachedBroker>,
+}
+
+/// The state of tiered storage. All fields are null without the Describe permission on the cluster.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(as = TieredStorage)]
+struct TieredStorageView {
+    /// The bucket's URL.
+    #[schema(required)]
+    bucket: Option<String>,
+    /// The time up to which the bucket has the metadata and every topic that is uploaded, as in `kcli remote status`.
+    /// Null if it is unknown, for example while a partition is offline.
+    #[schema(required)]
+    restorable_at: Option<i64>,
+}
+
+impl TieredStorageView {
+    fn of(snapshot: &ClusterSnapshot) -> Self {
+        let topics = snapshot.topics.topics.values();
+        let partitions = topics.flat_map(|topic| &topic.partitions);
+        let leaders =
+            partitions.map(|partition| partition.has_leader().then_some(partition.leader));
+        Self {
+            bucket: snapshot.remote.bucket().map(str::to_owned),
+            restorable_at: snapshot.remote.recovery_point(leaders),
+        }
+    }
 }
 
 /// Returns a summary of the cluster.
@@ -53,6 +83,7 @@ pub(super) async fn cluster(
         under_replicated_partitions: counts.under_replicated,
         version: app.version(),
         health: ClusterHealth::of(&snapshot, app.clock().wall_ms()),
+        tiered_storage: app.has_bucket().then(|| TieredStorageView::of(&snapshot)),
         unreachable: UnreachedBroker::of(&snapshot),
     }))
 }

@@ -1,6 +1,7 @@
 //! The subjects of tiered storage. Each requires at least Describe on the cluster, because errors name the bucket.
 
 pub(super) mod audit;
+pub(super) mod backup_audit;
 mod batches;
 pub(super) mod check;
 pub(super) mod status;
@@ -30,6 +31,19 @@ pub(super) fn flush(asking: &Asking) -> Result<TimestampMs, Refused> {
     let now_ms = asking.state.cluster_clock.now_ms();
     manager(&asking.state)?.flush(now_ms);
     Ok(now_ms)
+}
+
+/// The last step of `kcli remote flush`. Requires Alter on the cluster.
+pub(super) async fn write_restore_points(asking: Asking) -> Result<(), Refused> {
+    asking.require(Operation::Alter, ResourceKind::Cluster, CLUSTER)?;
+    let (state, remote) = (&*asking.state, manager(&asking.state)?);
+    let write = async {
+        let is_written = remote.write_restore_points(state).await;
+        let refusal =
+            "the broker is locked out of the bucket, or has no contact with the controller";
+        (is_written.map_err(storage_error)?.then_some(())).ok_or_else(|| storage_error(refusal))
+    };
+    bounded(state, write).await
 }
 
 /// Runs work that uses the bucket, within the limits on its duration and concurrency.

@@ -58,9 +58,9 @@ impl RemoteLogReader {
         );
         let queued_max = usize::try_from(queued_max).unwrap_or(usize::MAX);
         let work = Arc::default();
-        let (manifest_bytes, index_bytes) = (cache_bytes / 8, cache_bytes / 16);
+        let (manifest_bytes, index_bytes) = (manifest_budget(cache_bytes), cache_bytes / 16);
         let chunks = RemoteCache::new(
-            cache_bytes - manifest_bytes - index_bytes,
+            cache_bytes - 2 * manifest_bytes - index_bytes,
             queued_max,
             &work,
         );
@@ -88,6 +88,11 @@ impl fmt::Debug for RemoteLogReader {
             .field("cache_bytes", &self.cache_bytes())
             .finish_non_exhaustive()
     }
+}
+
+/// The part of `raudal.remote.cache.bytes` for the manifests of readers. The archivers have as much for theirs.
+pub(super) const fn manifest_budget(cache_bytes: usize) -> usize {
+    cache_bytes / 16
 }
 
 /// Lets the cache evict chunks that a reader has finished.

@@ -119,7 +119,7 @@ impl<'a> PartitionObjects<'a> {
                         partition,
                     };
                     let mut index = bucket.segment_index(&folder, &segment).await?;
-                    if !describes(&index, &segment) {
+                    if !index.describes(&segment) {
                         let name = folder.name(segment.index());
                         return Err(bucket::Error::Corrupt(format!(
                             "{name} does not match the manifest"
@@ -163,14 +163,6 @@ impl<'a> PartitionObjects<'a> {
                 })
             })
     }
-}
-
-/// Another segment's index has a correct checksum too, and would make readers skip records.
-fn describes(index: &RemoteSegmentIndex, segment: &RemoteSegment) -> bool {
-    let is_within = |chunk: &RemoteChunk| {
-        segment.base_offset < chunk.end_offset && chunk.end_offset <= segment.end_offset
-    };
-    index.log_bytes() == segment.bytes && index.chunks.iter().all(is_within)
 }
 
 /// Limits a length from the bucket, so that sums of sizes cannot overflow.

@@ -45,6 +45,7 @@ fn tiered_cluster() -> Cluster {
         current: 1,
         ancestors: Vec::new(),
         owns_ancestors: true,
+        accepts_data_loss: false,
     };
     cluster.commit(&[v1::RemoteGeneration::from(&generation).into()]);
     assert_eq!(alter(&mut cluster, &[ENABLE]), OK);

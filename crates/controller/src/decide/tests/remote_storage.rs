@@ -317,6 +317,7 @@ fn a_take_over_marks_every_pointer_for_cleanup_once() {
         current: 2000,
         ancestors: vec![GENERATION],
         owns_ancestors: false,
+        accepts_data_loss: false,
     };
     commit(&mut cluster, [restored.into()]);
     assert!(take_over_ancestors(&cluster.image, GENERATION).is_err());

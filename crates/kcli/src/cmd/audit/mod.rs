@@ -2,6 +2,7 @@
 //!
 //! The comparison is [`lab::check::replicas`]; here are its options, and what is printed about it.
 
+mod metadata_backup;
 mod progress;
 mod remote;
 mod show;
@@ -32,7 +33,7 @@ pub(crate) struct AuditArgs {
     /// Fetch the batches and compare them in kcli, even if the brokers can compute digests
     #[arg(long)]
     fetch: bool,
-    /// Audit tiered storage instead: the leaders download every object, verify it, and compare it with their logs
+    /// Audit tiered storage instead, as a dry run of a restore: the brokers verify the metadata backup and every object, and compare the records with their logs
     #[arg(long, conflicts_with_all = ["deep", "fetch"])]
     remote: bool,
 }

@@ -1,4 +1,4 @@
-//! `kcli audit --remote`: each partition's leader verifies its objects in the bucket, step by step.
+//! `kcli audit --remote`: a dry run of a restore. Each partition's leader verifies its objects in the bucket, step by step.
 
 use std::time::Duration;
 
@@ -8,6 +8,7 @@ use serde_json::json;
 use tiering::queries::{RemoteAuditQuery, RemoteAuditStep};
 use types::{ErrorCode, Offset, TopicPartition};
 
+use super::metadata_backup::{self, BackupAuditResult};
 use crate::cmd::remote::brokers;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -39,7 +40,7 @@ struct RemotePartitionAudit {
 /// Audits one topic or all. Exits with 11 after a finding, and with 10 if a partition or everything is unverified.
 pub(super) async fn run(topic: Option<&str>, wanted: &[i32], context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    brokers::with_bucket(&admin).await?;
+    let (remote, _) = brokers::with_bucket(&admin).await?;
     let mut topics = match topic {
         Some(name) => vec![topics::find(admin.client(), name).await?],
         None => admin
@@ -68,8 +69,9 @@ pub(super) async fn run(topic: Option<&str>, wanted: &[i32], context: &CommandCo
         }
     }
     drop(progress);
-    audits.retain(|audit| topic.is_some() || !audit.is_empty());
-    report(&audits, context)
+    audits.retain(|audit| topic.is_some() || !audit.is_empty() || !audit.findings.is_empty());
+    let backup = metadata_backup::run(&admin, &remote, context).await;
+    report(&audits, &backup, context)
 }
 
 impl RemotePartitionAudit {
@@ -165,9 +167,13 @@ async fn next_step(admin: &Admin, query: &RemoteAuditQuery) -> Result<RemoteAudi
     Err(failure)
 }
 
-fn report(audits: &[RemotePartitionAudit], context: &CommandContext) -> Result {
+fn report(
+    audits: &[RemotePartitionAudit],
+    backup: &BackupAuditResult,
+    context: &CommandContext,
+) -> Result {
     let rows = rows();
-    let json = json!({ "partitions": rows.objects(audits) });
+    let json = json!({ "partitions": rows.objects(audits), "metadata": backup });
     context
         .output
         .print(&CommandReport::new(&json, rows.table(audits)))?;
@@ -176,12 +182,15 @@ fn report(audits: &[RemotePartitionAudit], context: &CommandContext) -> Result {
             note(&format!("error: {}: {problem}", audit.name));
         }
     }
-    if audits.iter().any(|audit| !audit.findings.is_empty()) {
+    for problem in backup.audit.findings.iter().chain(&backup.error) {
+        note(&format!("error: metadata: {problem}"));
+    }
+    if !backup.audit.findings.is_empty() || audits.iter().any(|audit| !audit.findings.is_empty()) {
         return Err(CommandFailure::reported(ExitReason::Broken));
     }
     if audits.iter().all(RemotePartitionAudit::is_empty) {
         note("error: nothing was verified, because the bucket has no records of these partitions");
-    } else if audits.iter().all(|audit| audit.error.is_none()) {
+    } else if backup.error.is_none() && audits.iter().all(|audit| audit.error.is_none()) {
         return Ok(());
     }
     Err(CommandFailure::reported(ExitReason::Unhealthy))

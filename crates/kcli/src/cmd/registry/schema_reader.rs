@@ -73,7 +73,7 @@ pub(crate) struct SchemaReader(Transport);
 #[derive(Debug)]
 enum Transport {
     Broker(SchemaRegistryClient),
-    Http(HttpSchemaRegistry),
+    Http(Box<HttpSchemaRegistry>),
 }
 
 /// A schema as the registry's API returns it.
@@ -141,7 +141,7 @@ impl SchemaReader {
         let timeout = context.settings.client.request_timeout;
         let registry = HttpSchemaRegistry::new(urls, &properties, timeout);
         let registry = registry.map_err(|reason| registry_failure(ExitReason::Usage, &reason))?;
-        let reader = Self(Transport::Http(registry));
+        let reader = Self(Transport::Http(Box::new(registry)));
         if let (401, _) = reader.send(&["schemas", "types"], &[]).await? {
             let failure = registry_failure(ExitReason::Denied, "authentication failed");
             return Err(failure
@@ -312,7 +312,7 @@ mod tests {
             });
             let registry =
                 HttpSchemaRegistry::new(&url, &Properties::default(), Duration::from_secs(60));
-            Self(Transport::Http(registry.expect("a URL")))
+            Self(Transport::Http(Box::new(registry.expect("a URL"))))
         }
     }
 

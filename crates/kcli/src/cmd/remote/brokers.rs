@@ -14,7 +14,7 @@ pub(crate) async fn with_bucket(admin: &Admin) -> Result<(ClusterRemoteStatus, V
     let cluster = admin.describe_cluster().await?;
     let within = admin.client().config().request_timeout;
     let remote = ClusterRemoteStatus::take(admin, &cluster, within).await;
-    if remote.statuses().any(|(_, status)| status.bucket.is_some()) {
+    if remote.bucket().is_some() {
         let fenced = cluster
             .brokers
             .iter()

@@ -8,6 +8,7 @@ use clap::Args;
 use client::Admin;
 use inspect::remote::ClusterRemoteStatus;
 use tiering::queries::RemoteBrokerStatus;
+use tiering::restore_queries::WRITE_RESTORE_POINTS_SUBJECT;
 use tokio::time::{Instant, sleep};
 
 use super::brokers;
@@ -88,7 +89,7 @@ async fn flush(
                     .any(|partition| partition.leader < 0)
             }) {
                 Some(topic) => format!("topic {} has an offline partition", topic.name),
-                None => return Ok(()),
+                None => break,
             }
         } else {
             format!(
@@ -112,4 +113,11 @@ async fn flush(
         sleep(POLL_INTERVAL).await;
         (remote, _) = brokers::with_bucket(admin).await?;
     }
+    // Only now may the bucket tell a restore that it is complete.
+    for &id in remote.brokers.keys() {
+        admin
+            .ask::<()>(id, WRITE_RESTORE_POINTS_SUBJECT, &())
+            .await?;
+    }
+    Ok(())
 }

@@ -1,14 +1,13 @@
 //! `kcli remote status`.
 
-use std::collections::BTreeMap;
-
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
 use futures_util::future::join_all;
 use inspect::remote::ClusterRemoteStatus;
+use inspect::remote_partitions::{RemotePartitionReports, TieringSummary, partitions_led_by};
 use inspect::topics::is_internal;
-use tiering::queries::{RemotePartitionPage, RemotePartitionQuery, RemotePartitionStatus};
+use tiering::queries::RemotePartitionStatus;
 
 use super::brokers;
 use crate::context::CommandContext;
@@ -57,7 +56,8 @@ pub(super) async fn run(args: &RemoteStatusArgs, context: &CommandContext) -> Re
         .into_iter()
         .map(|reason| reason.message)
         .collect();
-    let partitions = partitions(&admin, &remote, args.topic.as_deref(), &mut problems).await?;
+    let reports = reports(&admin, &remote, args.topic.as_deref(), &mut problems).await?;
+    let partitions = reports.all();
     let by_topic: Vec<Row<'_>> = partitions.chunk_by(|a, b| a.topic == b.topic).collect();
     let (key, fields, rows) = if args.partitions || args.topic.is_some() {
         (
@@ -68,7 +68,7 @@ pub(super) async fn run(args: &RemoteStatusArgs, context: &CommandContext) -> Re
     } else {
         ("topics", topic_fields(), by_topic.clone())
     };
-    let (json, facts) = summary(&remote, &partitions)
+    let (json, facts) = summary(&remote, partitions)
         .json_only("problems", fact(&problems))
         .json_only(key, fact(fields.objects(&rows)))
         .into_parts();
@@ -101,13 +101,13 @@ pub(super) async fn run(args: &RemoteStatusArgs, context: &CommandContext) -> Re
     }
 }
 
-/// All partitions in order, internal topics last. Those that no leader has reported have only an error.
-async fn partitions(
+/// Queries all brokers, and adds their failures to `problems`.
+async fn reports(
     admin: &Admin,
     remote: &ClusterRemoteStatus,
     topic: Option<&str>,
     problems: &mut Vec<String>,
-) -> Result<Vec<RemotePartitionStatus>> {
+) -> Result<RemotePartitionReports> {
     let topics = match topic {
         Some(name) => vec![topics::find(admin.client(), name).await?],
         None => admin
@@ -119,57 +119,21 @@ async fn partitions(
             .cloned()
             .collect(),
     };
-    let mut all = BTreeMap::new();
-    let mut insert = |status: RemotePartitionStatus| {
-        all.insert(
-            (
-                is_internal(&status.topic),
-                status.topic.clone(),
-                status.partition,
-            ),
-            status,
-        );
-    };
-    for topic in &topics {
-        for partition in &topic.partitions {
-            insert(RemotePartitionStatus {
-                topic: topic.name.to_string(),
-                partition: partition.index,
-                error: Some("no leader has reported this partition".to_owned()),
-                ..RemotePartitionStatus::default()
-            });
-        }
-    }
     let responses = remote.brokers.iter().map(|(&id, status)| async move {
         match status {
-            Ok(_) => (id, led_by(admin, id, topic).await),
-            Err(error) => (id, Err(error.clone().into())),
+            Ok(_) => (id, partitions_led_by(admin, id, topic).await),
+            Err(error) => (id, Err(error.clone())),
         }
     });
+    let mut reported = Vec::new();
     for (id, response) in join_all(responses).await {
         match response {
-            Ok(led) => led.into_iter().for_each(&mut insert),
-            Err(failure) => problems.push(format!("broker {id}: {failure}")),
+            Ok(led) => reported.extend(led),
+            Err(error) => problems.push(format!("broker {id}: {}", CommandFailure::from(error))),
         }
     }
-    Ok(all.into_values().collect())
-}
-
-async fn led_by(admin: &Admin, id: i32, topic: Option<&str>) -> Result<Vec<RemotePartitionStatus>> {
-    let mut query = RemotePartitionQuery {
-        topic: topic.map(str::to_owned),
-        ..RemotePartitionQuery::default()
-    };
-    let mut led = Vec::new();
-    loop {
-        let page: RemotePartitionPage =
-            admin.ask(id, RemotePartitionQuery::SUBJECT, &query).await?;
-        led.extend(page.partitions);
-        match page.next {
-            Some(next) if next > query.from => query.from = next,
-            _ => return Ok(led),
-        }
-    }
+    let topics = topics.iter().map(AsRef::as_ref);
+    Ok(RemotePartitionReports::new(topics, reported))
 }
 
 fn summary(remote: &ClusterRemoteStatus, partitions: &[RemotePartitionStatus]) -> ObjectFields {
@@ -191,19 +155,13 @@ fn summary(remote: &ClusterRemoteStatus, partitions: &[RemotePartitionStatus]) -
         Some(at) => fact(at).shown(time_spec::display(at)),
         None => fact(()).shown("none reported").toned(ColorTone::Warn),
     };
-    let has_all_leaders = partitions
-        .iter()
-        .all(|partition| partition.leader.is_some());
-    let restorable = match remote.restorable_at().filter(|_| has_all_leaders) {
+    let leaders = partitions.iter().map(|partition| partition.leader);
+    let restorable = match remote.recovery_point(leaders) {
         Some(at) => fact(at).shown(time_spec::display(at)),
         None => fact(()).shown("unknown").toned(ColorTone::Warn),
     };
     ObjectFields::default()
-        .with(
-            "bucket",
-            "bucket",
-            fact(statuses().find_map(|status| status.bucket.as_ref())),
-        )
+        .with("bucket", "bucket", fact(remote.bucket()))
         .with("generation", "generation", generation)
         .with("take-over", "isTakeOverPending", take_over)
         .with("metadata backup", "metadataBackupAt", backup)
@@ -239,11 +197,15 @@ fn partition_fields<'a>() -> RowFields<'a, Row<'a>> {
 
 fn with_sizes<'a>(fields: RowFields<'a, Row<'a>>) -> RowFields<'a, Row<'a>> {
     fields
-        .number("LOCAL", "localBytes", |row| sum(row, |one| one.local_bytes))
-        .number("REMOTE", "remoteBytes", |row| {
-            sum(row, |one| one.remote_bytes)
+        .number("LOCAL", "localBytes", |row| {
+            size(TieringSummary::of(row).local_bytes)
         })
-        .number("LAG", "lagBytes", |row| sum(row, |one| one.lag_bytes))
+        .number("REMOTE", "remoteBytes", |row| {
+            size(TieringSummary::of(row).remote_bytes)
+        })
+        .number("LAG", "lagBytes", |row| {
+            size(TieringSummary::of(row).lag_bytes)
+        })
         .text("STATE", "state", |row| match error(row) {
             Some(_) => fact("error").toned(ColorTone::Bad),
             None => fact("ok").toned(ColorTone::Good),
@@ -251,17 +213,15 @@ fn with_sizes<'a>(fields: RowFields<'a, Row<'a>>) -> RowFields<'a, Row<'a>> {
         .wide("ERROR", "error", |row| fact(error(row)))
 }
 
-fn mode(row: Row<'_>) -> Option<&str> {
-    row.iter().find_map(|partition| partition.mode.as_deref())
+fn mode(row: Row<'_>) -> Option<String> {
+    TieringSummary::of(row).mode
 }
 
 fn error(row: Row<'_>) -> Option<&str> {
     row.iter().find_map(|partition| partition.error.as_deref())
 }
 
-/// The sum is unknown if one of its parts is.
-fn sum(row: Row<'_>, bytes: fn(&RemotePartitionStatus) -> Option<u64>) -> FieldValue {
-    let total: Option<u64> = row.iter().map(bytes).sum();
+fn size(total: Option<u64>) -> FieldValue {
     fact(total).shown(TableCell::bytes(
         total.and_then(|total| total.try_into().ok()),
     ))
@@ -269,7 +229,7 @@ fn sum(row: Row<'_>, bytes: fn(&RemotePartitionStatus) -> Option<u64>) -> FieldV
 
 fn remark_on_local_topics(topics: &[Row<'_>], context: &CommandContext) {
     let local = topics.iter().filter(|row| {
-        mode(row) == Some(RemotePartitionStatus::LOCAL) && !is_internal(&row[0].topic)
+        mode(row).as_deref() == Some(RemotePartitionStatus::LOCAL) && !is_internal(&row[0].topic)
     });
     let mut names: Vec<String> = local.map(|row| row[0].topic.clone()).collect();
     if names.len() > NAMED_TOPICS_MAX {

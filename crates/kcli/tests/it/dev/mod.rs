@@ -10,6 +10,7 @@ mod mirror;
 mod mirror_status;
 mod options;
 mod remote;
+mod remote_download;
 mod scenarios;
 mod share_consume;
 mod sick_broker;

@@ -98,6 +98,30 @@ fn metric(cluster: &Cluster, suffix: &str) -> Option<f64> {
         .ok()
 }
 
+/// The backups are overwritten, because the broker would replace removed ones at any time.
+fn audit_finds_damaged_metadata_backups(cluster: &Cluster) {
+    cluster.kcli("topic create late -p 1 -r 1").ok();
+    cluster.kcli("remote flush").ok();
+    let mut backups = files(&cluster.path("bucket"));
+    backups.retain(|path| path.extension().is_some_and(|kind| kind == "backup"));
+    let has_topic = |path: &PathBuf| {
+        let bytes = fs::read(path).expect("a backup");
+        bytes.windows(4).any(|word| word == b"late")
+    };
+    let (newer, older): (Vec<_>, Vec<_>) = backups.into_iter().partition(has_topic);
+    for (damaged, finding) in [
+        (newer, "including the topics late"),
+        (older, "has no readable backup"),
+    ] {
+        for path in damaged {
+            fs::write(path, "damaged").expect("written");
+        }
+        fails(cluster, "audit --remote t", 11, finding);
+    }
+    cluster.kcli("remote flush").ok();
+    cluster.kcli("audit --remote t").ok();
+}
+
 pub(crate) fn audit_finds_removed_and_changed_objects(binary: &Path) {
     let cluster = start(binary, 1);
     let audit = "audit --remote t";
@@ -158,6 +182,13 @@ pub(crate) fn audit_finds_removed_and_changed_objects(binary: &Path) {
         fails(&cluster, audit, 11, finding);
         fs::rename(cluster.path("removed"), path).expect("moved");
     }
+
+    // A restore would try this manifest first, although it is not committed.
+    let uncommitted = manifests.join("99-1");
+    fs::write(&uncommitted, "damaged").expect("written");
+    fails(&cluster, audit, 11, "/manifest/99-1");
+    fs::remove_file(uncommitted).expect("written");
+    audit_finds_damaged_metadata_backups(&cluster);
 
     cluster.kcli("config set topic/t local.retention.ms=1").ok();
     assert_eq!(

@@ -95,6 +95,14 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         share_consume::survives_a_killed_leader,
     ),
     (
+        "disabling_tiered_storage_can_download_the_history_first",
+        super::remote_download::keeps_every_record_on_every_replica,
+    ),
+    (
+        "a_downloaded_history_survives_a_killed_former_leader",
+        super::remote_download::survives_a_killed_former_leader,
+    ),
+    (
         "topic_restore_undoes_the_chosen_deletion",
         super::topic_restore::undoes_the_chosen_deletion,
     ),

@@ -4,9 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use metadata::backup::{self, BackupFileError, MetadataBackup};
+use metadata::backup::{self, MetadataBackup};
 use metadata::{MetadataImage, RemoteGeneration};
-use tiering::names::backup_prefix;
 use types::TimestampMs;
 
 use super::{RestoreBucket, notify};
@@ -135,30 +134,13 @@ impl RestoreBucket {
         generation: i64,
         warn: fn(&str),
     ) -> Result<Option<MetadataBackup>, FatalError> {
-        let prefix = backup_prefix(cluster_id, generation);
-        let objects = self.client.list(&prefix).await?;
-        let names = objects.iter().rev().map(|object| &object.name);
-        for name in names.filter(|name| backup::is_object_name(&prefix, name)) {
-            let bytes = match self.client.get(name).await {
-                Err(bucket::Error::NotFound(_)) => continue,
-                other => other?,
-            };
-            let belongs = |image: &MetadataImage| {
-                image.cluster_id() == Some(cluster_id)
-                    && image.remote_generation().map(|own| own.current) == Some(generation)
-            };
-            let problem = match backup::decode(&bytes) {
-                Ok(backup) if belongs(&backup.image) => return Ok(Some(backup)),
-                Ok(_) => "it belongs to another cluster or generation".to_owned(),
-                // An older backup would undo the upgrade.
-                Err(error @ (BackupFileError::Newer | BackupFileError::NewerCluster { .. })) => {
-                    return Err(FatalError::Other(format!("{name}: {error}")));
-                }
-                Err(error) => error.to_string(),
-            };
-            warn(&format!("warning: skipping the backup {name}: {problem}"));
+        let mut problems = Vec::new();
+        let backup = (self.client).newest_backup(cluster_id, generation, &mut problems);
+        let backup = backup.await?;
+        for problem in problems {
+            warn(&format!("warning: skipping the backup {problem}"));
         }
-        Ok(None)
+        Ok(backup)
     }
 
     async fn summaries(
@@ -243,6 +225,7 @@ mod tests {
                 current,
                 ancestors: ancestors.to_vec(),
                 owns_ancestors,
+                accepts_data_loss: false,
             },
             backup_ms: Some(current + 1),
         }

@@ -1,4 +1,4 @@
-//! The part of `raudal format --restore` that reads the bucket. It writes nothing there, and downloads no records.
+//! The part of `raudal format --restore` that reads the bucket. It writes nothing there, and of all records it downloads only the latest offset commits.
 //!
 //! ```text
 //! cluster ─► generation ─► newest backup ─► newest manifest of each partition ─► metadata with a new generation
@@ -8,6 +8,7 @@ mod generations;
 mod partitions;
 mod pointer;
 mod report;
+mod rewind;
 
 use std::collections::BTreeSet;
 
@@ -19,6 +20,7 @@ use metadata::{MetadataImage, MetadataRecord, RemoteGeneration, TieringMode, rep
 use types::{Clock, NodeId};
 
 use self::partitions::RestoredPartition;
+use self::rewind::RewindAdvice;
 use crate::args::FormatArgs;
 use crate::failure::FatalError;
 
@@ -101,14 +103,22 @@ impl RestoreBucket {
             let message = "the backup has no brokers; list their node IDs with --brokers";
             return Err(FatalError::Config(message.to_owned()));
         }
-        let partitions = partitions::find(&self.client, backup, former.current, clock).await?;
+        let points = rewind::read_restore_points(&self.client, backup, former.current).await?;
+        let mut partitions = partitions::find(&self.client, backup, former.current, clock).await?;
+        for found in &mut partitions {
+            rewind::apply_restore_points(&points, found);
+        }
         self.check_damage(image, &partitions, args.accept_data_loss)
             .await?;
+        let transaction_timeout = config.transactions.transaction_max_timeout;
+        let rewind =
+            RewindAdvice::find(&self.client, image, &partitions, transaction_timeout).await?;
         // The clock is read last, so that every restored offset commit is older than the generation.
         let generation = RemoteGeneration {
             current: clock.wall_ms().max(former.current.saturating_add(1)),
             ancestors: [former.ancestors, vec![former.current]].concat(),
             owns_ancestors: false,
+            accepts_data_loss: args.accept_data_loss,
         };
         let mut records = vec![MetadataRecord::from(v1::RemoteGeneration::from(
             &generation,
@@ -124,13 +134,12 @@ impl RestoreBucket {
             FatalError::Other(format!("{} does not match the backup: {error}", self.url))
         })?;
         let image = metadata::relocated(&image, &brokers);
-        let transaction_timeout = config.transactions.transaction_max_timeout;
         let report = report::describe(
             &backup.image,
             &partitions,
             &generation,
             &brokers,
-            transaction_timeout,
+            rewind.as_ref(),
         );
         Ok((image, report))
     }

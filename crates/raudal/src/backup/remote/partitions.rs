@@ -1,15 +1,15 @@
 //! Reads how far each partition reaches in the bucket. The original cluster may be writing and deleting meanwhile.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bucket::{BucketClient, Error};
+use bucket::{BucketClient, Error, if_intact};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use metadata::backup::MetadataBackup;
 use metadata::{RemoteObjectId, TieredState, TieringMode, TopicImage};
 use storage::producers::describe_snapshot;
-use tiering::{PartitionFolder, RemoteManifest, RemoteObject, RemoteSegment, RemoteSegmentIndex};
-use types::{Clock, Offset, PartitionIndex, ProducerId, TimestampMs};
+use tiering::{PartitionFolder, RemoteManifest, RemoteSegment, RemoteSegmentIndex};
+use types::{Clock, OFFSETS_TOPIC, Offset, PartitionIndex, ProducerId, TimestampMs};
 
 use super::{notify, pointer};
 
@@ -25,11 +25,13 @@ pub(super) struct RestoredPartition<'a> {
     /// `None` if it has never used the bucket.
     pub(super) state: Option<TieredState>,
     pub(super) last_timestamp: Option<TimestampMs>,
-    /// No record that was appended before this time is lost, unless a producer's clock was ahead. `None` if the bucket
-    /// proves that for no time.
+    /// No record that was appended before this time is lost, unless a clock was ahead. `None` if the bucket proves that
+    /// for no time.
     pub(super) complete_until: Option<TimestampMs>,
     /// The committed transactions whose markers lie after the restored end, each with its first offset.
     pub(super) cut_transactions: Vec<(ProducerId, Offset)>,
+    /// The intact segments, if the partition is one of `__consumer_offsets`.
+    pub(super) commit_segments: Vec<RemoteSegment>,
     /// Objects that are missing or damaged.
     pub(super) problems: Vec<String>,
     /// How many segments cannot be read because of those.
@@ -149,17 +151,18 @@ impl<'a> ManifestSearch<'a, '_> {
             complete_until: None,
             lost_segment_count: 0,
             cut_transactions: Vec::new(),
+            commit_segments: Vec::new(),
             problems: Vec::new(),
         }
     }
 
     /// The generation's manifests, and the backup's, which may be an ancestor's.
     async fn list(&self) -> Result<BTreeSet<RemoteObjectId>, Error> {
-        let prefix = self.folder.manifest_prefix(self.generation);
-        let objects = self.client.list(&prefix).await?.into_iter();
-        let listed = objects.filter_map(|object| self.folder.parse(self.generation, &object.name));
         let known = self.known.and_then(|known| known.manifest);
-        Ok(listed.map(RemoteObject::id).chain(known).collect())
+        let ids = self
+            .client
+            .manifest_ids(&self.folder, self.generation, known);
+        ids.await
     }
 
     async fn read(
@@ -167,17 +170,8 @@ impl<'a> ManifestSearch<'a, '_> {
         manifests: &BTreeSet<RemoteObjectId>,
     ) -> Result<RestoredPartition<'a>, Error> {
         let mut found = self.without_objects();
-        let mut newest = None;
-        for id in manifests.iter().rev() {
-            newest = if_intact(
-                self.client.manifest(&self.folder, *id).await,
-                &mut found.problems,
-            )?;
-            if newest.is_some() {
-                break;
-            }
-        }
-        let Some(newest) = newest else {
+        let newest = (self.client).newest_manifest(&self.folder, manifests, &mut found.problems);
+        let Some(newest) = newest.await? else {
             found.state = self
                 .known
                 .map(|known| pointer::restored(&known, None, false));
@@ -207,42 +201,22 @@ impl<'a> ManifestSearch<'a, '_> {
         segments: &[RemoteSegment],
         found: &mut RestoredPartition<'a>,
     ) -> Result<(), Error> {
-        let mut sizes = BTreeMap::new();
-        for generation in BTreeSet::from_iter(segments.iter().map(|segment| segment.id.generation))
-        {
-            let objects = self.client.list(&self.folder.prefix(generation)).await?;
-            sizes.extend(
-                objects
-                    .into_iter()
-                    .map(|object| (object.name, object.bytes)),
-            );
-        }
+        let (client, folder) = (self.client, &self.folder);
+        let sizes = client.object_sizes(folder, segments).await?;
         for segment in segments {
-            let [log, index] =
-                [segment.log(), segment.index()].map(|object| self.folder.name(object));
             let mut problems = Vec::new();
-            match sizes.get(&log) {
-                None if segment.bytes > 0 => problems.push(format!("{log} is missing")),
-                Some(bytes) if *bytes != segment.bytes => {
-                    problems.push(format!(
-                        "{log} has {bytes} bytes instead of {}",
-                        segment.bytes
-                    ));
-                }
-                _ => {}
-            }
             let is_last = segment.end_offset == state.end_offset;
-            match sizes.get(&index) {
-                None => problems.push(format!("{index} is missing")),
-                Some(0) => problems.push(format!("{index} is empty")),
-                Some(_) if is_last || state.mode == TieringMode::Copied => {
-                    let read = self.client.segment_index(&self.folder, segment).await;
-                    if let Some(index) = if_intact(read, &mut problems)?.filter(|_| is_last) {
-                        let cut = if_intact(self.cut_transactions(segment, &index), &mut problems)?;
-                        found.cut_transactions = cut.unwrap_or_default();
-                    }
+            if is_last || state.mode == TieringMode::Copied {
+                let index = client.intact_index(folder, segment, &sizes, &mut problems);
+                if let Some(index) = index.await?.filter(|_| is_last) {
+                    let cut = if_intact(self.cut_transactions(segment, &index), &mut problems)?;
+                    found.cut_transactions = cut.unwrap_or_default();
                 }
-                Some(_) => {}
+            } else {
+                problems = sizes.problems(folder, segment);
+            }
+            if problems.is_empty() && &**self.topic.name() == OFFSETS_TOPIC {
+                found.commit_segments.push(*segment);
             }
             found.lost_segment_count += usize::from(!problems.is_empty());
             if found.lost_segment_count == 0 {
@@ -314,16 +288,5 @@ impl<'a> ManifestSearch<'a, '_> {
             .filter(|producer| !index.is_aborted_after(producer.producer_id, last.end_offset))
             .filter_map(|producer| Some((producer.producer_id, producer.transaction_start_offset?)))
             .collect())
-    }
-}
-
-/// A missing or damaged object must not prevent the restore of everything else. Any other error may be temporary.
-fn if_intact<T>(read: Result<T, Error>, problems: &mut Vec<String>) -> Result<Option<T>, Error> {
-    match read {
-        Err(Error::NotFound(problem) | Error::Corrupt(problem)) => {
-            problems.push(problem);
-            Ok(None)
-        }
-        other => other.map(Some),
     }
 }

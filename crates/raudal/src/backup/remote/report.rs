@@ -1,13 +1,13 @@
 //! Tells the operator what the bucket restores, what it does not, and what to do next.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use metadata::{MetadataImage, RemoteGeneration, TieredState, TieringMode};
-use types::{NodeId, SCHEMAS_TOPIC, TimestampMs, is_internal_topic};
+use types::NodeId;
 
 use super::partitions::RestoredPartition;
 use super::pointer::enabling_config;
+use super::rewind::RewindAdvice;
 use crate::backup::time;
 
 pub(super) fn describe(
@@ -15,7 +15,7 @@ pub(super) fn describe(
     partitions: &[RestoredPartition<'_>],
     generation: &RemoteGeneration,
     brokers: &BTreeSet<NodeId>,
-    transaction_timeout: Duration,
+    rewind: Option<&RewindAdvice<'_>>,
 ) -> String {
     let (mut empty, mut enabled) = (Vec::new(), Vec::new());
     for all in partitions.chunk_by(|a, b| a.topic.id() == b.topic.id()) {
@@ -40,27 +40,14 @@ pub(super) fn describe(
             )
         }));
     }
-    let safe_times = safe_times(backup, partitions, transaction_timeout);
-    let safe_lines = safe_times
-        .iter()
-        .map(|(ms, found)| match found.complete_until {
-            Some(_) => format!("{}  {}", time(*ms), found.topic.name()),
-            None => format!(
-                "{}  {} (the bucket proves nothing for {})",
-                time(*ms),
-                found.topic.name(),
-                found.name()
-            ),
-        });
-    let rewind_ms = safe_times.first().map(|(ms, _)| *ms);
     let sections = [
         (
             "Records in the bucket (disks that have survived may add later ones)",
             table(partitions),
         ),
         (
-            "Topics are certain to be complete up to these times (an idle partition counts as one whose uploads were behind)",
-            safe_lines.collect(),
+            "Topics are certain to be complete up to these times",
+            rewind.map(complete_times).unwrap_or_default(),
         ),
         (
             "Without records in the bucket, and so empty unless their disks have survived",
@@ -78,7 +65,11 @@ pub(super) fn describe(
             "WARNING: objects are missing or damaged, so these partitions may lack records",
             problems(partitions),
         ),
-        ("Next steps", next_steps(generation, brokers, rewind_ms)),
+        (
+            "WARNING: these groups may have committed input whose output is lost, and skip it unless they are rewound",
+            rewind.map(groups_ahead).unwrap_or_default(),
+        ),
+        ("Next steps", next_steps(generation, brokers, rewind)),
     ];
     let sections = sections.iter().filter(|(_, lines)| !lines.is_empty());
     let sections = sections.map(|(title, lines)| format!("\n{title}:\n  {}", lines.join("\n  ")));
@@ -93,30 +84,47 @@ pub(super) fn problems(partitions: &[RestoredPartition<'_>]) -> Vec<String> {
     lines.collect()
 }
 
-/// For each of the users' topics in the bucket, the time before which no offset commit depends on its lost records, and the
-/// partition that limits it. The earliest is first.
-///
-/// A transaction can commit offsets before it appends its last record, so the longest transaction is subtracted.
-fn safe_times<'a, 'b>(
-    backup: &MetadataImage,
-    partitions: &'a [RestoredPartition<'b>],
-    transaction_timeout: Duration,
-) -> Vec<(TimestampMs, &'a RestoredPartition<'b>)> {
-    let margin_ms = i64::try_from(transaction_timeout.as_millis()).unwrap_or(i64::MAX);
-    let topics = partitions.chunk_by(|a, b| a.topic.id() == b.topic.id());
-    let in_bucket = topics.filter(|all| {
-        let name: &str = all[0].topic.name();
-        let is_enabled = enabling_config(backup, name).is_none()
-            || all.iter().any(|found| found.records().is_some());
-        is_enabled && !is_internal_topic(name) && name != SCHEMAS_TOPIC
+fn complete_times(rewind: &RewindAdvice<'_>) -> Vec<String> {
+    let header = format!("{:20}  {:20}  TOPIC", "COMPLETE UNTIL", "REWIND TO");
+    let rows = rewind.limits.iter().map(|found| {
+        let (rewind_to, topic) = (time(rewind.rewind_ms(found)), found.topic.name());
+        match found.complete_until {
+            Some(ms) => format!("{}  {rewind_to}  {topic}", time(ms)),
+            None => format!(
+                "{:20}  {rewind_to}  {topic} (the bucket proves nothing for {})",
+                "-",
+                found.name()
+            ),
+        }
     });
-    let limiting = in_bucket.filter_map(|all| all.iter().min_by_key(|found| found.complete_until));
-    let mut times = Vec::from_iter(limiting.map(|found| {
-        let ms = found.complete_until.unwrap_or(0).saturating_sub(margin_ms);
-        (ms.max(0), found)
-    }));
-    times.sort_by_key(|(ms, _)| *ms);
-    times
+    std::iter::once(header).chain(rows).collect()
+}
+
+fn groups_ahead(rewind: &RewindAdvice<'_>) -> Vec<String> {
+    let others = "share groups, or groups whose commits cannot be read";
+    let others = rewind.has_other_groups.then(|| others.to_owned());
+    let names = rewind.groups.iter();
+    let names = names.map(|group| group.escape_debug().to_string());
+    names.chain(others).collect()
+}
+
+fn rewind_step(rewind: &RewindAdvice<'_>) -> Option<String> {
+    let earliest = rewind.limits.first()?;
+    let complete = earliest.complete_until.map_or_else(
+        || "The bucket does not prove up to which time all its topics are complete.".to_owned(),
+        |ms| format!("All topics in the bucket are complete up to {}.", time(ms)),
+    );
+    let advice = if groups_ahead(rewind).is_empty() {
+        "No restored offset commit is newer.\n     \
+         Rewind the groups before clients start only if some, but not all, disks have survived"
+    } else {
+        "Later output may be lost although its input counts as processed.\n     \
+         Unless all disks have survived, rewind the groups before clients start, or they skip that input for good"
+    };
+    Some(format!(
+        "{complete} {advice}:\n       kcli group rewind --all --to @{}\n       kcli remote flush",
+        time(rewind.rewind_ms(earliest))
+    ))
 }
 
 fn table(partitions: &[RestoredPartition<'_>]) -> Vec<String> {
@@ -154,7 +162,7 @@ fn table(partitions: &[RestoredPartition<'_>]) -> Vec<String> {
 fn next_steps(
     generation: &RemoteGeneration,
     brokers: &BTreeSet<NodeId>,
-    rewind_ms: Option<TimestampMs>,
+    rewind: Option<&RewindAdvice<'_>>,
 ) -> Vec<String> {
     let brokers: Vec<_> = brokers.iter().map(ToString::to_string).collect();
     let mut steps = vec![
@@ -165,12 +173,7 @@ fn next_steps(
             brokers.join(", ")
         ),
     ];
-    steps.extend(rewind_ms.map(|ms| format!(
-        "Unless all disks have survived, rewind the groups before clients start, so that lost output is produced again:\n       \
-         kcli group rewind --all --to @{}\n     \
-         This is the earliest of the times above. You may leave out the topics that no consumer writes to.",
-        time(ms)
-    )));
+    steps.extend(rewind.and_then(rewind_step));
     steps.push(format!(
         "If the original cluster is gone for good, run `kcli remote take-over`. Never run it in a rehearsal.\n     \
          Until then this cluster (generation {}) deletes no earlier objects and starts no embedded mirror.",

@@ -40,6 +40,9 @@ async fn a_topic_is_created_changed_purged_and_deleted() {
         (&json!("ok"), &json!("delete"))
     );
     assert!(listed["sizeBytes"].as_i64() > Some(10) && list["unreachable"] == json!([]));
+    assert_eq!(listed.get("tiering"), Some(&Value::Null));
+    let cluster = http.expect(200, "GET /cluster", Value::Null).await;
+    assert_eq!(cluster.get("tieredStorage"), Some(&Value::Null));
     let topic = http.told("/topics/t", |it| it["records"] == 10).await;
     assert_eq!(column(&topic["partitions"], "latest"), json!([0, 10]));
     let retention = config(&topic, "retention.ms");
@@ -157,6 +160,52 @@ async fn a_user_reads_and_changes_no_more_than_the_rules_allow() {
 
     grant(&admin, allow("ana", Operation::Read, "pagos")).await;
     assert_eq!(ana.search("pagos", "").await.values(), ["20 €", "10 €"]);
+}
+
+#[tokio::test]
+async fn tiered_storage_is_reported_to_users_who_may_describe_the_cluster() {
+    let bucket = tempfile::TempDir::new().expect("a folder");
+    let url = format!("file://{}", bucket.path().display());
+    let (_dir, server, http) = lone(&format!(
+        "{FILE}http.broker.listener.name=SASL_PLAINTEXT\nraudal.remote.url={url}\nraudal.remote.roll.ms=100\n\
+         remote.log.manager.task.interval.ms=50"
+    ));
+    furnish(&server).await;
+    let root = basic(&http, "admin", "admin's");
+    root.topic("archive", 2, json!({ "remote.storage.enable": "true" }))
+        .await;
+    root.produce("archive", json!({ "value": "v", "partition": 1 }))
+        .await;
+
+    let is_uploaded = |topic: &Value| topic["tiering"]["remoteBytes"].as_u64() > Some(0);
+    let list = root
+        .told("/topics", |it| is_uploaded(&it["topics"][0]))
+        .await;
+    let tiering = column(&list["topics"], "tiering");
+    assert_eq!(
+        column(&tiering, "mode"),
+        json!(["tiered", "local", "local"])
+    );
+    let topic = root.told("/topics/archive", is_uploaded).await;
+    assert_eq!(
+        column(&column(&topic["partitions"], "tiering"), "remoteBytes"),
+        json!([0, tiering[0]["remoteBytes"]])
+    );
+    let is_restorable = |cluster: &Value| cluster["tieredStorage"]["restorableAt"].is_i64();
+    let cluster = root.told("/cluster", is_restorable).await;
+    assert_eq!(cluster["tieredStorage"]["bucket"], url);
+
+    let ana = basic(&http, "ana", "ana's");
+    let list = ana.told("/topics", |it| it["topics"][0].is_object()).await;
+    let unknown =
+        json!({ "mode": null, "localBytes": null, "remoteBytes": null, "lagBytes": null });
+    assert_eq!(list["topics"][0]["tiering"], unknown);
+    assert_eq!(list["unreachable"], json!([]));
+    let cluster = ana.expect(200, "GET /cluster", Value::Null).await;
+    assert_eq!(
+        cluster["tieredStorage"],
+        json!({ "bucket": null, "restorableAt": null })
+    );
 }
 
 #[tokio::test]

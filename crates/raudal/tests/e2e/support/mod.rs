@@ -107,8 +107,12 @@ impl Server {
 
     /// Reads log lines until one with that message.
     pub(crate) fn wait_for(&mut self, message: &str) -> serde_json::Value {
+        let began = tokio::time::Instant::now();
         loop {
-            match self.lines.recv_timeout(TIMEOUT) {
+            match self
+                .lines
+                .recv_timeout((2 * TIMEOUT).saturating_sub(began.elapsed()).min(TIMEOUT))
+            {
                 Ok(line) => {
                     let value: serde_json::Value =
                         serde_json::from_str(&line).unwrap_or(serde_json::Value::Null);

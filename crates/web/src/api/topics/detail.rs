@@ -1,13 +1,14 @@
 //! One topic: its partitions, its configs, and the groups that read it.
 
 use axum::Json;
-use axum::extract::Path;
+use axum::extract::{Path, State};
 use client::Admin;
 use client::admin::{ConfigEntry, ConfigSource, Resource, ResourceKind};
 use config::ConfigKeyScope;
-use futures_util::future::join4;
+use futures_util::future::join5;
 use inspect::groups::TotalLag;
 use inspect::offsets::known;
+use inspect::remote_partitions::TieringSummary;
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use inspect::topics::TopicLogReports;
 use inspect::{PartitionHealth, quantity};
@@ -15,11 +16,11 @@ use serde::Serialize;
 use types::TopicPartition as Key;
 use utoipa::ToSchema;
 
-use super::list::{TopicFactsView, min_isr_of, state};
+use super::list::{TopicFactsView, min_isr_of, remote_reports, state};
 use crate::api::config::with_hidden_keys;
 use crate::api::{Config, UnreachedBroker};
 use crate::changes::only;
-use crate::{RequestUser, Result};
+use crate::{AppState, RequestUser, Result};
 
 /// A topic with its partitions, configs and consumer groups.
 #[derive(Debug, Serialize, ToSchema)]
@@ -61,6 +62,9 @@ struct TopicPartitionView {
     /// The size of the largest replica.
     #[schema(required)]
     size_bytes: Option<i64>,
+    /// Null if the node that responds has no bucket.
+    #[schema(required)]
+    tiering: Option<TieringSummary>,
 }
 
 /// A config of a topic.
@@ -105,14 +109,16 @@ struct TopicReader {
     get, path = "/topics/{topic}", params(("topic" = String, Path)), responses((status = OK, body = TopicDetailView))
 )]
 pub(super) async fn topic(
+    State(app): State<AppState>,
     user: RequestUser,
     Path(name): Path<String>,
 ) -> Result<Json<TopicDetailView>> {
     let admin = user.admin();
     let (survey, topic) = ClusterSurvey::of_topic(admin, &name).await?;
     let names = std::slice::from_ref(&name);
-    let (logs, configs, described, groups) = Box::pin(join4(
+    let (logs, remote, configs, described, groups) = Box::pin(join5(
         TopicLogReports::of(&survey, &[&topic]),
+        remote_reports(&app, &survey, &[&topic]),
         configs(admin, &name),
         within(
             ANSWER_WITHIN,
@@ -124,6 +130,7 @@ pub(super) async fn topic(
     .await;
     let described = described.and_then(only).map(|it| it.partitions);
     let mut eligible = described.unwrap_or_default().into_iter().map(|it| it.elr);
+    let remote = remote.as_ref();
     let min_isr = min_isr_of(&configs);
     let partitions = topic.partitions.iter().map(|it| {
         let key = Key::new(topic.name.clone(), it.index);
@@ -139,10 +146,11 @@ pub(super) async fn topic(
             earliest: known(&logs.starts, &key),
             latest: known(&logs.ends, &key),
             size_bytes: logs.size_bytes(&key),
+            tiering: remote.map(|remote| remote.partition(&name, it.index)),
         }
     });
     Ok(Json(TopicDetailView {
-        facts: TopicFactsView::new(&topic, &logs, &configs),
+        facts: TopicFactsView::new(&topic, &logs, remote, &configs),
         min_in_sync_replicas: min_isr,
         partitions: partitions.collect(),
         configs: configs.into_iter().map(TopicConfigView::from).collect(),

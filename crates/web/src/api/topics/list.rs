@@ -3,10 +3,11 @@
 use std::collections::HashMap;
 
 use axum::Json;
-use axum::extract::Query;
+use axum::extract::{Query, State};
 use client::admin::ConfigEntry;
 use client::metadata::{Partition, Topic};
-use futures_util::future::join;
+use futures_util::future::join3;
+use inspect::remote_partitions::{RemotePartitionReports, TieringSummary};
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use inspect::topics::{TopicLogReports, leaderless, replication_factor, under_replicated};
 use inspect::{PartitionHealth, min_isr};
@@ -14,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::api::UnreachedBroker;
-use crate::{RequestUser, Result};
+use crate::{AppState, RequestUser, Result};
 
 /// The config that says whether old records are deleted or compacted.
 pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
@@ -63,18 +64,22 @@ pub(super) struct TopicFactsView {
     /// if a leader did not report its offsets.
     #[schema(required)]
     records: Option<i64>,
-    /// The size without replication: the sum of the largest replica of each partition. Null if a size is unknown, for
-    /// example without the Describe permission on the cluster.
+    /// The size on disk without replication: the sum of the largest replica of each partition. Null if a size is unknown,
+    /// for example without the Describe permission on the cluster.
     #[schema(required)]
     size_bytes: Option<i64>,
     /// Null if the user is not authorized to describe the topic's configs.
     #[schema(required)]
     cleanup_policy: Option<String>,
+    /// Null if the node that responds has no bucket.
+    #[schema(required)]
+    tiering: Option<TieringSummary>,
 }
 
 /// Lists topics with their sizes and states.
 #[utoipa::path(get, path = "/topics", params(TopicListParams), responses((status = OK, body = TopicListView)))]
 pub(super) async fn topics(
+    State(app): State<AppState>,
     user: RequestUser,
     Query(params): Query<TopicListParams>,
 ) -> Result<Json<TopicListView>> {
@@ -88,12 +93,14 @@ pub(super) async fn topics(
         .admin()
         .topic_configs(&names, &[CLEANUP_POLICY, min_isr::KEY]);
     let configs = within(ANSWER_WITHIN, "describe configs", configs);
-    let (logs, configs) = Box::pin(join(TopicLogReports::of(&survey, &all), configs)).await;
+    let logs = TopicLogReports::of(&survey, &all);
+    let remote = remote_reports(&app, &survey, &all);
+    let (logs, remote, configs) = Box::pin(join3(logs, remote, configs)).await;
     let configs: HashMap<_, _> = configs.unwrap_or_default().into_iter().collect();
     let topics = all.iter().map(|topic| {
         let configs = configs.get(&*topic.name).and_then(|it| it.as_deref().ok());
         TopicSummary {
-            facts: TopicFactsView::new(topic, &logs, configs.unwrap_or_default()),
+            facts: TopicFactsView::new(topic, &logs, remote.as_ref(), configs.unwrap_or_default()),
             partitions: topic.partitions.len(),
         }
     });
@@ -104,7 +111,12 @@ pub(super) async fn topics(
 }
 
 impl TopicFactsView {
-    pub(super) fn new(topic: &Topic, logs: &TopicLogReports, configs: &[ConfigEntry]) -> Self {
+    pub(super) fn new(
+        topic: &Topic,
+        logs: &TopicLogReports,
+        remote: Option<&RemotePartitionReports>,
+        configs: &[ConfigEntry],
+    ) -> Self {
         let min_isr = min_isr_of(configs);
         let stored = logs.stored(topic);
         let states = topic.partitions.iter().map(|it| state(it, min_isr));
@@ -119,8 +131,21 @@ impl TopicFactsView {
             records: stored.records,
             size_bytes: stored.bytes,
             cleanup_policy: value(configs, CLEANUP_POLICY).map(str::to_owned),
+            tiering: remote.map(|remote| remote.topic(&topic.name)),
         }
     }
+}
+
+/// Sends no request if the node has no bucket.
+pub(super) async fn remote_reports(
+    app: &AppState,
+    survey: &ClusterSurvey,
+    topics: &[&Topic],
+) -> Option<RemotePartitionReports> {
+    if !app.has_bucket() {
+        return None;
+    }
+    Some(RemotePartitionReports::of(survey, topics).await)
 }
 
 pub(super) fn state(partition: &Partition, min_isr: Option<usize>) -> PartitionHealth {

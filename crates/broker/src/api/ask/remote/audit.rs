@@ -3,14 +3,16 @@
 //! A step keeps no state and bypasses the cache. It starts from the current pointer, and ends at its first finding. That
 //! finding counts only if the pointer still names the same manifest, because otherwise the object may rightly be gone.
 
+use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bucket::BucketClient;
 use metadata::{TieredState, TieringMode};
 use security::acl::{CLUSTER, Operation, ResourceKind};
+use storage::producers::describe_snapshot;
 use tiering::queries::{RemoteAuditQuery, RemoteAuditStep};
-use tiering::{PartitionFolder, RemoteManifest, RemoteObject, RemoteSegment};
+use tiering::{PartitionFolder, RemoteManifest, RemoteObject, RemoteSegment, RemoteSegmentIndex};
 use tokio::time::Instant;
 use types::{ErrorCode, Offset};
 
@@ -100,6 +102,10 @@ impl ObjectAudit<'_> {
     }
 
     async fn audit_manifest(&mut self) -> Result<(), AuditStop> {
+        let has_pointer = self.pointer.sequence > 0;
+        if has_pointer && self.step.next_offset == self.pointer.start_offset {
+            self.audit_newest_manifest().await?;
+        }
         if self.step.next_offset >= self.pointer.end_offset {
             return Ok(());
         }
@@ -130,13 +136,7 @@ impl ObjectAudit<'_> {
         segment: &RemoteSegment,
     ) -> Result<(), AuditStop> {
         let name = self.folder.name(segment.log());
-        self.check_size(&name, segment.bytes).await?;
-        let index = self.bucket.segment_index(&self.folder, segment).await?;
-        if index.log_bytes() != segment.bytes {
-            return Err(AuditStop::Finding(format!(
-                "the index of {name} does not match its size"
-            )));
-        }
+        let index = self.intact_index(segment).await?;
         for chunk in index.chunks_from(self.step.next_offset) {
             let bytes = self
                 .bucket
@@ -169,18 +169,45 @@ impl ObjectAudit<'_> {
         Ok(())
     }
 
-    async fn check_size(&self, name: &str, expected: u64) -> Result<(), AuditStop> {
-        let folder = name.trim_end_matches(|character| character != '/');
-        // A listing that fails says nothing about the object.
-        let objects = self.bucket.list(folder).await;
-        let objects = objects.map_err(|error| AuditStop::Failed(storage_error(error)))?;
-        let finding = match objects.iter().find(|object| object.name == name) {
-            Some(object) if object.bytes == expected => return Ok(()),
-            Some(object) => format!("{name} has {} bytes instead of {expected}", object.bytes),
-            None => format!("{name} is missing"),
-        };
-        Err(AuditStop::Finding(finding))
+    /// The index of a segment that a restore would find intact.
+    async fn intact_index(&self, segment: &RemoteSegment) -> Result<RemoteSegmentIndex, AuditStop> {
+        let (bucket, folder, mut problems) = (self.bucket, &self.folder, Vec::new());
+        let sizes = bucket.object_sizes(folder, slice::from_ref(segment)).await;
+        let sizes = sizes.map_err(failed)?;
+        let index = bucket.intact_index(folder, segment, &sizes, &mut problems);
+        let index = index.await?;
+        let index = index.ok_or_else(|| AuditStop::Finding(problems.join("; ")))?;
+        if !index.producers.is_empty() {
+            describe_snapshot(&index.producers, segment.end_offset).map_err(|error| {
+                AuditStop::Finding(error.to_string()).in_object(&folder.name(segment.index()))
+            })?;
+        }
+        Ok(index)
     }
+
+    /// A restore takes the newest manifest, even if it is not committed or has no records.
+    async fn audit_newest_manifest(&self) -> Result<(), AuditStop> {
+        let (bucket, folder, mut problems) = (self.bucket, &self.folder, Vec::new());
+        let generation = self.state.image().remote_generation().cloned();
+        let generation = generation.unwrap_or_default().current;
+        let ids = bucket.manifest_ids(folder, generation, self.pointer.manifest);
+        let ids = ids.await.map_err(failed)?;
+        let newest = bucket.newest_manifest(folder, &ids, &mut problems).await?;
+        if let Some(problem) = problems.into_iter().next() {
+            return Err(AuditStop::Finding(problem));
+        }
+        for segment in newest.iter().flat_map(|newest| &newest.segments) {
+            if Some(segment.id) > self.pointer.manifest {
+                self.intact_index(segment).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A listing that fails says nothing about the objects.
+fn failed(error: bucket::Error) -> AuditStop {
+    AuditStop::Failed(storage_error(error))
 }
 
 /// The first field in which a manifest contradicts the pointer that names it.

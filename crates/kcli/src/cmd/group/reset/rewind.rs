@@ -168,7 +168,10 @@ async fn plan(
     record_time: Option<TimestampMs>,
     failures: &mut Vec<CommandFailure>,
 ) -> Result<GroupRewind> {
-    let group_type = type_if_without_members(admin, &group, false).await?;
+    let group_type = type_if_without_members(admin, &group, false).await;
+    let group_type = group_type.map_err(|failure| {
+        failure.hint("stop the consumers and repeat the command; after a restore, the former members remain until their session timeout")
+    })?;
     let kind = group_type
         .as_ref()
         .map_or(GroupOffsetKind::Committed, GroupOffsetKind::of_type);
@@ -193,7 +196,7 @@ async fn plan(
     };
     let mut changes = Vec::new();
     for partition in &partitions {
-        let (target, source) = match (committed(partition), record_time) {
+        let (target, mut source) = match (committed(partition), record_time) {
             (Some(offset), _) => (ResetTarget::Offset(offset), "commit"),
             (None, Some(ms)) => (ResetTarget::Time(ms), "record time"),
             (None, None) => (ResetTarget::Start, "log start"),
@@ -201,6 +204,13 @@ async fn plan(
         match facts.plan(partition, &target) {
             Ok(mut change) => {
                 change.after = change.after.min(change.before.unwrap_or(change.after));
+                if let Some(offset) = committed(partition).filter(|offset| *offset < change.after) {
+                    note(&format!(
+                        "warning: group {group} cannot process offsets {offset} to {} of {partition} again, because they are deleted",
+                        change.after - 1
+                    ));
+                    source = "log start";
+                }
                 changes.push((change, source));
             }
             Err(text) => failures.push(CommandFailure::failed(format!("group {group}: {text}"))),

@@ -9,6 +9,7 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use protocol::records::{BatchBuilder, Compression};
 use serde_json::json;
+use tiering::restore_queries::WRITE_RESTORE_POINTS_SUBJECT;
 use types::{
     Clock as _, OFFSETS_TOPIC, ProducerEpoch, ProducerId, SCHEMAS_TOPIC, SHARE_STATE_TOPIC,
     SystemClock,
@@ -137,28 +138,40 @@ fn a_restore_tells_to_rewind_groups_to_the_time_up_to_which_all_topics_are_compl
     let node = TieredServer::start(&SETTINGS);
     let kept = [TIERED[0], ("retention.ms", "-1")];
     node.create_topic("jobs", &kept);
+    node.create_topic("output", &kept);
     node.create_topic("local", &[]);
     node.append_at(&[1_700_000_000_000]);
+    commit(&node, "jobs", 0);
+    node.await_bucket(&["jobs", OFFSETS_TOPIC]);
+    let report = |bucket: &_| restore(&new_dir(), bucket, &[&url(bucket)]).expect("restored");
+    // The broker's restore points show that the idle topic and the empty one lack nothing.
+    eventually(|| {
+        node.ask(WRITE_RESTORE_POINTS_SUBJECT).ok()?;
+        (report(&node.bucket).contains("No restored offset commit is newer")).then_some(())
+    });
+
+    node.configure("output", &STOP_UPLOADS);
+    assert_eq!(node.client.produce("output", &["lost"]), Ok(0));
     commit(&node, "jobs", 1);
-    node.await_bucket(&["jobs"]);
-    let report = || restore(&new_dir(), &node.bucket, &[&url(&node.bucket)]).expect("restored");
-    // The record's timestamp, less `transaction.max.timeout.ms`.
-    assert_has(
-        &report(),
-        "kcli group rewind --all --to @2023-11-14T21:58:20Z",
+    node.await_bucket(&[OFFSETS_TOPIC]);
+    node.ask(WRITE_RESTORE_POINTS_SUBJECT).expect("written");
+    let points = node.objects("restore-points").remove(0);
+    node.server.kill();
+    let text = report(&node.bucket);
+    assert_has(&text, "unless they are rewound: app Next steps");
+    assert!(
+        !text.contains("@1970-") && !text.contains("@2023-"),
+        "{text}"
     );
 
-    node.create_topic("output", &kept);
-    node.await_bucket(&[]);
-    let report = report();
+    // Only the record's timestamp is left, less `transaction.max.timeout.ms`.
+    std::fs::write(points, "damaged").expect("written");
+    let text = report(&node.bucket);
     assert_has(
-        &report,
-        "proves nothing for output-0) 2023-11-14T21:58:20Z jobs",
+        &text,
+        "proves nothing for output-0) 2023-11-14T22:13:20Z 2023-11-14T21:58:20Z jobs",
     );
-    assert_has(
-        &report,
-        "kcli group rewind --all --to @1970-01-01T00:00:00Z",
-    );
+    assert_has(&text, "kcli group rewind --all --to @1970-01-01T00:00:00Z");
 }
 
 /// Appends a record to `jobs` in a new transaction, and returns the request that commits it.

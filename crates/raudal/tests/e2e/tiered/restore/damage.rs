@@ -1,13 +1,18 @@
 //! A restore from a bucket in which objects are missing or damaged.
 
 use std::fs;
+use std::path::PathBuf;
 use std::process::Command;
+
+use tempfile::TempDir;
+use tiering::queries::RemoteBrokerStatus;
+use tiering::restore_queries::WRITE_RESTORE_POINTS_SUBJECT;
 
 use super::clients::begin;
 use super::records::{COPIED, put};
 use super::{SETTINGS, assert_has, new_dir, restore, url};
 use crate::share_delivery::member::eventually;
-use crate::tiered::{TIERED, TieredServer};
+use crate::tiered::{TIERED, TieredServer, files_below};
 
 const ACCEPT: &str = "--accept-data-loss";
 const REPAIR_FAILED: &str = "a step of tiered storage failed and will be retried";
@@ -143,4 +148,77 @@ fn a_replica_keeps_the_records_that_a_damaged_copy_lacks() {
     );
     fs::write(first, contents).expect("written");
     assert_eq!(node.restored_values("jobs"), ["a", "b"]);
+}
+
+/// A stopped server with two segments of a copied topic, and the name and contents of the first, which is removed.
+fn without_first_segment() -> (TempDir, TempDir, PathBuf, Vec<u8>) {
+    let node = TieredServer::start(&settings());
+    node.create_topic("jobs", &COPIED);
+    put(&node, "a", Some("a"));
+    put(&node, "b", Some("b"));
+    let first = node.objects("log").remove(0);
+    node.server.kill();
+    let contents = fs::read(&first).expect("uploaded");
+    fs::remove_file(&first).expect("uploaded");
+    (node.dir, node.bucket, first, contents)
+}
+
+#[test]
+fn a_segment_that_is_lost_after_the_format_is_not_skipped_unless_that_was_accepted() {
+    let (_, bucket, first, contents) = without_first_segment();
+    let dir = new_dir();
+    fs::write(&first, &contents).expect("written");
+    restore(&dir, &bucket, &[&url(&bucket)]).expect("restored");
+    fs::remove_file(&first).expect("written");
+
+    let mut node = TieredServer::start_restored(dir, bucket, &[]);
+    assert_has(&await_failed_repair(&mut node), "0.log");
+    fs::write(first, contents).expect("written");
+    assert_eq!(node.restored_values("jobs"), ["a", "b"]);
+}
+
+#[test]
+fn a_take_over_does_not_accept_the_loss_of_a_segment() {
+    let (dir, bucket, first, contents) = without_first_segment();
+    fs::remove_dir_all(dir.path().join("data/jobs-0")).expect("it exists");
+    let moved = [&settings()[..], &["listeners=PLAINTEXT://127.0.0.1:0"]].concat();
+    let mut node = TieredServer::start_in(dir, bucket, &moved);
+    await_failed_repair(&mut node);
+    node.await_lockout("may be a copy");
+
+    node.take_over(true).expect("taken over");
+    // The new generation repeats the repair.
+    node.server
+        .wait_for("restoring the log from the bucket before leading");
+    node.await_lockout("0.log");
+    fs::write(first, contents).expect("written");
+    assert_eq!(node.restored_values("jobs"), ["a", "b"]);
+}
+
+#[test]
+fn a_restore_reports_a_lost_manifest_and_a_flush_replaces_it() {
+    let overrides = [&settings()[..], &["raudal.remote.delete.delay.ms=600000"]].concat();
+    let node = TieredServer::start(&overrides);
+    node.create_topic("jobs", &TIERED);
+    node.fill("jobs", &["a"]);
+    node.await_bucket(&["jobs"]);
+    let manifests = node.objects("log")[0].with_file_name("../manifest");
+    let older = files_below(&manifests);
+    node.fill("jobs", &["b"]);
+    node.ask(WRITE_RESTORE_POINTS_SUBJECT).expect("written");
+    for newer in files_below(&manifests)
+        .iter()
+        .filter(|path| !older.contains(path))
+    {
+        fs::remove_file(newer).expect("uploaded");
+    }
+    let report = || restore(&new_dir(), &node.bucket, &[&url(&node.bucket)]);
+    assert_has(
+        &report().expect_err("refused"),
+        "offsets 1 to 1: they were uploaded",
+    );
+
+    node.ask(RemoteBrokerStatus::FLUSH_SUBJECT)
+        .expect("started");
+    assert_has(&eventually(|| report().ok()), "jobs-0 tiered 0 2 ");
 }

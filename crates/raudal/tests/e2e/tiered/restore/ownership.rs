@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use serde_json::Value;
 use tempfile::TempDir;
 use tiering::queries::RemoteBrokerStatus;
 use tiering::restore_queries::BucketTakeOverQuery;
@@ -27,17 +28,16 @@ fn copy_of(dir: &Path) -> TempDir {
 }
 
 impl TieredServer {
+    /// Sends a request without fields.
+    pub(super) fn ask(&self, subject: &str) -> Result<Value, String> {
+        let response = async { anonymous(self).await.ask(1, subject, &()).await };
+        let result = Runtime::new().expect("a runtime").block_on(response);
+        result.map_err(|error| error.to_string())
+    }
+
     fn remote_status(&self) -> RemoteBrokerStatus {
-        let status = async {
-            anonymous(self)
-                .await
-                .ask(1, RemoteBrokerStatus::SUBJECT, &())
-                .await
-        };
-        Runtime::new()
-            .expect("a runtime")
-            .block_on(status)
-            .expect("a status")
+        let status = self.ask(RemoteBrokerStatus::SUBJECT).expect("a response");
+        serde_json::from_value(status).expect("a status")
     }
 
     #[track_caller]
@@ -49,7 +49,7 @@ impl TieredServer {
         });
     }
 
-    fn take_over(&self, force: bool) -> Result<(), String> {
+    pub(super) fn take_over(&self, force: bool) -> Result<(), String> {
         let generation = self.remote_status().generation.expect("a generation");
         let query = BucketTakeOverQuery { generation, force };
         let taken = async {

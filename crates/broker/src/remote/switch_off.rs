@@ -1,0 +1,64 @@
+//! Decides when a leader may switch tiering off. Without the bucket, followers adopt their leader's start offset, so all
+//! replicas must start at the same one.
+
+use std::sync::Arc;
+
+use metadata::{TieredState, TieringMode};
+use types::{NodeId, Offset};
+
+use super::archive::{ArchiveError, ArchiveTurn};
+
+/// Why tiering stays on although the topic's configuration disables it.
+#[derive(Clone, Debug)]
+pub(super) enum SwitchOffDelay {
+    /// Replicas are downloading the records that are only in the bucket.
+    Download,
+    /// This broker does not replicate the partition now, so its start offset is unknown.
+    AbsentReplica(NodeId),
+    /// The start offsets of the replicas, which will not become equal by themselves.
+    StartsDiffer(String),
+}
+
+impl ArchiveTurn<'_> {
+    /// `own` is the leader's local start offset.
+    pub(super) async fn switch_off_delay(
+        self,
+        pointer: Option<&TieredState>,
+        own: Offset,
+    ) -> Result<Option<SwitchOffDelay>, ArchiveError> {
+        let settings = self.led.partition.settings();
+        let Some(pointer) = pointer.filter(|pointer| {
+            settings.tiering_mode == Some(TieringMode::Disabled)
+                && pointer.mode == TieringMode::Tiered
+                && !pointer.is_empty()
+        }) else {
+            return Ok(None);
+        };
+        let downloads = settings.downloads_before_disabling();
+        let others = self.on_disk(move |partition| partition.followers_not_starting_at(own));
+        let others = others.await?;
+        if let Some((id, _)) = others.iter().find(|(_, start)| start.is_none()) {
+            return Ok(Some(SwitchOffDelay::AbsentReplica(*id)));
+        }
+        if downloads && (!others.is_empty() || own > pointer.start_offset) {
+            return Ok(Some(SwitchOffDelay::Download));
+        }
+        if !others.is_empty() {
+            let starts = [(self.state.node_id(), Some(own))]
+                .into_iter()
+                .chain(others);
+            let named = starts.filter_map(|(id, start)| Some(format!("broker {id}: {}", start?)));
+            let named = named.collect::<Vec<_>>().join(", ");
+            return Ok(Some(SwitchOffDelay::StartsDiffer(named)));
+        }
+        if downloads {
+            // With its former start offset, a restart would delete the downloaded segments.
+            let log_dirs = Arc::clone(&self.state.log_dirs);
+            self.on_disk(move |partition| {
+                log_dirs.checkpoint_log_starts(std::slice::from_ref(partition.topic_partition()))
+            })
+            .await??;
+        }
+        Ok(None)
+    }
+}
