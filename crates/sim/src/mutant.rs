@@ -86,11 +86,27 @@ pub enum ModelMutant {
     OperatorMoveCancelled,
     /// A forecast assumes that all voters are alive.
     ForecastCountsDeadVoters,
+    /// A leader writes and deletes objects although it is locked out of the bucket.
+    LockedOutLeaderWrites,
+    /// A leader applies local retention although it is locked out of the bucket.
+    LockedOutLeaderTrims,
+    /// A broker at a new address does not wait for the owner of the bucket to renew its marker.
+    NewAddressOwnsBucket,
+    /// A broker deletes objects right after its start.
+    NoDeletionHold,
+    /// A take-over does not seal the earlier generations.
+    TakeOverWithoutSeal,
+    /// A follower on a full disk learns its start offset only from the stream that it refuses.
+    FullFollowerWaits,
+    /// Tiering is switched off although the replicas start at different offsets.
+    SwitchOffIgnoresStarts,
+    /// A follower adopts its leader's start offset although local retention keeps everything.
+    LeaderStartAlwaysAdopted,
 }
 
 impl ModelMutant {
     /// All of them.
-    pub const ALL: [Self; 38] = [
+    pub const ALL: [Self; 46] = [
         Self::AckBeforeWrite,
         Self::EpochsNotTruncated,
         Self::ProducersNotRolledBack,
@@ -129,6 +145,26 @@ impl ModelMutant {
         Self::NoStormGuard,
         Self::OperatorMoveCancelled,
         Self::ForecastCountsDeadVoters,
+        Self::LockedOutLeaderWrites,
+        Self::LockedOutLeaderTrims,
+        Self::NewAddressOwnsBucket,
+        Self::NoDeletionHold,
+        Self::TakeOverWithoutSeal,
+        Self::FullFollowerWaits,
+        Self::SwitchOffIgnoresStarts,
+        Self::LeaderStartAlwaysAdopted,
+    ];
+
+    /// Those that only tiered storage suffers from.
+    const OF_TIERING: [Self; 8] = [
+        Self::LockedOutLeaderWrites,
+        Self::LockedOutLeaderTrims,
+        Self::NewAddressOwnsBucket,
+        Self::NoDeletionHold,
+        Self::TakeOverWithoutSeal,
+        Self::FullFollowerWaits,
+        Self::SwitchOffIgnoresStarts,
+        Self::LeaderStartAlwaysAdopted,
     ];
 
     /// Those that only transactions suffer from.
@@ -184,6 +220,7 @@ impl Mutant {
                 SimScene::Transactions
             }
             Self::Glue(mutant) if ModelMutant::OF_GROUPS.contains(&mutant) => SimScene::Groups,
+            Self::Glue(mutant) if ModelMutant::OF_TIERING.contains(&mutant) => SimScene::Tiering,
             Self::Product(_) | Self::Glue(_) => SimScene::Topics,
         }
     }

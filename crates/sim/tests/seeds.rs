@@ -129,6 +129,9 @@ fn tiered_storage_keeps_its_invariants() {
         "copy replaced",
         "deletion after a take-over",
         "follower started with the leader's producers",
+        "full follower trimmed itself",
+        "generation disputed",
+        "generation renewed",
         "late deletion",
         "late write",
         "proposal of a deposed leader",
@@ -138,6 +141,9 @@ fn tiered_storage_keeps_its_invariants() {
         "restore",
         "retention",
         "retry of a batch that is only in the bucket",
+        "rival: a clone at other addresses",
+        "rival: a clone at the same addresses",
+        "rival: the original after a take-over",
         "tiering switched off",
     ];
     assert_reaches(SimScene::Tiering, TIERING_SEEDS, &paths);

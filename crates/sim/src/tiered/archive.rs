@@ -4,7 +4,10 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use metadata::TieredState;
-use tiering::{ArchiverAction, ArchiverInput, LocalLogView, LocalSegment, UploadedSegment};
+use tiering::{
+    ArchiverAction, ArchiverInput, LocalLogView, LocalSegment, RetentionLimits, TieringPolicy,
+    UploadedSegment,
+};
 use types::{NodeId, Offset, TimestampMs};
 
 use super::bucket::BucketRequest;
@@ -12,6 +15,7 @@ use super::control::TieringMetadata;
 use super::replica::{TieredReplica, TieredRole};
 use super::upload;
 use super::world::TieringWorld;
+use crate::mutant::{self, ModelMutant};
 
 /// An action whose requests to the bucket are not complete.
 pub(super) struct ArchiveJob {
@@ -25,13 +29,14 @@ pub(super) struct ArchiveJob {
 struct Snapshot {
     metadata: Rc<TieringMetadata>,
     pointer: Option<TieredState>,
+    policy: TieringPolicy,
     view: LocalLogView,
     now_ms: TimestampMs,
 }
 
-impl Snapshot {
-    fn of(replica: &TieredReplica, now_ms: TimestampMs) -> Self {
-        let mut log = replica.log.lock();
+impl TieredReplica {
+    pub(super) fn view(&self, now_ms: TimestampMs) -> LocalLogView {
+        let mut log = self.log.lock();
         let summaries = log.segment_summaries().expect("the disk works");
         let segments = summaries.iter().map(|summary| LocalSegment {
             base_offset: summary.base_offset,
@@ -40,22 +45,34 @@ impl Snapshot {
             newest_ms: summary.times.newest(now_ms),
         });
         let first_open = log.first_open_transaction().unwrap_or(Offset::MAX);
-        let view = LocalLogView {
+        LocalLogView {
             start_offset: log.log_start_offset(),
-            stable_offset: log
-                .last_stable_offset(replica.high_watermark)
-                .min(first_open),
-            high_watermark: replica.high_watermark,
+            stable_offset: log.last_stable_offset(self.high_watermark).min(first_open),
+            high_watermark: self.high_watermark,
             segments: segments.collect(),
             modified_ms: summaries
                 .last()
                 .map_or(now_ms, |active| active.times.modified),
             first_ms: log.first_timestamp().expect("the disk works"),
-        };
+        }
+    }
+}
+
+impl Snapshot {
+    fn of(world: &TieringWorld<'_>, id: NodeId) -> Self {
+        let (replica, now_ms) = (&world.replicas[&id], world.now_ms());
+        let mut policy = replica.metadata.policy;
+        if world.waits_for_equal_starts(id) {
+            (policy.mode, policy.uploads) = (None, false);
+        }
+        if replica.ownership.is_locked_out() && !mutant::is(ModelMutant::LockedOutLeaderTrims) {
+            policy.local_retention = RetentionLimits::default();
+        }
         Self {
             metadata: Rc::clone(&replica.metadata),
             pointer: replica.metadata.pointer(),
-            view,
+            policy,
+            view: replica.view(now_ms),
             now_ms,
         }
     }
@@ -64,7 +81,7 @@ impl Snapshot {
         ArchiverInput {
             state: self.pointer.as_ref(),
             log: &self.view,
-            policy: &self.metadata.policy,
+            policy: &self.policy,
             owns_ancestors: self.metadata.generation().owns_ancestors,
             now_ms: self.now_ms,
         }
@@ -105,9 +122,9 @@ impl TieringWorld<'_> {
 
     /// Carries out the next action if it needs no bucket, and otherwise prepares its requests.
     fn next_job(&mut self, id: NodeId) -> Option<ArchiveJob> {
-        let now_ms = self.now_ms();
+        let snapshot = self.replicas[&id].leads().then(|| Snapshot::of(self, id))?;
+        let hold_end_ms = self.silence_end_ms(id);
         let replica = self.replica(id);
-        let snapshot = replica.leads().then(|| Snapshot::of(replica, now_ms))?;
         let TieredRole::Leading(archiver) = &mut replica.role else {
             return None;
         };
@@ -115,16 +132,22 @@ impl TieringWorld<'_> {
             archiver.next_action(&snapshot.input())?,
             replica.log.clone(),
         );
+        if matches!(action, ArchiverAction::Delete(_))
+            && snapshot.now_ms < hold_end_ms
+            && !mutant::is(ModelMutant::NoDeletionHold)
+        {
+            archiver.postpone_deletions(hold_end_ms);
+            return None;
+        }
+        if !self.may_run(id, &action) {
+            return None;
+        }
         self.check_action(id, &action, &snapshot.input());
         let (mut requests, mut uploaded) = (VecDeque::new(), Vec::new());
         match &action {
             ArchiverAction::Propose(state) => self.propose(id, *state),
             ArchiverAction::Roll => log.lock().roll_active().expect("the disk works"),
-            ArchiverAction::TrimLocal(offset) => {
-                log.lock()
-                    .increment_log_start(*offset)
-                    .expect("the offset is in the log");
-            }
+            ArchiverAction::TrimLocal(offset) => self.trim(id, *offset),
             ArchiverAction::Upload(uploads) => {
                 for upload in uploads {
                     let (segment, puts) =
@@ -162,6 +185,17 @@ impl TieringWorld<'_> {
         })
     }
 
+    fn may_run(&mut self, id: NodeId, action: &ArchiverAction) -> bool {
+        match action {
+            ArchiverAction::Upload(_)
+            | ArchiverAction::WriteManifest(_)
+            | ArchiverAction::Delete(_) => {
+                self.owns_bucket(id) || mutant::is(ModelMutant::LockedOutLeaderWrites)
+            }
+            _ => true,
+        }
+    }
+
     fn complete(&mut self, id: NodeId, job: &ArchiveJob, succeeded: bool) {
         let (input, now_ms, is_current) =
             (job.snapshot.input(), self.now_ms(), self.is_current(id));
@@ -180,7 +214,7 @@ impl TieringWorld<'_> {
             ArchiverAction::WriteManifest(_) => archiver.on_manifest_written(),
             ArchiverAction::List => {
                 archiver.on_listed(&Vec::from_iter(self.bucket.objects.keys().copied()), &input);
-                if is_current {
+                if is_current && !self.is_rival {
                     self.bucket.unlisted.clear();
                 }
             }

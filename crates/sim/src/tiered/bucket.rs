@@ -13,6 +13,9 @@ use super::world::TieringWorld;
 pub(super) enum BucketRequest {
     Put(RemoteObject, Bytes),
     Delete(Vec<RemoteObject>),
+    /// Writes a marker or a seal.
+    PutEmpty(String),
+    DeleteEmpty(Vec<String>),
     /// A download or a listing.
     Read,
 }
@@ -20,9 +23,12 @@ pub(super) enum BucketRequest {
 #[derive(Debug, Default)]
 pub(super) struct SimBucket {
     pub(super) objects: BTreeMap<RemoteObject, Bytes>,
+    /// The names of the markers and seals.
+    pub(super) empty_objects: BTreeSet<String>,
     pub(super) down_until_ms: TimestampMs,
+    /// The number of requests for the partition's objects.
     pub(super) request_count: u64,
-    /// The objects that the committed manifest names.
+    /// The objects that the owner's committed manifest names.
     pub(super) committed: BTreeSet<RemoteObject>,
     /// The objects that no commit has named and no listing has found since their write, and whether that was late.
     pub(super) unlisted: BTreeMap<RemoteObject, bool>,
@@ -65,9 +71,14 @@ impl SimBucket {
 }
 
 impl TieringWorld<'_> {
-    /// Returns whether the sender sees a success.
+    /// Sends a request for the partition's objects.
     pub(super) fn request(&mut self, request: BucketRequest) -> bool {
         self.bucket.request_count += 1;
+        self.send(request)
+    }
+
+    /// Returns whether the sender sees a success.
+    pub(super) fn send(&mut self, request: BucketRequest) -> bool {
         if self.now_ms() < self.bucket.down_until_ms {
             return false;
         }
@@ -95,7 +106,7 @@ impl TieringWorld<'_> {
             match request {
                 BucketRequest::Put(..) => self.count("late write"),
                 BucketRequest::Delete(_) => self.count("late deletion"),
-                BucketRequest::Read => {}
+                _ => {}
             }
             self.land(request, true);
         }
@@ -105,25 +116,30 @@ impl TieringWorld<'_> {
         match request {
             BucketRequest::Put(object, bytes) => {
                 let former = self.bucket.written.insert(object, bytes.clone());
-                let is_same = former.is_none_or(|former| former == bytes);
-                self.check(
-                    is_same,
-                    "no name has two contents",
-                    format_args!("{object:?}"),
-                );
+                if former.is_some_and(|former| former != bytes) {
+                    if self.has_had_twin {
+                        return self.end_at("limit: a twin and the original write the same name");
+                    }
+                    self.violate("no name has two contents", format_args!("{object:?}"));
+                }
                 self.bucket.objects.insert(object, bytes);
                 self.bucket.unlisted.insert(object, is_late);
             }
             BucketRequest::Delete(objects) => {
                 for object in objects {
-                    let is_garbage = !self.bucket.committed.contains(&object);
-                    self.check(
-                        is_garbage,
-                        "committed objects stay",
-                        format_args!("{object:?}"),
-                    );
+                    if self.bucket.committed.contains(&object) {
+                        if self.is_twin_undisputed() {
+                            return self.end_at("limit: a twin replaces a restarted original");
+                        }
+                        self.violate("committed objects stay", format_args!("{object:?}"));
+                    }
                     self.bucket.objects.remove(&object);
                 }
+            }
+            BucketRequest::PutEmpty(name) => drop(self.bucket.empty_objects.insert(name)),
+            BucketRequest::DeleteEmpty(names) => {
+                let objects = &mut self.bucket.empty_objects;
+                objects.retain(|name| !names.contains(name));
             }
             BucketRequest::Read => {}
         }

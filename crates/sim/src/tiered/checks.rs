@@ -35,6 +35,31 @@ impl TieringWorld<'_> {
         }
     }
 
+    /// A rival that is no twin is locked out from its start on, so it may remove only deleted records.
+    pub(super) fn check_trim(&self, id: NodeId, offset: Offset) {
+        let is_locked_out =
+            self.is_rival && self.rival.as_ref().is_some_and(|rival| !rival.is_twin);
+        let pointer = self.replicas[&id].metadata.pointer().unwrap_or_default();
+        if is_locked_out && offset > pointer.start_offset {
+            self.violate(
+                "a locked-out cluster applies no local retention",
+                format_args!("broker {id} trims up to {offset}"),
+            );
+        }
+    }
+
+    /// `former` has the offsets of an in-sync follower before an exchange with its leader.
+    pub(super) fn check_kept_records(&self, id: NodeId, former: Range<Offset>) {
+        let (replica, ledger) = (&self.replicas[&id], &self.ledger);
+        let end = former.end.min(replica.start_offset()).min(ledger.acked_end);
+        let removed = former.start.max(ledger.deletable_below)..end;
+        self.check(
+            removed.is_empty() || replica.kept_from().is_none(),
+            "a clean leader change removes no records that local retention keeps",
+            format_args!("broker {id} removes {removed:?}"),
+        );
+    }
+
     pub(super) fn check_action(
         &mut self,
         id: NodeId,
@@ -119,7 +144,14 @@ impl TieringWorld<'_> {
         if mode == TieringMode::Disabled && former.mode != mode {
             self.count("tiering switched off");
             if former.mode == TieringMode::Tiered {
-                self.ledger.deletable_below = self.ledger.deletable_below.max(former.end_offset);
+                // The records that the leader lacks are given up. No later leader may lack more.
+                let leader = &self.replicas[&self.controller.newest.leader()];
+                let kept_from = if leader.leads() {
+                    leader.start_offset()
+                } else {
+                    former.end_offset
+                };
+                self.ledger.deletable_below = self.ledger.deletable_below.max(kept_from);
             }
             if self.ledger.may_need_repair {
                 self.ledger.acked_end = 0;
@@ -348,7 +380,8 @@ impl TieringWorld<'_> {
         let state = newest.pointer().unwrap_or_default();
         let is_off = newest.policy.mode == Some(TieringMode::Disabled);
         let end = if is_off { 0 } else { self.ledger.acked_end };
-        let holds = state.end_offset == end && !state.needs_cleanup;
+        let is_waiting = self.waits_for_equal_starts(newest.leader());
+        let holds = (state.end_offset == end || is_waiting) && !state.needs_cleanup;
         self.check(
             holds,
             "the archiver catches up",
@@ -361,6 +394,10 @@ impl TieringWorld<'_> {
 
     /// Only a write that the leader cannot know of may remain. Returns whether there is one.
     pub(super) fn check_garbage(&self) -> bool {
+        if self.has_had_twin {
+            // The twin may have written greater IDs than the owner has.
+            return false;
+        }
         let (bucket, epoch) = (&self.bucket, self.controller.newest.epoch());
         for object in bucket
             .objects

@@ -25,6 +25,9 @@ impl TieringWorld<'_> {
     }
 
     pub(super) fn write_batch(&mut self, id: NodeId, producer: Option<ProducerId>) {
+        if self.replicas[&id].is_full() {
+            return;
+        }
         let mut builder = BatchBuilder::new(Compression::None);
         if let Some(producer) = producer {
             let known = self.replicas[&id].log.lock().producers();

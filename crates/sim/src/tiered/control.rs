@@ -4,14 +4,15 @@ use std::rc::Rc;
 
 use controller::decide::{self, ProposingBroker};
 use metadata::{
-    MetadataImage, MetadataRecord, PartitionRegistration, RegisteredListener, RemoteGeneration,
-    SecurityProtocol, TieredState, TieringMode, replay, v1,
+    MetadataImage, MetadataRecord, OwnerMarker, PartitionRegistration, RegisteredListener,
+    RemoteGeneration, SecurityProtocol, TieredState, TieringMode, replay, v1,
 };
 use rpc::{HeartbeatState, RegistrationParams, TieredStateError, TieredStateProposal};
 use tiering::TieringPolicy;
 use types::{BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, TimestampMs, TopicId, Uuid};
 
 use super::plan::TieringPlan;
+use super::rival::RivalKind;
 use super::world::{BROKERS, TieringWorld};
 
 pub(super) const CONTROLLER: NodeId = NodeId(100);
@@ -22,7 +23,7 @@ pub(super) const TOPIC_ID: TopicId = TopicId(Uuid::from_bytes([7; 16]));
 /// The metadata at one offset.
 #[derive(Clone)]
 pub(super) struct TieringMetadata {
-    image: MetadataImage,
+    pub(super) image: MetadataImage,
     pub(super) policy: TieringPolicy,
     pub(super) is_compacted: bool,
     /// The lineage to which the records below the tiered end belong.
@@ -60,6 +61,14 @@ impl TieringMetadata {
             .expect("the cluster has a bucket")
     }
 
+    pub(super) fn marker(&self) -> Option<OwnerMarker> {
+        self.image.bucket_claim().map(|claim| claim.marker)
+    }
+
+    pub(super) fn steward(&self) -> Option<NodeId> {
+        self.image.cluster_bucket().map(|(_, id)| id)
+    }
+
     pub(super) fn broker_epoch(&self, id: NodeId) -> BrokerEpoch {
         self.image
             .broker(id)
@@ -68,13 +77,16 @@ impl TieringMetadata {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct TieringController {
     pub(super) newest: TieringMetadata,
     /// The metadata after each commit of this generation.
     pub(super) history: Vec<Rc<TieringMetadata>>,
     pub(super) isr: Vec<NodeId>,
     /// The proposals in flight, each with the time of its arrival.
-    proposals: Vec<(TimestampMs, NodeId, TieredStateProposal)>,
+    pub(super) proposals: Vec<(TimestampMs, NodeId, TieredStateProposal)>,
+    /// The start of the brokers' host names.
+    pub(super) host_prefix: &'static str,
 }
 
 impl TieringController {
@@ -90,6 +102,7 @@ impl TieringController {
             history: Vec::new(),
             isr: BROKERS.to_vec(),
             proposals: Vec::new(),
+            host_prefix: "broker",
         }
     }
 }
@@ -203,6 +216,8 @@ impl TieringWorld<'_> {
                 .unwrap_or_default()
                 .end_offset;
             self.count("unclean election");
+            // The segments that have filled a disk may never be uploaded now.
+            self.enlarge_disks();
         }
         let leader = *self.random.of(&self.controller.isr);
         let change = v1::PartitionChange {
@@ -255,6 +270,9 @@ impl TieringWorld<'_> {
                 broker,
                 epoch: newest.broker_epoch(broker),
             };
+            let is_from_former_generation = (proposal.state.manifest).is_some_and(|id| {
+                Some(id) != former.manifest && id.generation < newest.generation().current
+            });
             let decision = decide::alter_tiered_states(&newest.image, sender, &[proposal]);
             let decision = decision.expect("the broker is registered");
             match &decision.response[0] {
@@ -264,10 +282,13 @@ impl TieringWorld<'_> {
                         self.controller.newest.lineage = lineage;
                     }
                     self.commit(&decision.records);
-                    self.on_pointer_committed(&former);
+                    if !self.is_rival {
+                        self.on_pointer_committed(&former);
+                    }
                 }
                 Ok(()) | Err(TieredStateError::StaleSequence) => {}
                 Err(TieredStateError::NotLeader) => self.count("proposal of a deposed leader"),
+                Err(TieredStateError::Invalid(_)) if is_from_former_generation => {}
                 Err(error) => self.check(false, "proposals are valid", format_args!("{error:?}")),
             }
         }
@@ -275,7 +296,12 @@ impl TieringWorld<'_> {
 
     /// Mirrors `raudal format --restore` with a backup of any age. The former generation's requests still arrive.
     pub(super) fn restore(&mut self) {
-        let Some(id) = self.bucket.greatest_manifest() else {
+        // The greatest manifest may be a twin's.
+        let Some(id) = self
+            .bucket
+            .greatest_manifest()
+            .filter(|_| !self.has_had_twin)
+        else {
             return;
         };
         let Some(manifest) = self.bucket.manifest(id) else {
@@ -296,6 +322,7 @@ impl TieringWorld<'_> {
             TieringMode::Disabled => empty(known.mode, known.start_offset),
             TieringMode::Copied | TieringMode::Tiered => manifest.state_after(&known),
         };
+        self.create_rival(RivalKind::ReturningOriginal);
         let mut generation = self.controller.newest.generation().clone();
         generation.ancestors.push(generation.current);
         generation.current += 1;
@@ -312,11 +339,5 @@ impl TieringWorld<'_> {
         self.controller.proposals.clear();
         self.controller.isr.clear();
         self.start_brokers();
-    }
-
-    pub(super) fn take_over(&mut self) {
-        let newest = &self.controller.newest;
-        let record = decide::take_over_ancestors(&newest.image, newest.generation().current);
-        self.commit(record.expect("the generation is current").as_slice());
     }
 }

@@ -21,7 +21,7 @@ pub(super) struct LedgerRecord {
 /// A leader's log from offset 0 on, as if nothing were ever deleted.
 pub(super) type RecordLineage = BTreeMap<Offset, Rc<LedgerRecord>>;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct TieringLedger {
     pub(super) lineages: BTreeMap<LeaderEpoch, RecordLineage>,
     /// The lineage that has the acknowledged records.

@@ -6,6 +6,8 @@
 //!               │ replicate         │ proposals        │ restore
 //!            replica (followers) ◀─ control ◀──────────┘          checks compare all of it with the ledger
 //! ```
+//!
+//! A [`rival`] cluster may use the same bucket. The markers of [`ownership`] keep it out.
 
 mod archive;
 mod bucket;
@@ -13,10 +15,13 @@ mod checks;
 mod clients;
 mod control;
 mod ledger;
+mod ownership;
 pub mod plan;
 mod repair;
 mod replica;
 mod replicate;
+mod rival;
+mod trim;
 mod upload;
 mod world;
 

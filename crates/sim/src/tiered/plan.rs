@@ -35,14 +35,18 @@ pub enum TieringFault {
     ChangeLimits,
     /// Tiering is switched off or on, or a compacted topic becomes a tiered one.
     ChangeMode,
-    /// A new generation with empty disks is restored from the bucket.
+    /// A new generation with empty disks is restored from the bucket. The original returns after the take-over.
     Restore,
     /// `kcli remote take-over`.
     TakeOver,
+    /// A snapshot of all disks and of the metadata starts beside the original.
+    CloneCluster,
+    /// Disks become full, and the bucket stays down for a while.
+    FillDisks,
 }
 
 /// Each fault with its weight.
-const FAULTS: [(TieringFault, u32); 12] = [
+const FAULTS: [(TieringFault, u32); 14] = [
     (TieringFault::CleanElection, 4),
     (TieringFault::UncleanElection, 2),
     (TieringFault::Isolate, 4),
@@ -55,7 +59,23 @@ const FAULTS: [(TieringFault, u32); 12] = [
     (TieringFault::ChangeMode, 1),
     (TieringFault::Restore, 1),
     (TieringFault::TakeOver, 1),
+    (TieringFault::CloneCluster, 1),
+    (TieringFault::FillDisks, 1),
 ];
+
+/// Faults that often accompany another one, each with its distance in steps.
+const fn companions(fault: TieringFault) -> &'static [(i32, TieringFault)] {
+    match fault {
+        TieringFault::FillDisks => &[(-80, TieringFault::BucketOutage)],
+        // An empty disk stands for an added replica.
+        TieringFault::ChangeMode => &[
+            (-60, TieringFault::LoseDisk),
+            (80, TieringFault::CleanElection),
+        ],
+        TieringFault::Restore => &[(100, TieringFault::TakeOver)],
+        _ => &[],
+    }
+}
 
 /// The plan of a run with tiered storage.
 #[derive(Clone, Debug)]
@@ -88,6 +108,12 @@ impl TieringPlan {
                 ))
             })
             .collect();
+        for (step, fault) in faults.clone() {
+            let others = companions(fault).iter().filter(|_| random.one_in(2));
+            faults.extend(
+                others.map(|(distance, other)| (step.saturating_add_signed(*distance), *other)),
+            );
+        }
         faults.sort_by_key(|(step, _)| *step);
         let is_compacted = random.one_in(3);
         let policy = TieringPolicy {
@@ -134,7 +160,11 @@ pub(super) fn retention(random: &mut SimRandom) -> RetentionLimits {
     }
 }
 
+/// No limits stand for the default, with which the disks keep everything.
 pub(super) fn local_retention(random: &mut SimRandom) -> RetentionLimits {
+    if random.one_in(4) {
+        return RetentionLimits::default();
+    }
     RetentionLimits {
         ms: *random.of(&[None, Some(300)]),
         bytes: *random.of(&[None, Some(1), Some(800)]),

@@ -8,11 +8,12 @@ use metadata::TieringMode;
 use storage::compact::{self, CleanOptions, CleanerThrottler};
 use storage::disk::{Disk, FaultDisk};
 use storage::{LoadDecision, LogConfig, LogDeps, LogDirs, LogDirsOptions, SharedLog};
-use tiering::PartitionArchiver;
+use tiering::{PartitionArchiver, RetentionLimits};
 use types::{DirectoryId, LeaderEpoch, NodeId, Offset, TimestampMs, TopicPartition, Uuid};
 
 use super::archive::ArchiveJob;
 use super::control::{CLUSTER_ID, TOPIC, TOPIC_ID, TieringMetadata};
+use super::ownership::ProcessOwnership;
 use super::plan::TieringFault;
 use super::world::{BROKERS, TieringWorld};
 
@@ -27,7 +28,7 @@ pub(super) enum TieredRole {
 }
 
 pub(super) struct TieredReplica {
-    disk: FaultDisk,
+    pub(super) disk: FaultDisk,
     dirs: LogDirs,
     pub(super) log: SharedLog,
     pub(super) high_watermark: Offset,
@@ -39,11 +40,25 @@ pub(super) struct TieredReplica {
     /// The lineage of which the log is a part.
     pub(super) lineage: LeaderEpoch,
     pub(super) isolated_until_ms: TimestampMs,
+    pub(super) ownership: ProcessOwnership,
+    /// The disk is full while the log starts below this offset.
+    pub(super) full_below: Offset,
 }
 
 impl TieredReplica {
     pub(super) const fn leads(&self) -> bool {
         matches!(self.role, TieredRole::Leading(_))
+    }
+
+    pub(super) const fn is_reconciled(&self) -> bool {
+        matches!(self.role, TieredRole::Following | TieredRole::Leading(_))
+    }
+
+    fn new_archiver(&self) -> TieredRole {
+        let (generation, epoch) = (self.metadata.generation().current, self.metadata.epoch());
+        TieredRole::Leading(Box::new(PartitionArchiver::new(
+            TOPIC_ID, generation, epoch,
+        )))
     }
 
     pub(super) fn start_offset(&self) -> Offset {
@@ -112,7 +127,7 @@ impl TieringWorld<'_> {
         self.start(id, disk, lineage);
     }
 
-    fn start(&mut self, id: NodeId, disk: FaultDisk, lineage: LeaderEpoch) {
+    pub(super) fn start(&mut self, id: NodeId, disk: FaultDisk, lineage: LeaderEpoch) {
         let options = LogDirsOptions {
             paths: vec![LOG_DIR.into()],
             cluster_id: CLUSTER_ID.to_owned(),
@@ -127,6 +142,7 @@ impl TieringWorld<'_> {
         };
         let dirs = LogDirs::open(options, deps).expect("the directory opens");
         dirs.on_registered();
+        self.announce_bucket(id);
         let applied_index = self.controller.history.len() - 1;
         let metadata = Rc::clone(&self.controller.history[applied_index]);
         let (name, config) = (
@@ -140,6 +156,8 @@ impl TieringWorld<'_> {
                 .create_log(&name, TOPIC_ID, config, None)
                 .expect("the log opens"),
             high_watermark: dirs.checkpointed_high_watermark(&name),
+            ownership: ProcessOwnership::new(&metadata, self.now_ms()),
+            full_below: 0,
             disk,
             dirs,
             metadata,
@@ -172,9 +190,24 @@ impl TieringWorld<'_> {
         }
         let metadata = Rc::clone(&self.controller.history[index]);
         let is_new_epoch = metadata.epoch() != replica.metadata.epoch();
+        let is_new_generation =
+            metadata.generation().current != replica.metadata.generation().current;
+        let start = |metadata: &TieringMetadata| metadata.pointer().map(|state| state.start_offset);
+        let has_deleted = start(&metadata) > start(&replica.metadata);
         let replica = self.replica(id);
         replica.log.lock().set_config(log_config(id, &metadata));
         (replica.metadata, replica.applied_index) = (metadata, index);
+        if is_new_generation {
+            replica.ownership = ProcessOwnership::default();
+            if replica.leads() {
+                replica.role = replica.new_archiver();
+            }
+            self.abandon_job(id);
+            self.announce_bucket(id);
+        }
+        if has_deleted {
+            self.trim_follower(id, RetentionLimits::default());
+        }
         if is_new_epoch {
             self.abandon_job(id);
             self.assign(id);
@@ -211,9 +244,7 @@ impl TieringWorld<'_> {
             .lock()
             .assign_epoch_start(epoch, end)
             .expect("the disk works");
-        let archiver =
-            PartitionArchiver::new(TOPIC_ID, replica.metadata.generation().current, epoch);
-        replica.role = TieredRole::Leading(Box::new(archiver));
+        replica.role = replica.new_archiver();
         self.say(
             id,
             format_args!("leads in epoch {epoch} with {start}..{end}"),

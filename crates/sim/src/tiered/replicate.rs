@@ -1,13 +1,15 @@
 //! Replication. `replication` decides where a follower truncates or starts; the high watermark is modelled.
 
+use metadata::TieringMode;
 use replication::{
     CommittedPartition, EpochHistory, LeaderStart, LeaderState, LogExtent, ReconcileAction,
-    ReplicationSession, SessionId, TieredLeaderLog,
+    ReplicationSession, SessionId, TieredEpochHistory, TieredLeaderLog,
 };
 use types::{LeaderEpoch, NodeId, Offset};
 
 use super::replica::{TieredReplica, TieredRole};
 use super::world::{BROKERS, TieringWorld};
+use crate::mutant::{self, ModelMutant};
 
 impl EpochHistory for TieredReplica {
     fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> (LeaderEpoch, Offset) {
@@ -22,6 +24,15 @@ impl TieredReplica {
             log_start_offset: log.log_start_offset(),
             log_end_offset: log.log_end_offset(),
             last_epoch: log.latest_epoch(),
+        }
+    }
+
+    fn epochs(&self) -> TieredEpochHistory<'_> {
+        let pointer = self.metadata.tiered();
+        TieredEpochHistory {
+            local: self,
+            extent: self.extent(),
+            bucket_end: pointer.map(|pointer| (pointer.end_offset, pointer.last_epoch)),
         }
     }
 
@@ -47,8 +58,13 @@ impl TieredReplica {
         leader
             .on_open(follower, session)
             .expect("the follower is a replica");
-        let response =
-            leader.on_position(follower, session.id, position, self.start_offset(), self);
+        let response = leader.on_position(
+            follower,
+            session.id,
+            position,
+            self.start_offset(),
+            &self.epochs(),
+        );
         response.expect("the position fits the leader's log").0
     }
 }
@@ -58,7 +74,12 @@ impl TieringWorld<'_> {
     pub(super) fn replicate(&mut self, id: NodeId) {
         let follower = &self.replicas[&id];
         let leader_id = follower.metadata.leader();
-        let leader = &self.replicas[&leader_id];
+        if leader_id != id && follower.is_full() {
+            self.trim_full_follower(id);
+            return self.advance_high_watermark();
+        }
+        let (leader, before) = (&self.replicas[&leader_id], follower.extent());
+        let was_in_sync = self.controller.isr.contains(&id);
         let is_isolated = self.now_ms() < follower.isolated_until_ms.max(leader.isolated_until_ms);
         if is_isolated || !leader.leads() || leader.metadata.epoch() != follower.metadata.epoch() {
             return;
@@ -71,6 +92,9 @@ impl TieringWorld<'_> {
             TieredRole::Following => self.copy_records(id, leader_id),
             TieredRole::Repairing | TieredRole::Leading(_) => {}
         }
+        if was_in_sync {
+            self.check_kept_records(id, before.log_start_offset..before.log_end_offset);
+        }
         self.advance_high_watermark();
     }
 
@@ -82,9 +106,10 @@ impl TieringWorld<'_> {
                 high_watermark: leader.high_watermark,
                 tiered_end: pointer.end_offset,
                 tiered_epoch: pointer.last_epoch,
-                skips_uploaded: self.plan.skips_uploaded,
+                skips_uploaded: self.plan.skips_uploaded
+                    && leader.metadata.policy.mode != Some(TieringMode::Disabled),
             };
-            log.restart_offset(&position, restarted_at, leader)
+            log.restart_offset(&position, restarted_at, &leader.epochs())
         });
         let producers = restart.map(|offset| {
             leader
@@ -104,6 +129,8 @@ impl TieringWorld<'_> {
         }
         let follower = self.replica(id);
         follower.role = TieredRole::Reconciling(restart.or(restarted_at));
+        // A restart at a lower offset does not fill the disk again.
+        follower.full_below = 0;
         let mut log = follower.log.lock();
         let result = match (action, producers) {
             (ReconcileAction::Follow { .. }, _) => {
@@ -163,25 +190,25 @@ impl TieringWorld<'_> {
         let leader = &self.replicas[&leader_id];
         let (start, high_watermark) = (leader.start_offset(), leader.high_watermark);
         let follower = self.replica(id);
+        let kept_from = follower.kept_from();
+        let kept_from = kept_from.filter(|_| !mutant::is(ModelMutant::LeaderStartAlwaysAdopted));
         follower.raise_high_watermark(high_watermark.min(follower.end_offset()));
         follower
             .log
             .lock()
-            .increment_log_start(start)
+            .increment_log_start(kept_from.map_or(start, |kept| kept.min(start)))
             .expect("the offset is in the log");
     }
 
     /// How much of the current leader's log the replica is known to have.
     pub(super) fn acked_end(&self, id: NodeId) -> Option<Offset> {
         let replica = self.replicas.get(&id)?;
-        let is_reconciled = matches!(replica.role, TieredRole::Following | TieredRole::Leading(_));
-        (is_reconciled && self.is_current(id)).then(|| replica.end_offset())
+        (replica.is_reconciled() && self.is_current(id)).then(|| replica.end_offset())
     }
 
     pub(super) fn is_replicated(&self) -> bool {
-        BROKERS
-            .iter()
-            .all(|id| self.acked_end(*id) == Some(self.ledger.acked_end))
+        self.controller.isr.len() == BROKERS.len()
+            && (BROKERS.iter()).all(|id| self.acked_end(*id) == Some(self.ledger.acked_end))
     }
 
     pub(super) fn advance_high_watermark(&mut self) {

@@ -16,6 +16,7 @@ use super::control::{CONTROLLER, TieringController};
 use super::ledger::TieringLedger;
 use super::plan::{self, STEPS, TieringFault, TieringPlan};
 use super::replica::TieredReplica;
+use super::rival::{RivalCluster, RivalKind};
 use crate::invariants::InvariantViolation;
 use crate::random::{SimRandom, ms};
 use crate::trace::RunTrace;
@@ -36,6 +37,15 @@ pub(super) struct TieringWorld<'a> {
     pub(super) replicas: BTreeMap<NodeId, TieredReplica>,
     pub(super) bucket: SimBucket,
     pub(super) ledger: TieringLedger,
+    pub(super) rival: Option<RivalCluster>,
+    /// Whether `controller`, `replicas` and `ledger` are the rival's at the moment.
+    pub(super) is_rival: bool,
+    /// See [`RivalCluster::is_twin`].
+    pub(super) has_had_twin: bool,
+    /// From this time on, the owner is neither idle nor cut off from the bucket or the controller.
+    pub(super) calm_from_ms: TimestampMs,
+    /// Whether the run has met a known limit, after which nothing can be checked.
+    is_at_limit: bool,
     pub(super) violation: OnceCell<InvariantViolation>,
     pub(super) counts: BTreeMap<&'static str, u64>,
     pub(super) trace: RunTrace,
@@ -52,6 +62,11 @@ impl<'a> TieringWorld<'a> {
             replicas: BTreeMap::new(),
             bucket: SimBucket::default(),
             ledger: TieringLedger::default(),
+            rival: None,
+            is_rival: false,
+            has_had_twin: false,
+            calm_from_ms: 0,
+            is_at_limit: false,
             violation: OnceCell::new(),
             counts: BTreeMap::new(),
             trace: RunTrace::new(is_traced),
@@ -65,8 +80,13 @@ impl<'a> TieringWorld<'a> {
             while let Some((_, fault)) = faults.next_if(|(at, _)| *at == step) {
                 self.inject(*fault);
             }
-            self.step();
-            if self.violation.get().is_some() {
+            self.advance(10);
+            if self.is_rivals_turn() {
+                self.as_rival(Self::step);
+            } else {
+                self.step();
+            }
+            if self.has_ended() {
                 return;
             }
         }
@@ -74,8 +94,9 @@ impl<'a> TieringWorld<'a> {
     }
 
     fn step(&mut self) {
-        self.advance(10);
+        self.decide_proposals();
         let (any, leader) = (*self.random.of(&BROKERS), self.controller.newest.leader());
+        self.maintain_claim(any);
         let mostly_leader = if self.random.one_in(3) { any } else { leader };
         match self.random.below(100) {
             0..12 => self.produce(mostly_leader),
@@ -100,7 +121,7 @@ impl<'a> TieringWorld<'a> {
         self.trace.step_count += 1;
         self.clock.advance(ms(millis));
         self.land_late_requests();
-        self.decide_proposals();
+        self.schedule_rival();
     }
 
     fn inject(&mut self, fault: TieringFault) {
@@ -115,6 +136,7 @@ impl<'a> TieringWorld<'a> {
             }
             TieringFault::Isolate => {
                 self.replica(id).isolated_until_ms = until_ms;
+                self.calm_from_ms = self.calm_from_ms.max(until_ms);
                 if self.controller.isr != [id] {
                     self.remove_from_isr(id);
                 }
@@ -122,7 +144,13 @@ impl<'a> TieringWorld<'a> {
             TieringFault::Kill | TieringFault::PowerCut | TieringFault::LoseDisk => {
                 self.crash(id, fault);
             }
-            TieringFault::BucketOutage => self.bucket.down_until_ms = until_ms,
+            TieringFault::BucketOutage | TieringFault::FillDisks => {
+                self.bucket.down_until_ms = until_ms;
+                self.calm_from_ms = self.calm_from_ms.max(until_ms);
+                if fault == TieringFault::FillDisks {
+                    self.fill_disks();
+                }
+            }
             TieringFault::DeleteRecords => self.delete_records(),
             TieringFault::ChangeLimits => {
                 let policy = &mut self.controller.newest.policy;
@@ -145,6 +173,17 @@ impl<'a> TieringWorld<'a> {
             }
             TieringFault::Restore => self.restore(),
             TieringFault::TakeOver => self.take_over(),
+            // Before the first claim, nothing tells two clusters apart.
+            TieringFault::CloneCluster
+                if self.rival.is_some() || self.controller.newest.marker().is_none() => {}
+            TieringFault::CloneCluster => {
+                let kinds = [
+                    RivalKind::CloneAtOtherAddresses,
+                    RivalKind::CloneAtSameAddresses,
+                ];
+                let kind = *self.random.of(&kinds);
+                self.create_rival(kind);
+            }
         }
     }
 
@@ -154,7 +193,8 @@ impl<'a> TieringWorld<'a> {
         self.loss = 0;
         let policy = &mut self.controller.newest.policy;
         (policy.uploads, policy.retention) = (true, RetentionLimits::default());
-        self.take_over();
+        self.make_room();
+        self.commit(&[]);
         self.settle();
         if self.check_garbage() {
             self.count("limit: an uncommitted object waits for the next leader's listing");
@@ -163,7 +203,9 @@ impl<'a> TieringWorld<'a> {
         newest.policy.mode = Some(plan::enabled_mode(newest.is_compacted));
         self.elect();
         let leader = self.controller.newest.leader();
-        self.apply_metadata(leader);
+        while !self.has_ended() && !self.is_current(leader) {
+            self.apply_metadata(leader);
+        }
         self.write_batch(leader, None);
         self.settle();
         self.bucket.unlisted.clear();
@@ -173,19 +215,23 @@ impl<'a> TieringWorld<'a> {
     fn settle(&mut self) {
         let mut quiet_count = 0;
         for _ in 0..SETTLING_ROUNDS_MAX {
-            if self.violation.get().is_some() {
+            if self.has_ended() {
                 return;
             }
-            let before = (self.bucket.request_count, self.controller.history.len());
+            let before = (self.bucket.request_count, self.controller.newest.pointer());
             self.advance(200);
-            for id in BROKERS {
-                self.apply_metadata(id);
-                self.end_transactions(id);
-                self.replicate(id);
-                self.archive(id);
+            if quiet_count % 8 == 0 {
+                self.take_over();
             }
-            let after = (self.bucket.request_count, self.controller.history.len());
-            let is_quiet = before == after && self.is_replicated();
+            self.round();
+            if self.is_rival_running() {
+                self.as_rival(Self::round);
+            }
+            let after = (self.bucket.request_count, self.controller.newest.pointer());
+            let is_quiet = before == after
+                && self.is_replicated()
+                && self.rival.is_none()
+                && self.calm_from_ms <= self.now_ms();
             quiet_count = if is_quiet { quiet_count + 1 } else { 0 };
             if quiet_count == QUIET_ROUNDS {
                 return self.check_quiet();
@@ -194,8 +240,25 @@ impl<'a> TieringWorld<'a> {
         self.check(
             false,
             "the cluster becomes quiet",
-            format_args!("{:?}", self.controller.newest.pointer()),
+            format_args!(
+                "ISR {:?}, {:?}",
+                self.controller.isr,
+                self.controller.newest.pointer()
+            ),
         );
+    }
+
+    /// Each broker does each kind of work once.
+    fn round(&mut self) {
+        self.decide_proposals();
+        for id in BROKERS {
+            self.apply_metadata(id);
+            self.maintain_claim(id);
+            self.end_transactions(id);
+            self.replicate(id);
+            self.archive(id);
+        }
+        self.check_local_starts();
     }
 
     pub(super) fn replica(&mut self, id: NodeId) -> &mut TieredReplica {
@@ -212,7 +275,12 @@ impl<'a> TieringWorld<'a> {
     }
 
     pub(super) fn say(&mut self, node: NodeId, text: fmt::Arguments<'_>) {
-        self.trace.line(self.clock.monotonic(), node, &text);
+        let cluster = if self.is_rival { "rival " } else { "" };
+        self.trace.line(
+            self.clock.monotonic(),
+            node,
+            &format_args!("{cluster}{text}"),
+        );
     }
 
     pub(super) fn count(&mut self, what: &'static str) {
@@ -220,9 +288,25 @@ impl<'a> TieringWorld<'a> {
         *self.counts.entry(what).or_default() += 1;
     }
 
-    /// Records the first violation.
+    pub(super) fn end_at(&mut self, limit: &'static str) {
+        self.count(limit);
+        self.is_at_limit = true;
+    }
+
+    fn has_ended(&self) -> bool {
+        self.is_at_limit || self.violation.get().is_some()
+    }
+
+    /// Checks an invariant of the owner.
     pub(super) fn check(&self, holds: bool, invariant: &'static str, text: fmt::Arguments<'_>) {
-        if !holds {
+        if !holds && !self.is_rival {
+            self.violate(invariant, text);
+        }
+    }
+
+    /// Records the first violation.
+    pub(super) fn violate(&self, invariant: &'static str, text: fmt::Arguments<'_>) {
+        if !self.is_at_limit {
             self.violation.get_or_init(|| InvariantViolation {
                 invariant,
                 text: text.to_string(),
