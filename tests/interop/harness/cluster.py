@@ -56,8 +56,8 @@ class Process:
 
 
 @contextlib.contextmanager
-def running(options, root, work, kafka_libs):
-    """Gives the target and the brokers' processes."""
+def running(options, root, work, kafka_libs, more=""):
+    """Gives the target and the brokers' processes. `more` is appended to each broker's properties."""
     ports = {node: (server.free_port(), server.free_port()) for node in NODES}
     voters = ",".join(f"{node}@127.0.0.1:{control_port}" for node, (_, control_port) in ports.items())
     brokers = []
@@ -65,7 +65,7 @@ def running(options, root, work, kafka_libs):
         for node, (port, control_port) in ports.items():
             properties = work / f"broker-{node}.properties"
             data = work / f"data-{node}"
-            properties.write_text(PROPERTIES.format(node=node, voters=voters, port=port, control_port=control_port, data=data))
+            properties.write_text(PROPERTIES.format(node=node, voters=voters, port=port, control_port=control_port, data=data) + more)
             command = server.kafka(kafka_libs, properties) if options.kafka else server.raudal(options, root, properties)
             brokers.append(Process(work / f"broker-{node}.log", command.copy).start())
             stack.callback(brokers[-1].kill)
