@@ -24,6 +24,7 @@ pub mod quantity;
 mod quorum_configs;
 pub mod reasons;
 pub mod reassignments;
+pub mod record_deletion;
 pub mod remote;
 pub mod remote_partitions;
 pub mod schema_records;
@@ -34,6 +35,7 @@ pub mod survey;
 mod testing;
 pub mod time_spec;
 pub mod timeline;
+pub mod topic_config_sources;
 pub mod topics;
 pub mod transactions;
 

@@ -1,9 +1,11 @@
 //! Builds ACLs from what users enter.
 
 use security::Principal;
-use security::acl::{ANY, Acl, Host, Operation, PatternKind, Permission, ResourceKind};
+use security::acl::{ANY, Acl, CLUSTER, Host, Operation, PatternKind, Permission, ResourceKind};
 
 use super::AccessInputError;
+
+const TOPIC_NAME_BYTES_MAX: usize = 249;
 
 /// The sets of ACLs that `kafka-acls.sh` creates for `--producer` and `--consumer`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,14 +72,7 @@ impl AclDraft {
                     "specify a name, or '*' for all",
                 ));
             }
-            if self.pattern == PatternKind::Prefixed && resource.name == ANY {
-                return Err(AccessInputError::new(
-                    "'*' already matches all names",
-                    "do not use it in a prefixed ACL",
-                ));
-            }
             for operation in &resource.operations {
-                check_operation(*operation, resource.kind)?;
                 acls.extend(self.hosts.iter().map(|host| Acl {
                     resource: resource.kind,
                     pattern: self.pattern,
@@ -89,10 +84,80 @@ impl AclDraft {
                 }));
             }
         }
+        acls.iter().try_for_each(check_acl)?;
         acls.sort();
         acls.dedup();
         Ok(acls)
     }
+}
+
+/// Why an ACL would not match the requests that it was written for, although brokers store it.
+pub fn why_never_matches(acl: &Acl) -> Option<AccessInputError> {
+    if let Err(error) = check_acl(acl) {
+        return Some(error);
+    }
+    let (name, kind, user) = (&*acl.name, acl.principal.kind(), acl.principal.name());
+    let is_prefix = acl.pattern == PatternKind::Prefixed;
+    // The name in a wildcard certificate contains an asterisk: `CN=*.example.com`.
+    let is_glob = |text: &str| text != ANY && text.replace("=*.", "").contains('*');
+    let (message, hint) = if kind != "User" {
+        (
+            format!("no built-in authentication gives a principal the type {kind:?}"),
+            format!("specify User:{user}; the type is case-sensitive"),
+        )
+    } else if user.is_empty() || user != user.trim() || is_glob(user) {
+        (
+            format!("the user name {user:?} is compared literally"),
+            "specify the exact name, or User:* for all users".to_owned(),
+        )
+    } else if name == ANY {
+        return None;
+    } else if is_glob(name) {
+        (
+            format!("the * in {name:?} is not a wildcard"),
+            "to match a prefix, omit the * and make the ACL prefixed".to_owned(),
+        )
+    } else if acl.resource == ResourceKind::Topic
+        && (!name.chars().all(is_topic_character)
+            || name.len() > TOPIC_NAME_BYTES_MAX
+            || (!is_prefix && matches!(name, "." | "..")))
+    {
+        (
+            format!("no topic can be named {name:?}"),
+            format!(
+                "a topic name has up to {TOPIC_NAME_BYTES_MAX} ASCII letters, digits, '.', '_' and '-'"
+            ),
+        )
+    } else if acl.resource == ResourceKind::Cluster && name != CLUSTER {
+        (
+            format!("the cluster resource is not named {name:?}"),
+            "omit the name".to_owned(),
+        )
+    } else {
+        return None;
+    };
+    Some(AccessInputError::new(message, hint))
+}
+
+/// The part of [`why_never_matches`] for which a new ACL is rejected. The rest is a warning.
+///
+/// # Errors
+/// The host, the operation or the pattern type cannot apply to any request.
+pub fn check_acl(acl: &Acl) -> Result<(), AccessInputError> {
+    parse_host(acl.host.as_str())
+        .map_err(|reason| AccessInputError::new(reason, "'*' matches all hosts"))?;
+    if acl.pattern == PatternKind::Prefixed && *acl.name == *ANY {
+        return Err(AccessInputError::new(
+            "'*' already matches all names",
+            "do not use it in a prefixed ACL",
+        ));
+    }
+    check_operation(acl.operation, acl.resource)
+}
+
+/// Whether a topic name may contain this character.
+pub fn is_topic_character(character: char) -> bool {
+    character.is_ascii_alphanumeric() || matches!(character, '.' | '_' | '-')
 }
 
 /// Parses a user name, or `TYPE:NAME`. `*` stands for all users.
@@ -194,6 +259,34 @@ fn spelling(word: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn why_never_matches_reports_globs_impossible_names_and_principal_types() {
+        use ResourceKind::{Cluster, Group, Topic};
+        for (principal, resource, name, is_reported) in [
+            ("User:*", Topic, "*", false),
+            ("User:CN=*.example.com", Group, "a b", false),
+            ("User:bob", Cluster, CLUSTER, false),
+            ("User:bob", Topic, "pii-*", true),
+            ("User:bob", Group, "app-*", true),
+            ("User:bob", Topic, "a,b", true),
+            ("User:bob", Cluster, "prod", true),
+            ("user:bob", Topic, "*", true),
+            ("User: bob", Topic, "t", true),
+            ("User:app-*", Topic, "t", true),
+        ] {
+            let acl = Acl {
+                resource,
+                pattern: PatternKind::Literal,
+                name: name.into(),
+                principal: Principal::parse(principal).expect("a principal"),
+                host: Host::any(),
+                operation: Operation::Describe,
+                permission: Permission::Deny,
+            };
+            assert_eq!(why_never_matches(&acl).is_some(), is_reported, "{acl}");
+        }
+    }
 
     #[test]
     fn a_principal_is_a_user_unless_it_has_a_type() {

@@ -2,6 +2,7 @@
 
 pub mod acls;
 pub mod explanation;
+pub mod hidden_topics;
 pub mod quotas;
 pub mod users;
 
