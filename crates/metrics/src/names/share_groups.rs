@@ -11,6 +11,7 @@ families! {
     LOST Counter "raudal_share_lost_records_total" [] "Offsets that retention deleted before a share group had finished them.";
     DEAD_LETTERS Counter "raudal_share_dead_letters_total" [] "Records that were written to dead-letter topics.";
     DEAD_LETTER_FAILURES Counter "raudal_share_dead_letter_failures_total" [] "Failed attempts to write to a dead-letter topic. They are retried.";
+    BLOCKED Gauge "raudal_sharegroup_blocked_partitions" ["group"] "Partitions on this leader whose dead letters cannot be written. Their delivery stops at `share.partition.max.record.locks`. Exported only while it is above 0.";
     IN_FLIGHT Gauge "raudal_sharegroup_inflight_records" ["group", "topic", "partition"] "Records that were delivered and are not finished. They count towards `share.partition.max.record.locks`.";
     LAG Gauge "raudal_sharegroup_lag" ["group", "topic", "partition"] "Share lag: the offsets below the high watermark that the group has not finished. Exported by the group coordinator, once the group has fetched from the partition.";
 }
