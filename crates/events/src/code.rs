@@ -97,6 +97,7 @@ codes! {
     ShareKeyHot "shareKeyHot" Warning false "Records of one key fill the window of a share partition that is ordered by key, so later records wait.";
     ShareRecordsLost "shareRecordsLost" Warning false "Records were deleted from a partition before a share group had finished them.";
     ShareStartOffsetLowered "shareStartOffsetLowered" Error false "The start offset of a share partition was beyond the end of the log, and was lowered.";
+    ShareStateLost "shareStateLost" Error false "The stored state of a share partition was missing, so its group starts again at the log start offset.";
     TokenCreated "tokenCreated" Info true "A delegation token was created.";
     TokenDeleted "tokenDeleted" Info true "A delegation token was revoked or has expired.";
     TokenRenewed "tokenRenewed" Info true "The expiry time of a delegation token changed.";
