@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use types::ErrorCode;
 
 use crate::exit::ExitReason;
+use crate::quantity::QuantityUnit;
 
 /// Shorthand for results of commands.
 pub(crate) type Result<T = (), E = CommandFailure> = std::result::Result<T, E>;
@@ -151,6 +152,16 @@ impl From<std::io::Error> for CommandFailure {
 
 /// The error's message. If a request timed out because each of its tries did, the timeout is mentioned once.
 fn message_of(error: &Error) -> String {
+    if let Error::BootstrapUnreachable { attempts } = error {
+        // These reasons end in advice, to which the elapsed time does not belong.
+        let rejected = attempts.iter().filter(|attempt| is_tls_failure(attempt));
+        return rejected.fold(error.to_string(), |text, attempt| {
+            text.replace(
+                &attempt.to_string(),
+                &format!("{}: {}", attempt.address, attempt.reason),
+            )
+        });
+    }
     let Error::TimedOut { what, after, last } = error else {
         return error.to_string();
     };
@@ -241,6 +252,9 @@ fn hints_of(error: &Error) -> Vec<String> {
         Error::Unsupported {
             api: "Metadata", ..
         } => vec!["this may be a controller's port; specify the address of a broker".to_owned()],
+        Error::BootstrapUnreachable { attempts } if attempts.iter().any(is_tls_failure) => vec![
+            "the server is running; check the security settings in --command-config, the profile or -X".to_owned(),
+        ],
         Error::BootstrapUnreachable { .. } => vec![
             "is the broker running, and is this its address? Set it with -b HOST:PORT or \
              KCLI_BOOTSTRAP_SERVER"
@@ -295,6 +309,7 @@ fn hints_of(error: &Error) -> Vec<String> {
              responses"
                 .to_owned(),
         ],
+        Error::Refused(refusal) if let Some(hint) = hint_of_units(refusal.message.as_deref()) => vec![hint.to_owned()],
         Error::Refused(refusal) => hint_of_code(refusal.error_code()).into_iter().collect(),
         Error::NothingCommitted { .. } => vec![
             "set the start position with --from-beginning or -X auto.offset.reset=latest"
@@ -302,6 +317,24 @@ fn hints_of(error: &Error) -> Vec<String> {
         ],
         _ => Vec::new(),
     }
+}
+
+/// Whether a server responded, but TLS failed. An attempt has its cause only as text.
+fn is_tls_failure(attempt: &client::Attempt) -> bool {
+    ["certificate", "does not use TLS"]
+        .iter()
+        .any(|words| attempt.reason.contains(words))
+}
+
+/// The units that kcli converts, for a size or time that a broker rejected as not a number.
+fn hint_of_units(message: Option<&str>) -> Option<&'static str> {
+    let (ending_in_key, _) = message?.split_once(": Not a number")?;
+    Some(match QuantityUnit::of(ending_in_key)? {
+        QuantityUnit::Time(_) => {
+            "kcli accepts a whole number, or the units ms, s, m, h, d and w, as in 365d"
+        }
+        QuantityUnit::Bytes => "kcli accepts a whole number, or the units KiB, MiB, GiB and TiB",
+    })
 }
 
 fn hint_of_code(code: Option<ErrorCode>) -> Option<String> {

@@ -28,6 +28,7 @@ mod machines;
 #[cfg(test)]
 mod manual;
 mod nearest;
+mod notation;
 mod numbers;
 mod offset_spec;
 mod output;

@@ -6,10 +6,11 @@ use client::metadata::Topic;
 use client::{Client, Error};
 use inspect::topics::chosen;
 pub(crate) use inspect::topics::wait_until;
-use types::ErrorCode;
+use types::{ErrorCode, TopicPartition};
 
 use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
+use crate::notation::{PartitionSelector, hyphenated};
 use crate::quantity;
 
 /// The topic.
@@ -32,8 +33,35 @@ pub(crate) async fn explain(client: &Client, name: &str, error: Error) -> Comman
         if let Some(hint) = did_you_mean(name, known) {
             failure.hints.insert(0, hint);
         }
+        if hyphenated(name).is_some_and(|(topic, _)| cluster.topics.contains_key(topic)) {
+            failure.hints.extend(partition_hint(name));
+        }
     }
     failure
+}
+
+/// The hint for a missing topic whose name could be `TOPIC-N`.
+pub(crate) fn partition_hint(name: &str) -> Option<String> {
+    let (topic, index) = hyphenated(name)?;
+    Some(format!(
+        "{name} is read as a topic name; a partition is written {topic}/{index}"
+    ))
+}
+
+/// The partitions that a selector or a command's `-p` option names, or all of the topic.
+///
+/// # Errors
+/// The topic or a partition does not exist.
+pub(crate) async fn select(
+    client: &Client,
+    selector: &PartitionSelector,
+    option: Option<&[i32]>,
+) -> Result<Vec<TopicPartition>> {
+    let topic = find(client, &selector.topic).await?;
+    let indexes = partitions(&topic, selector.or_option(option)?)?.into_iter();
+    Ok(indexes
+        .map(|index| TopicPartition::new(Arc::clone(&topic.name), index))
+        .collect())
 }
 
 /// The partitions of a topic in order, without duplicates: those that are wanted, or all.

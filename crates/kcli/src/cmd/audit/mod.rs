@@ -16,14 +16,15 @@ use lab::check::replicas::{self, AuditBroker, AuditRetention, PartitionAudit, Re
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::{complete, topics};
 
 /// Verify that all replicas of a topic are identical, byte for byte.
 #[derive(Debug, Args)]
 pub(crate) struct AuditArgs {
-    /// The topic to audit. With --remote, the default is all topics
-    #[arg(value_name = "TOPIC", required_unless_present = "remote", add = ArgValueCompleter::new(complete::topics))]
-    topic: Option<String>,
+    /// The topic, or a partition as TOPIC/N. With --remote, the default is all topics
+    #[arg(value_name = "TOPIC", value_parser = PartitionSelector::parse, required_unless_present = "remote", add = ArgValueCompleter::new(complete::topics))]
+    topic: Option<PartitionSelector>,
     /// Audit only this partition; may be repeated
     #[arg(short = 'p', long = "partition", value_name = "N", requires = "topic")]
     partitions: Vec<i32>,
@@ -40,12 +41,17 @@ pub(crate) struct AuditArgs {
 
 /// Compares the replicas of each partition. Exit code 11 if replicas differ, 10 if a replica could not be compared or
 /// has lost the beginning of its log.
-pub(crate) async fn run(audit: AuditArgs, context: &CommandContext) -> Result {
-    let name = match audit.topic.as_deref() {
+pub(crate) async fn run(mut audit: AuditArgs, context: &CommandContext) -> Result {
+    let admin = context.admin().await?;
+    if let Some(selector) = &mut audit.topic {
+        *selector = selector.resolved(admin.client()).await;
+        let option = (!audit.partitions.is_empty()).then_some(audit.partitions.as_slice());
+        audit.partitions = selector.or_option(option)?.unwrap_or_default().to_vec();
+    }
+    let name = match audit.topic.as_ref().map(|selector| selector.topic.as_str()) {
         Some(name) if !audit.remote => name,
         topic => return remote::run(topic, &audit.partitions, context).await,
     };
-    let admin = context.admin().await?;
     let topic = topics::find(admin.client(), name).await?;
     let configs = configs(&admin, name).await;
     refuse_compacted(&configs, name)?;

@@ -24,7 +24,7 @@ permanently, use `kcli broker decommission`.";
 #[derive(Debug, Args)]
 pub(crate) struct BalanceHealArgs {
     /// The broker IDs [default: all brokers that are down and have replicas]
-    #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     ids: Vec<i32>,
 }
 

@@ -44,7 +44,7 @@ const AGAIN: &str = "run the command again to reassign the new partitions";
 #[derive(Debug, Args)]
 pub(crate) struct BrokerDecommissionArgs {
     /// The broker IDs
-    #[arg(id = "id", required = true, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(id = "id", required = true, value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     ids: Vec<i32>,
     /// Skip brokers that are not registered
     #[arg(long)]

@@ -29,7 +29,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 #[derive(Debug, Args)]
 pub(crate) struct BrokerDrainArgs {
     /// The broker ID
-    #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
     /// Do not wait until the leaderships have been transferred
     #[arg(long)]
@@ -40,7 +40,7 @@ pub(crate) struct BrokerDrainArgs {
 #[derive(Debug, Args)]
 pub(crate) struct BrokerResumeArgs {
     /// The broker ID
-    #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
     /// Also transfer its leaderships back to the broker
     #[arg(long)]

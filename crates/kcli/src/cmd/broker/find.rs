@@ -12,7 +12,7 @@ use crate::failure::{CommandFailure, Result};
 #[derive(Debug, Args)]
 pub(crate) struct BrokerIdArgs {
     /// The broker ID
-    #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     pub(crate) id: i32,
 }
 

@@ -25,7 +25,7 @@ const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, Args)]
 pub(crate) struct BrokerLogDirsArgs {
     /// The broker IDs [default: all brokers]
-    #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     ids: Vec<i32>,
     /// Print one row for each replica
     #[arg(long)]

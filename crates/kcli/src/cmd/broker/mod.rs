@@ -66,7 +66,7 @@ impl From<MaintenanceCommand> for Command {
 #[derive(Debug, Args)]
 pub(crate) struct BrokerConfigArgs {
     /// The broker ID
-    #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
     /// Include configs that have their default value
     #[arg(long)]

@@ -49,7 +49,7 @@ pub(crate) struct NewMachineArgs {
     #[arg(value_name = "HOST")]
     host: String,
     /// The node ID [default: the next unused ID]
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = crate::notation::node_id)]
     id: Option<i32>,
     /// The node's rack or availability zone
     #[arg(long, value_name = "RACK")]
@@ -63,7 +63,7 @@ pub(crate) struct NewMachineArgs {
 #[derive(Debug, Args)]
 pub(crate) struct NewDiskArgs {
     /// The node ID
-    #[arg(value_name = "ID")]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id)]
     id: i32,
     /// The mount point of the disk on the node's machine
     #[arg(value_name = "FOLDER")]

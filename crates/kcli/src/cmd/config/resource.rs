@@ -7,6 +7,7 @@ use types::ErrorCode;
 
 use crate::failure::CommandFailure;
 use crate::nearest::did_you_mean;
+use crate::notation::{SEPARATORS, node_id};
 use crate::numbers;
 
 /// Reads `topic/NAME`, `broker/ID`, `broker/default` or `group/NAME`.
@@ -16,7 +17,16 @@ pub(crate) fn parse(text: &str) -> Result<Resource, String> {
             "{text:?}: expected topic/NAME, broker/ID, broker/default (all brokers), group/NAME or broker-logger/ID"
         )
     };
-    let (kind, name) = text.split_once('/').ok_or_else(hint)?;
+    // A bare number could be the name of a topic or group.
+    if text.starts_with(char::is_alphabetic)
+        && let Ok(id) = node_id(text)
+    {
+        return Ok(Resource {
+            kind: ResourceKind::Broker,
+            name: id.to_string(),
+        });
+    }
+    let (kind, name) = text.split_once(SEPARATORS).ok_or_else(hint)?;
     match kind {
         "topic" | "topics" if !name.is_empty() => Ok(Resource {
             kind: ResourceKind::Topic,
@@ -102,6 +112,8 @@ mod tests {
         for (text, shown) in [
             ("topic/a/b", "topic/a/b"),
             ("broker/1", "broker/1"),
+            ("node:1", "broker/1"),
+            ("group:a/b", "group/a/b"),
             ("broker/", "broker/default"),
             ("broker/default", "broker/default"),
             ("group/a", "group/a"),

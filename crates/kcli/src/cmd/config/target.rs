@@ -9,6 +9,7 @@ use types::ErrorCode;
 use super::resource;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::SEPARATORS;
 use crate::numbers;
 
 /// The `TYPE/NAME` argument of `kcli config`.
@@ -23,7 +24,7 @@ pub(crate) enum ConfigTarget {
 impl ConfigTarget {
     /// Parses `broker-logger/ID`, or a resource.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
-        match text.split_once('/') {
+        match text.split_once(SEPARATORS) {
             Some(("broker-logger" | "broker-loggers", id)) => numbers::natural(id)
                 .map(Self::Loggers)
                 .ok_or_else(|| format!("{id:?} is not a node ID: expected a number")),

@@ -36,7 +36,7 @@ enum DecodeFormat {
 /// The arguments of `kcli consume`.
 #[derive(Debug, Args)]
 pub(crate) struct ConsumeArgs {
-    /// The topics to consume
+    /// The topics to consume or, without a group, partitions as TOPIC/N
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     pub(super) topics: Vec<String>,
     /// Also consume the topics in whose name this regular expression finds a match

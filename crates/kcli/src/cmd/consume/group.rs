@@ -8,7 +8,9 @@ use std::time::Duration;
 use client::consumer::ConsumerRecord;
 use client::group::{Change, Selection};
 use client::{Client, GroupConsumer, IsolationLevel, Settings};
+use inspect::groups::GroupOffsetKind;
 use tokio::time::Instant;
+use types::ErrorCode;
 use types::TopicPartition;
 
 use super::args::{ConsumeArgs, RecordPrintStyle};
@@ -38,6 +40,10 @@ pub(super) async fn run(
     let client = context.client_with(settings.client).await?;
     let selection = selection(consume, &client).await?;
     let isolation_level = settings.consumer.isolation_level;
+    let (admin, group) = (
+        client::Admin::new(client.clone()),
+        settings.group.group_id.clone(),
+    );
     let consumer = GroupConsumer::new(client, settings.consumer, settings.group, selection)?;
     let mut member = Member {
         consume,
@@ -52,7 +58,19 @@ pub(super) async fn run(
         idle_since: None,
         is_reported: false,
     };
-    let outcome = member.read().await;
+    let mut outcome = member.read().await;
+    if let Err(failure) = &mut outcome
+        && matches!(
+            failure.code(),
+            Some(ErrorCode::InconsistentGroupProtocol | ErrorCode::GroupIdNotFound)
+        )
+        && let Ok(GroupOffsetKind::ShareStart) =
+            Box::pin(GroupOffsetKind::of_group(&admin, &group)).await
+    {
+        failure.hints = vec![format!(
+            "{group} is a share group: use --share-group {group}"
+        )];
+    }
     let finished = member.printer.finish();
     let closed = member.consumer.close().await;
     let concluded = conclude(outcome, finished, &member.printer, context);

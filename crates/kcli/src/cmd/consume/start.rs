@@ -7,6 +7,7 @@ use types::{Offset, TopicPartition};
 
 use super::args::ConsumeArgs;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::offset_spec::{LogPoint, OffsetRangeSpec};
 use crate::topics;
 
@@ -41,9 +42,11 @@ pub(super) async fn partitions(
     }
     let mut partitions = Vec::new();
     for name in &names {
-        let topic = topics::find(admin.client(), name).await?;
-        let wanted = topics::partitions(&topic, consume.partitions.as_deref())?.into_iter();
-        partitions.extend(wanted.map(|index| TopicPartition::new(name.as_str(), index)));
+        let selector = PartitionSelector::parse(name).map_err(CommandFailure::usage)?;
+        let selector = selector.resolved(admin.client()).await;
+        partitions.extend(
+            topics::select(admin.client(), &selector, consume.partitions.as_deref()).await?,
+        );
     }
     if partitions.is_empty() {
         return Err(CommandFailure::failed("no topic matches"));

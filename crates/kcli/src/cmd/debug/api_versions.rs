@@ -13,7 +13,7 @@ use crate::output::{RowFields, fact};
 #[derive(Debug, Args)]
 pub(crate) struct DebugApiVersionsArgs {
     /// The broker to query [default: any broker]
-    #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(long, value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     broker: Option<i32>,
 }
 

@@ -20,7 +20,7 @@ const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Args)]
 pub(crate) struct DevNodeArgs {
     /// The node ID
-    #[arg(value_name = "NODE")]
+    #[arg(value_name = "NODE", value_parser = crate::notation::node_id)]
     node: i32,
     #[command(flatten)]
     place: DevClusterDir,
@@ -40,7 +40,7 @@ pub(crate) struct DevKillArgs {
 #[derive(Debug, Args)]
 pub(crate) struct DevStopArgs {
     /// The node ID [default: all nodes]
-    #[arg(value_name = "NODE")]
+    #[arg(value_name = "NODE", value_parser = crate::notation::node_id)]
     node: Option<i32>,
     #[command(flatten)]
     place: DevClusterDir,

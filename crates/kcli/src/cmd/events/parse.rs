@@ -4,6 +4,7 @@ use inspect::timeline::{EventCode, EventSubject, LIMIT_MAX};
 use types::{Clock as _, SystemClock, TimestampMs};
 
 use crate::nearest::did_you_mean;
+use crate::notation::SEPARATORS;
 use crate::time_spec;
 
 const KINDS: [&str; 14] = [
@@ -31,7 +32,7 @@ pub(crate) fn moment(text: &str) -> Result<TimestampMs, String> {
 
 /// What events are about, as events name it.
 pub(super) fn about(text: &str) -> Result<String, String> {
-    let (kind, name) = text.split_once('/').unwrap_or((text, ""));
+    let (kind, name) = text.split_once(SEPARATORS).unwrap_or((text, ""));
     let kind = kind
         .strip_suffix('s')
         .filter(|it| KINDS.contains(it))
@@ -44,7 +45,7 @@ pub(super) fn about(text: &str) -> Result<String, String> {
     }
     // Other commands name a partition TOPIC/0, and a user without the type.
     let name = match kind {
-        "partition" => name.replace('/', "-"),
+        "partition" => name.replace(SEPARATORS, "-"),
         "acl" if !name.is_empty() && !name.contains(':') => format!("User:{name}"),
         _ => name.to_owned(),
     };

@@ -7,11 +7,11 @@ use inspect::groups::{GroupOffsetKind, committed, describe_one};
 use types::{ErrorCode, TopicPartition};
 
 use super::names;
-use super::reset::scope::{TopicPartitionSelection, topic_part};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::notation::PartitionSelector;
 
 /// Delete a group's offsets for topics that it is not consuming. A share group must have no members.
 #[derive(Debug, Args)]
@@ -28,10 +28,10 @@ pub(crate) struct GroupDeleteOffsetsArgs {
         alias = "topics",
         required = true,
         value_name = "TOPIC[:N,N]",
-        value_parser = topic_part,
+        value_parser = PartitionSelector::parse,
         add = ArgValueCompleter::new(complete::topics)
     )]
-    topic: Vec<TopicPartitionSelection>,
+    topic: Vec<PartitionSelector>,
 }
 
 /// Asks, and deletes them.
@@ -72,7 +72,7 @@ pub(crate) async fn run(delete: GroupDeleteOffsetsArgs, context: &CommandContext
             );
             items.push(ItemResult::failed(
                 part.topic.as_str(),
-                CommandFailure::failed(text),
+                CommandFailure::failed(text).hint_if(crate::topics::partition_hint(&part.topic)),
             ));
         }
         wanted.append(&mut of_part);
@@ -117,7 +117,7 @@ pub(crate) async fn run(delete: GroupDeleteOffsetsArgs, context: &CommandContext
 async fn of_share_group(
     admin: &Admin,
     group: &str,
-    parts: &[TopicPartitionSelection],
+    parts: &[PartitionSelector],
     context: &CommandContext,
 ) -> Result {
     if parts.iter().any(|part| part.partitions.is_some()) {

@@ -21,7 +21,6 @@ use clap::Subcommand;
 use crate::context::CommandContext;
 use crate::failure::Result;
 
-pub(crate) use reset::scope::topic_part;
 pub(crate) use reset::{GroupResetArgs, PlannedOffset};
 
 /// Verbs on groups.

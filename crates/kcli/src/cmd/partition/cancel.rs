@@ -4,17 +4,18 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 
 use super::list::text;
-use super::names::{self, PartitionSelector};
+use super::names;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::notation::PartitionSelector;
 
 /// Cancel partition reassignments and keep the original replicas.
 #[derive(Debug, Args)]
 pub(crate) struct PartitionCancelArgs {
     /// The topics or partitions whose reassignments to cancel
-    #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<PartitionSelector>,
     /// Cancel all reassignments in progress
     #[arg(long, conflicts_with = "names")]
@@ -22,27 +23,24 @@ pub(crate) struct PartitionCancelArgs {
 }
 
 /// Cancels them.
-pub(crate) async fn run(cancel: PartitionCancelArgs, context: &CommandContext) -> Result {
+pub(crate) async fn run(mut cancel: PartitionCancelArgs, context: &CommandContext) -> Result {
     if cancel.names.is_empty() && !cancel.all {
         return Err(CommandFailure::usage("no partition specified")
             .hint("specify the partitions, or add --all"));
     }
     let admin = context.admin().await?;
+    for name in &mut cancel.names {
+        *name = name.resolved(admin.client()).await;
+    }
     let moving = admin.list_reassignments(None).await?;
     // A topic's name selects those of its partitions that are being moved. A partition that is named itself and is
     // not being moved is an error.
-    let is_meant = |topic: &str, index: i32| {
-        let all = cancel.names.iter();
-        all.clone()
-            .any(|name| name.topic == *topic && name.partition.is_none_or(|n| n == index))
-            || cancel.all
-    };
     let mut wanted: Vec<_> = moving
         .iter()
         .map(|m| m.partition.clone())
-        .filter(|p| is_meant(&p.topic, p.partition))
+        .filter(|p| cancel.all || cancel.names.iter().any(|name| name.contains(p)))
         .collect();
-    for name in cancel.names.iter().filter(|name| name.partition.is_some()) {
+    for name in cancel.names.iter().filter(|name| name.partitions.is_some()) {
         let (_, named) = names::resolve(&admin, std::slice::from_ref(name)).await?;
         let missing: Vec<_> = named
             .into_iter()

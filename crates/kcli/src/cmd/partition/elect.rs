@@ -9,11 +9,12 @@ use client::admin::Election;
 use types::{ErrorCode, TopicPartition};
 
 use super::list::text;
-use super::names::{self, PartitionSelector};
+use super::names;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::notation::PartitionSelector;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -25,7 +26,7 @@ Examples:
 #[derive(Debug, Args)]
 pub(crate) struct ElectPreferredArgs {
     /// The topics or partitions to hold the election for [default: all]
-    #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<PartitionSelector>,
 }
 
@@ -33,7 +34,7 @@ pub(crate) struct ElectPreferredArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ElectUncleanArgs {
     /// The topics or partitions to hold the election for
-    #[arg(required = true, value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(required = true, value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<PartitionSelector>,
 }
 

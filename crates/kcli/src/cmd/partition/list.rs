@@ -7,11 +7,12 @@ use inspect::PartitionHealth;
 use inspect::min_isr;
 use types::TopicPartition;
 
-use super::names::{self, PartitionSelector};
+use super::names;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::controllers;
 use crate::failure::Result;
+use crate::notation::PartitionSelector;
 use crate::output::{RowFields, TableCell, TableColumn, fact};
 use crate::replicas::{self, leader, offline};
 
@@ -26,13 +27,13 @@ Examples:
 #[derive(Debug, Args)]
 pub(crate) struct PartitionListArgs {
     /// The topics or partitions to list [default: all]
-    #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<PartitionSelector>,
     /// List only partitions that this broker leads
-    #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(long, value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     leader: Option<i32>,
     /// List only partitions with a replica on this broker
-    #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(long, value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     broker: Option<i32>,
     /// List only partitions that are under-replicated, under min ISR or offline
     #[arg(long)]

@@ -8,7 +8,7 @@ use types::TopicPartition;
 
 use super::list::text;
 use super::moves::{self, MoveOptions};
-use super::names::{self, PartitionSelector};
+use super::names;
 use super::placement::{PlacementSnapshot, ids};
 use super::plan::PlannedReassignment;
 use super::throttle;
@@ -16,6 +16,7 @@ use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::notation::{PartitionSelector, node_id};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -111,10 +112,14 @@ fn there(partition: &TopicPartition) -> ItemResult {
 fn orders(words: &[String]) -> Result<Vec<(PartitionSelector, Vec<i32>)>> {
     let pairs = words.chunks(2).map(|pair| match pair {
         [name, brokers] => {
-            let name = names::parse(name).map_err(CommandFailure::usage)?;
+            let name = PartitionSelector::parse(name).map_err(CommandFailure::usage)?;
             Ok((
                 name,
-                names::brokers(brokers).map_err(CommandFailure::usage)?,
+                brokers
+                    .split(',')
+                    .map(node_id)
+                    .collect::<Result<_, _>>()
+                    .map_err(CommandFailure::usage)?,
             ))
         }
         _ => Err(

@@ -12,7 +12,7 @@ pub(crate) use inspect::reassignments::brokers;
 use types::ErrorCode;
 
 use super::moves::{self, MoveOptions};
-use super::names::{self, PartitionSelector};
+use super::names;
 use super::placement::PlacementSnapshot;
 use super::plan::{self, LocalPlan, PlannedReassignment, TooFewBrokersError};
 use super::throttle;
@@ -20,6 +20,7 @@ use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items;
+use crate::notation::PartitionSelector;
 use crate::output::{CommandReport, ReportPage, note};
 
 pub(super) const EXAMPLES: &str = "\
@@ -33,13 +34,13 @@ Examples:
 #[derive(Debug, Default, Args)]
 pub(crate) struct PartitionRebalanceArgs {
     /// Rebalance only these topics
-    #[arg(value_name = "TOPIC", value_parser = names::parse, add = ArgValueCompleter::new(complete::topics))]
+    #[arg(value_name = "TOPIC", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<PartitionSelector>,
     /// Show the reassignment plan without executing it
     #[arg(long)]
     plan: bool,
     /// Leave no replicas on these brokers
-    #[arg(long, value_name = "IDS", value_delimiter = ',', add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(long, value_name = "IDS", value_parser = crate::notation::node_id, value_delimiter = ',', add = ArgValueCompleter::new(complete::brokers))]
     exclude: Vec<i32>,
     /// Throttle replication to this many bytes per second per broker, such as 10MB/s
     #[arg(long, value_name = "RATE", value_parser = throttle::rate)]

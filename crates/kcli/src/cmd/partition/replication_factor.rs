@@ -6,11 +6,12 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 
 use super::moves::{self, MoveOptions};
-use super::names::{self, PartitionSelector};
+use super::names;
 use super::placement::PlacementSnapshot;
 use super::{rebalance, throttle};
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::{complete, items};
 
 pub(super) const EXAMPLES: &str = "\
@@ -26,7 +27,7 @@ A decrease removes out-of-sync replicas first, and asks for confirmation.";
 #[derive(Debug, Args)]
 pub(crate) struct SetReplicationFactorArgs {
     /// A topic, or one of its partitions
-    #[arg(required = true, value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(required = true, value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<PartitionSelector>,
     /// The new number of replicas of each partition
     #[arg(long, value_name = "N")]

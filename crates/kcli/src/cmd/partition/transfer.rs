@@ -13,12 +13,13 @@ use tokio::time::Instant;
 use types::{ErrorCode, TopicPartition};
 
 use super::list::text;
-use super::names::{self, PartitionSelector};
+use super::names;
 use super::placement::{PlacementSnapshot, ids as list};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::notation::PartitionSelector;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -34,10 +35,10 @@ const SHOWN_WITHIN: Duration = Duration::from_secs(10);
 #[derive(Debug, Args)]
 pub(crate) struct PartitionTransferArgs {
     /// A partition, or a topic for all its partitions
-    #[arg(required = true, value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(required = true, value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<PartitionSelector>,
     /// The broker that becomes the leader; it must be in the ISR
-    #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
+    #[arg(long, value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     to: i32,
 }
 

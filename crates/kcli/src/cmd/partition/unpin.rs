@@ -4,11 +4,12 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 
 use super::list::text;
-use super::names::{self, PartitionSelector};
+use super::names;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::items::{self, ItemResult};
+use crate::notation::PartitionSelector;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -22,7 +23,7 @@ This command does not change the topic config raudal.balance.enable.";
 #[derive(Debug, Args)]
 pub(crate) struct PartitionUnpinArgs {
     /// The topics or partitions
-    #[arg(required_unless_present = "all", value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(required_unless_present = "all", value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<PartitionSelector>,
     /// Unpin the partitions of all topics
     #[arg(long, conflicts_with = "names")]

@@ -15,6 +15,7 @@ use super::schema_args::ProduceSchemaArgs;
 use super::transaction_args::TransactionArgs;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::topics::{key_value, property};
 use crate::{complete, numbers, time_spec};
 
@@ -46,7 +47,7 @@ Examples:
 #[derive(Debug, Args)]
 #[command(after_help = FILES)]
 pub(crate) struct ProduceArgs {
-    /// The topic to produce to
+    /// The topic to produce to, or a partition as TOPIC/N
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     pub(super) topic: String,
     /// The files to read, or - for standard input [default: standard input]
@@ -113,6 +114,22 @@ pub(crate) struct ProduceArgs {
 }
 
 impl ProduceArgs {
+    /// Turns `TOPIC/N` into the topic and `--partition`.
+    pub(super) fn split_partition(&mut self) -> Result {
+        // The broker explains a name that is neither a topic nor a partition.
+        let Ok(selector) = PartitionSelector::parse(&self.topic) else {
+            return Ok(());
+        };
+        self.partition =
+            match selector.or_option(self.partition.as_ref().map(std::slice::from_ref))? {
+                None => None,
+                Some([index]) => Some(*index),
+                Some(_) => return Err(CommandFailure::usage("specify a single partition")),
+            };
+        self.topic = selector.topic;
+        Ok(())
+    }
+
     pub(super) fn reads_stdin(&self) -> bool {
         self.files.is_empty() || self.files.iter().any(|path| path.as_os_str() == "-")
     }

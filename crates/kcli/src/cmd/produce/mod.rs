@@ -47,7 +47,8 @@ use source_lines::SourceLine;
 use transaction::TransactionalWriter;
 
 /// Sends all events, then prints a summary.
-pub(crate) async fn run(produce: ProduceArgs, context: &CommandContext) -> Result {
+pub(crate) async fn run(mut produce: ProduceArgs, context: &CommandContext) -> Result {
+    produce.split_partition()?;
     let format = produce.line_format()?;
     produce.transaction.check()?;
     let input = input::ProduceInput::open_all(&produce.files)?;

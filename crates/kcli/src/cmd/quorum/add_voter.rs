@@ -27,7 +27,7 @@ pub(crate) type VoterListeners = Vec<(String, Address)>;
 #[derive(Debug, Args)]
 pub(crate) struct AddVoterArgs {
     /// The controller's node ID
-    #[arg(value_name = "ID")]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id)]
     id: i32,
     /// The controller's endpoints, comma-separated, each as HOST:PORT or LISTENER://HOST:PORT
     #[arg(long, value_name = "ENDPOINT", value_delimiter = ',')]

@@ -27,7 +27,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 #[derive(Debug, Args)]
 pub(crate) struct RemoveVoterArgs {
     /// The voter's node ID
-    #[arg(value_name = "ID")]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id)]
     id: i32,
     /// The ID of the voter's metadata directory [default: looked up among the voters]
     #[arg(long, value_name = "UUID")]

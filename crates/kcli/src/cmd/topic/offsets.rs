@@ -10,6 +10,7 @@ use types::TopicPartition;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::output::{CommandReport, OutputOptions, RowFields, TableCell, fact, note};
 use crate::{complete, time_spec, topics};
 
@@ -19,9 +20,9 @@ use crate::{complete, time_spec, topics};
     after_help = "COUNT is a number of offsets. It includes transaction markers, aborted records and records removed by compaction."
 )]
 pub(crate) struct TopicOffsetsArgs {
-    /// The topics
-    #[arg(required = true, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
-    topics: Vec<String>,
+    /// The topics, or partitions as TOPIC/N
+    #[arg(required = true, value_name = "TOPIC", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::topics))]
+    topics: Vec<PartitionSelector>,
     /// Show only the offset at this position: earliest, latest, max-timestamp or @TIME
     #[arg(long, value_name = "PLACE")]
     at: Option<String>,
@@ -42,9 +43,10 @@ pub(crate) async fn run(offsets: TopicOffsetsArgs, context: &CommandContext) -> 
     let admin = context.admin().await?;
     let mut partitions = Vec::new();
     for name in &offsets.topics {
-        let topic = topics::find(admin.client(), name).await?;
-        let shown = topics::partitions(&topic, offsets.partitions.as_deref())?.into_iter();
-        partitions.extend(shown.map(|index| TopicPartition::new(name.as_str(), index)));
+        let selector = name.resolved(admin.client()).await;
+        partitions.extend(
+            topics::select(admin.client(), &selector, offsets.partitions.as_deref()).await?,
+        );
     }
     match at {
         Some(spec) => {

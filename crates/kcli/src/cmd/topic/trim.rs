@@ -8,14 +8,15 @@ use types::{ErrorCode, Offset, TopicPartition};
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::notation::PartitionSelector;
 use crate::{complete, numbers, time_spec, topics};
 
 /// Delete the records of a topic before an offset or a time.
 #[derive(Debug, Args)]
 pub(crate) struct TopicTrimArgs {
-    /// The topic
-    #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
-    topic: String,
+    /// The topic, or a partition as TOPIC/N
+    #[arg(value_name = "TOPIC", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::topics))]
+    topic: PartitionSelector,
     /// The first record to keep, as an offset or @TIME; `end` deletes all records
     #[arg(long, value_name = "OFFSET|@TIME|end")]
     before: String,
@@ -34,11 +35,8 @@ struct Cut {
 /// Shows what will go, asks, and deletes it.
 pub(crate) async fn run(trim: TopicTrimArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let topic = topics::find(admin.client(), &trim.topic).await?;
-    let chosen = topics::partitions(&topic, trim.partitions.as_deref())?.into_iter();
-    let partitions: Vec<_> = chosen
-        .map(|index| TopicPartition::new(trim.topic.as_str(), index))
-        .collect();
+    let partitions =
+        topics::select(admin.client(), &trim.topic, trim.partitions.as_deref()).await?;
     let cuts = plan(&admin, &partitions, &trim.before, context).await?;
     let total: i64 = cuts.iter().map(Cut::count).sum();
     if context.is_dry_run {
@@ -57,7 +55,7 @@ pub(crate) async fn run(trim: TopicTrimArgs, context: &CommandContext) -> Result
         context
             .confirm(&format!(
                 "delete {total} {records} of topic {} (before {before})",
-                trim.topic
+                trim.topic.topic
             ))
             .await?;
     }

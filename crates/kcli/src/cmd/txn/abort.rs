@@ -8,11 +8,11 @@ use types::Offset;
 
 use super::format::{ONGOING, explain, is_open};
 use super::producers::{name, search};
-use crate::cmd::partition::names::{self, PartitionSelector};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::notation::PartitionSelector;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,7 +43,7 @@ pub(crate) struct TxnAbortArgs {
         long,
         value_name = "TOPIC[/N]",
         conflicts_with = "ids",
-        value_parser = names::parse,
+        value_parser = PartitionSelector::parse,
         add = ArgValueCompleter::new(complete::partitions)
     )]
     partition: Option<PartitionSelector>,
@@ -53,18 +53,21 @@ pub(crate) struct TxnAbortArgs {
 }
 
 /// Asks, and aborts.
-pub(crate) async fn run(abort: TxnAbortArgs, context: &CommandContext) -> Result {
+pub(crate) async fn run(mut abort: TxnAbortArgs, context: &CommandContext) -> Result {
+    let admin = context.admin().await?;
+    if let Some(selector) = &mut abort.partition {
+        *selector = selector.resolved(admin.client()).await;
+    }
     if abort.start_offset.is_some()
         && abort
             .partition
             .as_ref()
-            .is_some_and(PartitionSelector::is_topic)
+            .is_some_and(|selector| !matches!(selector.partitions.as_deref(), Some([_])))
     {
         return Err(CommandFailure::usage(
             "--start-offset requires a single partition: specify -p TOPIC/N",
         ));
     }
-    let admin = context.admin().await?;
     if !abort.ids.is_empty() {
         return fence(&admin, &abort.ids, context).await;
     }

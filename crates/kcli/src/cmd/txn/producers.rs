@@ -7,10 +7,11 @@ use inspect::transactions::{self, PartitionProducer, TransactionOutlook};
 use types::TopicPartition;
 
 use super::format::tell_missing;
-use crate::cmd::partition::names::{self, PartitionSelector};
+use crate::cmd::partition::names;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact};
 use crate::{complete, time_spec};
 
@@ -31,7 +32,7 @@ TRANSACTION is one of:
 #[command(after_help = EXAMPLES)]
 pub(crate) struct TxnProducersArgs {
     /// The topics or partitions to inspect [default: all]
-    #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    #[arg(value_name = "TOPIC[/N]", value_parser = PartitionSelector::parse, add = ArgValueCompleter::new(complete::partitions))]
     partitions: Vec<PartitionSelector>,
     /// Show only producers with an open transaction
     #[arg(long)]

@@ -11,6 +11,7 @@ use types::ErrorCode;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::{SEPARATORS, node_id};
 use crate::output::CommandReport;
 
 const LOSE_EXAMPLES: &str = "\
@@ -29,7 +30,7 @@ pub(crate) enum Command {
     #[command(after_help = LOSE_EXAMPLES)]
     Lose {
         /// broker:ID, rack:NAME or disk:BROKER/DIRECTORY, where the directory is a path or a position from 0
-        #[arg(required = true, value_name = "TARGET")]
+        #[arg(required = true, value_name = "TARGET", value_parser = target)]
         targets: Vec<FailureTarget>,
         /// How long the brokers are gone
         #[arg(
@@ -43,7 +44,7 @@ pub(crate) enum Command {
     /// Forecast the controlled shutdown of brokers or racks
     Stop {
         /// broker:ID or rack:NAME
-        #[arg(required = true, value_name = "TARGET")]
+        #[arg(required = true, value_name = "TARGET", value_parser = target)]
         targets: Vec<FailureTarget>,
     },
     /// Forecast the moves that would give new brokers their share
@@ -57,7 +58,7 @@ pub(crate) enum Command {
     /// Forecast whether brokers can be decommissioned, and what that would copy
     Remove {
         /// The IDs of the brokers
-        #[arg(required = true, value_name = "BROKER", value_parser = broker_id)]
+        #[arg(required = true, value_name = "BROKER", value_parser = node_id)]
         brokers: Vec<i32>,
     },
     /// Forecast the disk usage and traffic if all partitions grow
@@ -113,11 +114,10 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     Ok(())
 }
 
-fn broker_id(text: &str) -> Result<i32, &'static str> {
-    match text.parse() {
-        Ok(FailureTarget::Broker(id)) => Ok(id),
-        _ => Err("expected the ID of a broker"),
-    }
+fn target(text: &str) -> Result<FailureTarget, <FailureTarget as std::str::FromStr>::Err> {
+    node_id(text)
+        .map(FailureTarget::Broker)
+        .or_else(|_| text.replacen(SEPARATORS, ":", 1).parse())
 }
 
 fn growth_percent(text: &str) -> Result<u32, &'static str> {

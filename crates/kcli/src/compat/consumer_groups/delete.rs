@@ -3,10 +3,10 @@
 use client::Admin;
 use types::{ErrorCode, TopicPartition};
 
-use crate::cmd::group::topic_part;
 use crate::compat::columns::{self, row};
 use crate::compat::message::{self, refused_with_class as refused};
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::output::print_text;
 use crate::topics::partitions;
 
@@ -63,7 +63,7 @@ pub(super) async fn offsets(groups: &[String], topics: &[String], admin: &Admin)
     }
     let (mut meant, mut rows) = (Vec::new(), Vec::new());
     for part in topics {
-        let part = topic_part(part).map_err(CommandFailure::usage)?;
+        let part = PartitionSelector::parse(part).map_err(CommandFailure::usage)?;
         match admin.client().topic(&part.topic).await {
             Ok(topic) => {
                 let chosen = partitions(&topic, part.partitions.as_deref())?.into_iter();

@@ -66,7 +66,7 @@ pub(crate) enum ClusterReplaceCommand {
 #[derive(Debug, Args)]
 pub(crate) struct LostNodeArgs {
     /// The node ID
-    #[arg(value_name = "ID")]
+    #[arg(value_name = "ID", value_parser = crate::notation::node_id)]
     id: i32,
     /// How long to wait for the node to rejoin and recover all its replicas
     #[arg(long, value_name = "TIME", default_value = "24h", value_parser = time_spec::duration)]

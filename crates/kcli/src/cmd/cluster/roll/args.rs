@@ -28,7 +28,7 @@ pub(crate) struct ClusterRollArgs {
     #[arg(long, value_name = "FILE")]
     pub(super) raudal: Option<PathBuf>,
     /// Restart only these nodes, given as comma-separated IDs
-    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    #[arg(long, value_name = "ID", value_parser = crate::notation::node_id, value_delimiter = ',')]
     pub(super) only: Vec<i32>,
     /// The timeout for each step on a node, and for the node to get back in sync
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = time_spec::duration)]

@@ -19,12 +19,12 @@ use inspect::offsets::offsets_at;
 use serde_json::Value;
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
 
-use self::scope::{TopicPartitionSelection, topic_part};
 use self::target::ResetTargetArgs;
 use super::names;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::output::{CommandReport, OutputFormat, note, write_stdout};
 use crate::{complete, time_spec};
 
@@ -61,11 +61,11 @@ pub(crate) struct GroupResetArgs {
         long,
         visible_alias = "topic",
         value_name = "TOPIC[:N,N]",
-        value_parser = topic_part,
+        value_parser = PartitionSelector::parse,
         conflicts_with = "all_topics",
         add = ArgValueCompleter::new(complete::topics)
     )]
-    topics: Vec<TopicPartitionSelection>,
+    topics: Vec<PartitionSelector>,
     /// Reset all topics with committed offsets (the default)
     #[arg(long, hide = true)]
     all_topics: bool,
@@ -92,10 +92,13 @@ pub(crate) struct PlannedOffset {
 }
 
 /// Plans the new offsets, shows them, asks, and commits them.
-pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Result {
+pub(crate) async fn run(mut reset: GroupResetArgs, context: &CommandContext) -> Result {
     let group = names::one(reset.group.as_ref(), reset.kafkas.as_ref())?;
     let target = reset.place.target(context.now_ms())?;
     let admin = context.admin().await?;
+    for selector in &mut reset.topics {
+        *selector = selector.resolved(admin.client()).await;
+    }
     let may_be_new =
         !reset.topics.is_empty() || matches!(target, ResetTarget::File(_) | ResetTarget::Group(_));
     let group_type = type_if_without_members(&admin, &group, may_be_new).await?;

@@ -12,11 +12,12 @@ use inspect::offsets::offsets_at;
 use tokio::time::Instant;
 use types::{OFFSETS_TOPIC, TimestampMs};
 
-use super::scope::{self, TopicPartitionSelection};
+use super::scope;
 use super::{carry_out, finish, offsets_of, refuse_if_moved, type_if_without_members};
 use crate::cmd::group::names::GroupIdArgs;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::output::{CommandReport, OutputFormat, RowFields, fact, note};
 use crate::time_spec;
 
@@ -113,7 +114,7 @@ pub(crate) async fn run(args: GroupRewindArgs, context: &CommandContext) -> Resu
 }
 
 async fn read_commits(admin: &Admin, history: &mut CommitHistory) -> Result {
-    let topic = TopicPartitionSelection {
+    let topic = PartitionSelector {
         topic: OFFSETS_TOPIC.to_owned(),
         partitions: None,
     };
