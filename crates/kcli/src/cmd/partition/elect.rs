@@ -46,8 +46,11 @@ pub(crate) async fn preferred(elect: ElectPreferredArgs, context: &CommandContex
 /// Asks, and elects a live replica, even if it is not in sync.
 pub(crate) async fn unclean(elect: ElectUncleanArgs, context: &CommandContext) -> Result {
     if !context.is_dry_run {
-        let all = elect.names.iter().map(|name| match name.partition {
-            Some(index) => format!("{}/{index}", name.topic),
+        let all = elect.names.iter().map(|name| match &name.partitions {
+            Some(indexes) => {
+                let indexes: Vec<String> = indexes.iter().map(ToString::to_string).collect();
+                format!("{}/{}", name.topic, indexes.join(","))
+            }
             None => name.topic.clone(),
         });
         let all: Vec<String> = all.collect();
@@ -64,6 +67,12 @@ pub(crate) async fn unclean(elect: ElectUncleanArgs, context: &CommandContext) -
 
 async fn run(names: &[PartitionSelector], election: Election, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
+    if matches!(election, Election::Unclean) {
+        // This can lose records, so a missing topic `orders-2` must not select a partition of `orders`.
+        for name in names {
+            crate::topics::find(admin.client(), &name.topic).await?;
+        }
+    }
     let (cluster, partitions) = names::resolve(&admin, names).await?;
     let needs_it = |name: &TopicPartition| {
         let topic = cluster.topics.get(&name.topic);
