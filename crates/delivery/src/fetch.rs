@@ -24,7 +24,7 @@ pub struct AcquireRequest {
     pub batch_size: i64,
 }
 
-/// Where a fetch has to read the log.
+/// Where a read of the log starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShareFetchPlan {
     /// The read starts with the batch that contains this offset, or else with the next one.

@@ -2,14 +2,39 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::time::Duration;
 
 use types::Offset;
+
+/// Bounds the locks that ended with a former leader or a dropped share partition, without their holders' knowledge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LostLocks {
+    /// All locked records are below this offset.
+    pub end_offset: Offset,
+    /// When the last lock would have expired, on the monotonic clock.
+    pub until: Duration,
+}
+
+impl LostLocks {
+    /// The bounds that cover both.
+    #[must_use]
+    pub fn union(self, other: Self) -> Self {
+        Self {
+            end_offset: self.end_offset.max(other.end_offset),
+            until: self.until.max(other.until),
+        }
+    }
+}
 
 /// The key hashes of the records whose finish is not committed. Keys with equal hashes share one order.
 #[derive(Debug, Default)]
 pub(crate) struct KeyOrder {
     /// The keys of all unfinished records below this offset are known.
     pub(crate) scanned: Offset,
+    /// How many records could be delivered at once, of those whose keys were learned last.
+    pub(crate) scan_yield: i64,
+    /// Blocks every record with a key that a member may still be working on.
+    pub(crate) lost_locks: Option<LostLocks>,
     by_offset: BTreeMap<Offset, u64>,
     by_key: BTreeSet<(u64, Offset)>,
 }
@@ -27,9 +52,19 @@ impl KeyOrder {
     }
 
     pub(crate) fn is_blocked(&self, offset: Offset) -> bool {
+        let may_be_held = self.lost_locks.is_some_and(|lost| offset < lost.end_offset);
         self.by_offset
             .get(&offset)
-            .is_some_and(|key| self.offsets_of(*key).next() != Some(offset))
+            .is_some_and(|key| may_be_held || self.offsets_of(*key).next() != Some(offset))
+    }
+
+    /// Ends the wait for lost locks if they have expired, and returns the records that it has blocked.
+    pub(crate) fn expire_lost_locks(&mut self, now: Duration) -> Vec<Offset> {
+        let expired = self.lost_locks.take_if(|lost| lost.until <= now);
+        let blocked = expired
+            .into_iter()
+            .flat_map(|lost| self.by_offset.range(..lost.end_offset));
+        blocked.map(|(offset, _)| *offset).collect()
     }
 
     /// Forgets the records in `offsets`, and returns the records that are now the first of their keys.

@@ -11,15 +11,16 @@
 //!
 //! # The host's duties
 //!
-//! 1. Read the state from the share coordinator, and call [`SharePartition::restore`].
-//! 2. For a fetch, call [`SharePartition::enqueue`]. Whenever [`SharePartition::plan_fetch`] returns a plan, read the
-//!    log without holding a lock and call [`SharePartition::acquire`]. If that acquires nothing, plan again. Call
-//!    [`SharePartition::dequeue`] when the fetch ends, however it ends.
+//! 1. Read the state from the share coordinator, and call [`SharePartition::restore`]. If members may still hold locks
+//!    from before, call [`SharePartition::await_lost_locks`].
+//! 2. For a fetch, call [`SharePartition::enqueue`]. Whenever [`SharePartition::plan_fetch`] returns a plan, read what
+//!    [`SharePartition::read_cursor`] selects, without holding a lock, and call [`SharePartition::acquire`]. If that
+//!    acquires nothing, plan again. Call [`SharePartition::dequeue`] when the fetch ends, however it ends.
 //! 3. After every change, send what [`SharePartition::take_write`] and [`SharePartition::take_dead_letters`] return,
 //!    wake the fetch of [`SharePartition::next_in_turn`], and schedule [`SharePartition::on_time`] for
 //!    [`SharePartition::next_deadline`].
 //! 4. If a write fails for good, drop the share partition, fail the requests that wait for it, and restore it again.
-//!    Nothing is rolled back.
+//!    Nothing is rolled back. Pass its [`SharePartition::open_locks`] on to its successor.
 
 mod acknowledgement;
 mod config;
@@ -28,6 +29,7 @@ mod key_order;
 mod members;
 mod partition;
 mod ranges;
+mod read_cursor;
 mod session;
 mod state;
 
@@ -42,7 +44,9 @@ pub use fetch::{
     AbortedRange, AcquireMode, AcquireRequest, AcquiredRange, LogBatch, LogBatchKind,
     ShareFetchPlan, ShareLogRead,
 };
+pub use key_order::LostLocks;
 pub use partition::SharePartition;
+pub use read_cursor::{ReadSizeEstimate, ShareReadCursor};
 pub use session::{
     ClosedShareSession, MAX_SESSION_PARTITIONS, SessionPartition, ShareFetchContext,
     ShareSessionCache, ShareSessionId, ShareSessionKey,

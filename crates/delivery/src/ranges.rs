@@ -19,7 +19,7 @@ pub(crate) enum RangeStatus {
     BackingOff {
         until: Duration,
     },
-    /// Waits for an earlier record with the same key.
+    /// Waits for an earlier record with the same key, or for a lost lock.
     Blocked,
     Acquired {
         member: ShareMemberId,

@@ -115,7 +115,7 @@ pub enum InFlightState {
         /// When they become available.
         until: Duration,
     },
-    /// Each waits for an earlier record with the same key.
+    /// Each waits for an earlier record with the same key, or for a lost lock.
     Blocked,
     /// A member holds them.
     Acquired {

@@ -14,7 +14,8 @@ use replication::{
     CommittedPartition, LeaderStart, ReplicaRole, ReplicaStopReason, RoleTransition,
 };
 use smallvec::SmallVec;
-use types::NodeId;
+use tokio::time::Instant;
+use types::{NodeId, Offset};
 
 use super::{AckOutcome, Effects, FollowerConnection, Partition, PendingWakeups, State, complete};
 
@@ -145,9 +146,17 @@ impl Partition {
             durable_offset: state.syncs.counted(recovery_point),
         });
         state.on_left(&former);
+        if !matches!(former, ReplicaRole::Leader(_)) {
+            state.election = Some((Instant::now(), log_end_offset));
+        }
         state.tail.begin(log_end_offset);
         self.on_unsynced(state, log_end_offset, recovery_point);
         Ok(state.effects(Some(moved), PendingWakeups::new()))
+    }
+
+    /// When this broker last became the leader, and the log end offset at that time.
+    pub(crate) fn election(&self) -> Option<(Instant, Offset)> {
+        self.state.lock().election
     }
 
     /// `min.insync.replicas` changed.

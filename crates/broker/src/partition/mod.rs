@@ -116,6 +116,8 @@ pub(crate) struct PartitionDeps {
 #[derive(Debug)]
 struct State {
     replica: LocalReplica<FollowerConnection>,
+    /// See [`Partition::election`].
+    election: Option<(tokio::time::Instant, Offset)>,
     /// The last batches for the followers, while this broker leads.
     tail: LogTailCache,
     /// Notified when the high watermark moves. Set only for the partitions of coordinators.
@@ -179,6 +181,7 @@ impl Partition {
         let state = State {
             replica: LocalReplica::new(key, Arc::clone(&shared.isr_watch), high_watermark),
             tail: LogTailCache::new(Arc::clone(&shared.tail_budget)),
+            election: None,
             listener: None,
             acks: AckQueue::default(),
             syncs: PartitionSyncState::new(settings.sync),

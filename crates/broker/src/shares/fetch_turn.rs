@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use delivery::{
-    AcquireRequest, AcquiredRange, DeliveryTime, ShareFetchPlan, ShareLogRead, ShareMemberId,
-};
-use types::{ErrorCode, Offset};
+use delivery::{AcquireRequest, AcquiredRange, DeliveryTime, ShareFetchPlan, ShareMemberId};
+use types::ErrorCode;
 
+use super::chunk_read::ChunkRead;
 use super::led_partition::{FetchWaiter, LedSharePartition};
-use super::log_chunk::{ChunkRead, LogChunk};
+use super::log_chunk::LogChunk;
 use super::sessions::ShareSession;
 use crate::partition::{FetchWait, PartitionReadView};
 use crate::remote::read::RemoteCacheMiss;
@@ -70,9 +69,9 @@ pub(crate) struct FetchTurn {
     log_end: Option<(PartitionReadView, bool)>,
     is_watching: bool,
     /// What a worker or the latest probe has read.
-    supplied: Option<Arc<LogChunk>>,
-    /// The visible end of the log at that probe.
-    probed_end: Option<Offset>,
+    supplied: Vec<Arc<LogChunk>>,
+    /// Whether `supplied` is from a worker.
+    is_from_worker: bool,
     /// Keeps the download queued that the latest attempt needs.
     awaited_download: Option<RemoteCacheMiss>,
 }
@@ -93,15 +92,15 @@ impl FetchTurn {
             wait: None,
             log_end: None,
             is_watching: false,
-            supplied: None,
-            probed_end: None,
+            supplied: Vec::new(),
+            is_from_worker: false,
             awaited_download: None,
         }
     }
 
     /// Hands over what a worker has read, for the next attempt.
-    pub(crate) fn supply(&mut self, chunk: LogChunk) {
-        (self.supplied, self.probed_end) = (Some(Arc::new(chunk)), None);
+    pub(crate) fn supply(&mut self, chunks: Vec<Arc<LogChunk>>) {
+        (self.supplied, self.is_from_worker) = (chunks, true);
     }
 
     /// Tries to acquire records without blocking. From now on `wait` is woken when the share partition may have
@@ -174,46 +173,48 @@ impl FetchTurn {
                 .values()
                 .any(|other| !other.is_probe && !other.is_unverified);
         }
-        let (kept, bytes_per_offset) = (
-            plan.and_then(|_| loaded.chunk.clone()),
-            loaded.bytes_per_offset,
-        );
-        let max_locks = loaded.delivery.config().max_locks;
+        let planned = plan.map(|plan| {
+            let (max_records, wall_ms) = (allowance.request.max_records, state.clock.wall_ms());
+            let cursor =
+                (loaded.delivery).read_cursor(member, plan, max_records, visible_end, wall_ms);
+            (plan, cursor, loaded.estimate, loaded.kept.clone())
+        });
         register(&mut phase.waiters, waiter);
         if has_changed {
             share.settle(state, guard);
         } else {
             drop(guard);
         }
-        let Some(plan) = plan else {
+        let Some((plan, cursor, estimate, kept)) = planned else {
             return TurnOutcome::Empty;
         };
 
         if is_in_the_way {
             return TurnOutcome::Available(usize::MAX);
         }
-        if self.probed_end.take().is_some_and(|end| end < visible_end) {
-            self.supplied = None;
+        if !allowance.is_first && estimate.batch_bytes() > allowance.max_bytes {
+            return TurnOutcome::Empty;
         }
 
-        let wanted_count = allowance.request.max_records.min(max_locks);
         let mut read = ChunkRead {
             partition: Arc::clone(&share.partition),
             view,
-            remote: None,
-            plan,
-            wanted_end: plan.offset.saturating_add(wanted_count).min(visible_end),
+            keys_from: plan
+                .keys_from
+                .filter(|from| Some(*from) < cursor.end_offset()),
+            cursor,
+            estimate,
             visible_end,
             is_read_committed,
-            bytes_per_offset,
             max_bytes: allowance.max_bytes,
+            parts: Vec::new(),
+            is_suspended: false,
         };
-        let kept = kept.filter(|chunk| chunk.offsets.end >= read.wanted_end);
-        let mut at_hand = self.supplied.take().into_iter().chain(kept);
-        let at_hand = at_hand.find(|chunk| chunk.serves(plan, is_read_committed));
-        if at_hand.is_none()
-            && let Err(miss) = read.prepare(state)
-        {
+        let mut at_hand = std::mem::take(&mut self.supplied);
+        at_hand.extend(kept.into_iter().flatten());
+        // The plan can grow during every read of a worker, and a response that has records does not wait for one.
+        let is_urgent = std::mem::take(&mut self.is_from_worker) || !allowance.is_first;
+        if let Err(miss) = read.run_cached(state, at_hand) {
             if state.remote.is_none() {
                 return TurnOutcome::Failed(ErrorCode::KafkaStorageError);
             }
@@ -222,48 +223,32 @@ impl FetchTurn {
             (self.log_end, self.awaited_download) = (None, Some(miss));
             return TurnOutcome::Empty;
         }
-        let chunk = match at_hand {
-            Some(chunk) => chunk,
-            None => match read.try_cached(&self.state) {
-                Ok(Some(chunk)) => Arc::new(chunk),
-                Ok(None) => return TurnOutcome::NeedsWorker(Box::new(read)),
-                Err(code) => return TurnOutcome::Failed(code),
-            },
-        };
-        self.acquire(chunk, plan, visible_end, allowance)
+        if read.wants_worker() && !(is_urgent && read.is_usable()) {
+            return TurnOutcome::NeedsWorker(Box::new(read));
+        }
+        self.acquire(read, plan, allowance)
     }
 
     fn acquire(
         &mut self,
-        chunk: Arc<LogChunk>,
+        read: ChunkRead,
         plan: ShareFetchPlan,
-        visible_end: Offset,
         allowance: FetchAllowance,
     ) -> TurnOutcome {
-        let window = chunk.window(plan.offset, allowance.max_bytes);
-        let size = chunk.size_of(&window);
-        let exhausted = window.end == chunk.batches.len() && chunk.offsets.end >= visible_end;
+        let size = read.cursor.read_bytes();
         if allowance.is_probe {
-            (self.supplied, self.probed_end) = (Some(chunk), exhausted.then_some(visible_end));
-            return TurnOutcome::Available(if exhausted { size } else { usize::MAX });
+            let available = if read.is_exhausted() {
+                size
+            } else {
+                usize::MAX
+            };
+            self.supplied = read.into_chunks();
+            return TurnOutcome::Available(available);
         }
         if size > allowance.max_bytes && !allowance.is_first {
             return TurnOutcome::Empty;
         }
-        let batches = &chunk.batches[window];
-        let end = batches
-            .last()
-            .map_or(plan.offset, |last| last.last_offset + 1);
-        let keys_before = |offset| chunk.keys.partition_point(|(keyed, _)| *keyed < offset);
-        let keys_from = plan.keys_from.unwrap_or(end).max(plan.offset).min(end);
-        let read = ShareLogRead {
-            plan,
-            batches,
-            visible_end,
-            exhausted,
-            aborted: &chunk.aborted_from(plan.offset),
-            keys: &chunk.keys[keys_before(keys_from)..keys_before(end)],
-        };
+        let results = read.results(plan.keys_from);
         let (state, share, member) = (&self.state, &self.share, &self.session.key.member);
         let now = DeliveryTime {
             monotonic: state.clock.monotonic(),
@@ -278,16 +263,29 @@ impl FetchTurn {
         };
         let ranges = loaded
             .delivery
-            .acquire(member, allowance.request, &read, now);
-        let has_moved = loaded.delivery.plan_fetch(member, visible_end) != Some(plan);
-        let has_rest =
-            (loaded.delivery.next_offset()).is_some_and(|next| chunk.offsets.contains(&next));
-        loaded.chunk =
-            (has_rest && chunk.bytes.len() <= KEPT_BYTES_MAX).then(|| Arc::clone(&chunk));
-        if let Some(first) = chunk.batches.first() {
-            let offset_count = usize::try_from(chunk.offsets.end - first.first_offset).unwrap_or(1);
-            loaded.bytes_per_offset = chunk.bytes.len().div_ceil(offset_count.max(1));
-        }
+            .acquire(member, allowance.request, &results, now);
+        let has_moved = loaded.delivery.plan_fetch(member, read.visible_end) != Some(plan);
+        let upcoming = [
+            loaded.delivery.next_offset(),
+            Some(loaded.delivery.end_offset()),
+        ];
+        loaded.kept = upcoming.map(|offset| {
+            let (offset, chunks) = (offset?, read.parts.iter().map(|part| &part.chunk));
+            chunks
+                .chain(loaded.kept.iter().flatten())
+                .find(|chunk| {
+                    chunk.offsets.contains(&offset) && chunk.bytes.len() <= KEPT_BYTES_MAX
+                })
+                .cloned()
+        });
+        let slices: Vec<_> = read
+            .parts
+            .iter()
+            .flat_map(|part| part.chunk.slices(&part.window, &ranges))
+            .collect();
+        let delivered_bytes = slices.iter().map(Bytes::len).sum();
+        loaded.estimate = read.estimate;
+        loaded.estimate.delivered_bytes = delivered_bytes;
         if !ranges.is_empty() {
             // The fetch is about to respond, so the next member need not wait for that.
             loaded.delivery.dequeue(member);
@@ -303,12 +301,9 @@ impl FetchTurn {
                 TurnOutcome::Empty
             };
         }
-        let slices = chunk.slices(&ranges);
         let count: i64 = ranges.iter().map(AcquiredRange::count).sum();
         state.shares.counters.acquired.add(count.unsigned_abs());
-        share
-            .partition
-            .on_fetched(slices.iter().map(Bytes::len).sum());
+        share.partition.on_fetched(delivered_bytes);
         TurnOutcome::Acquired(AcquiredBatches { ranges, slices })
     }
 

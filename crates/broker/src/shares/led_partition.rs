@@ -7,7 +7,8 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 
 use delivery::{
-    AcknowledgeError, AcknowledgementBatch, ShareMemberId, SharePartition, StateWrite, WriteId,
+    AcknowledgeError, AcknowledgementBatch, ReadSizeEstimate, ShareMemberId, SharePartition,
+    StateWrite, WriteId,
 };
 use parking_lot::{Mutex, MutexGuard};
 use protocol::messages::write_share_group_state::{PartitionData, StateBatch};
@@ -77,10 +78,9 @@ pub(super) struct LoadedShare {
     pub(super) state_epoch: i32,
     /// The start offset that the share coordinator has committed, or -1.
     pub(super) stored_start_offset: Offset,
-    /// The latest read, while it has records left to deliver.
-    pub(super) chunk: Option<Arc<LogChunk>>,
-    /// The size of a record in the latest read.
-    pub(super) bytes_per_offset: usize,
+    /// The reads that contain the next record to deliver, and the first one beyond the window.
+    pub(super) kept: [Option<Arc<LogChunk>>; 2],
+    pub(super) estimate: ReadSizeEstimate,
     pub(super) events: EventLimiter,
     commit_waits: VecDeque<(WriteId, oneshot::Sender<ErrorCode>)>,
     timer: Option<(Duration, PurgatoryGuard)>,
@@ -98,8 +98,8 @@ impl LoadedShare {
             settings,
             state_epoch,
             stored_start_offset,
-            chunk: None,
-            bytes_per_offset: 0,
+            kept: [None, None],
+            estimate: ReadSizeEstimate::default(),
             events: EventLimiter::default(),
             commit_waits: VecDeque::new(),
             timer: None,
@@ -111,7 +111,7 @@ impl LoadedShare {
         let has_changed = self.settings.refresh(state, group);
         if has_changed {
             self.delivery.configure(self.settings.delivery_config());
-            self.chunk = None;
+            self.kept = [None, None];
         }
         has_changed
     }
@@ -286,11 +286,15 @@ impl LedSharePartition {
         pending
     }
 
-    /// Makes the records of a member available whose session has closed.
-    pub(super) fn release_member(self: &Arc<Self>, member: &str) {
+    /// Reports that a member's session has ended, at its request or with its connection.
+    pub(super) fn on_session_closed(self: &Arc<Self>, member: &str, is_requested: bool) {
         if let Some(state) = self.broker.upgrade() {
             self.change(&state, |loaded| {
-                loaded.delivery.release_member(member);
+                if is_requested {
+                    loaded.delivery.release_member(member);
+                } else {
+                    loaded.delivery.on_disconnected(member);
+                }
             });
         }
     }
@@ -439,6 +443,10 @@ impl LedSharePartition {
         mut phase: MutexGuard<'_, SharePhase>,
         cause: ErrorCode,
     ) {
+        // A successor can be loaded as soon as the lock is released.
+        if let Some(loaded) = &phase.loaded {
+            (state.shares.lost_locks).record(&self.key, loaded, state.clock.monotonic());
+        }
         phase.unloaded.get_or_insert(cause);
         let (loaded, waiters) = (phase.loaded.take(), std::mem::take(&mut phase.waiters));
         drop(phase);

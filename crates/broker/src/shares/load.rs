@@ -54,6 +54,8 @@ async fn restore(
     let view = share.view(state).ok_or(ErrorCode::NotLeaderOrFollower)?;
     let config = settings.delivery_config();
     let mut delivery = SharePartition::restore(&stored, start_offset, config);
+    let now = state.clock.monotonic();
+    (state.shares.lost_locks).apply(share, &mut delivery, read.state_epoch, now);
     delivery.advance_log_start(view.log_start_offset);
     Ok(LoadedShare::new(
         delivery,

@@ -14,13 +14,15 @@
 //! # Locks
 //!
 //! Outermost first: a session, the map of share partitions, a share partition, the locks of [`crate::partition`]. The
-//! table of sessions is locked alone.
+//! table of sessions is locked alone, and that of lost locks last.
 
+mod chunk_read;
 pub(crate) mod dead_letters;
 mod fetch_turn;
 mod led_partition;
 mod load;
 mod log_chunk;
+mod lost_locks;
 mod reports;
 mod sessions;
 mod settings;
@@ -34,9 +36,10 @@ use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use types::SharePartitionKey;
 
+pub(crate) use chunk_read::ChunkRead;
 pub(crate) use fetch_turn::{AcquiredBatches, FetchAllowance, FetchTurn, TurnOutcome};
 pub(crate) use led_partition::{LedSharePartition, PendingCommit};
-pub(crate) use log_chunk::ChunkRead;
+use lost_locks::LostLockTable;
 pub(crate) use sessions::{ShareSession, ShareSessions};
 
 /// The share partitions and share sessions of one broker.
@@ -45,6 +48,7 @@ pub(crate) struct SharePartitionManager {
     pub(crate) counters: ShareCounters,
     /// Ends the loads and writes that are under way.
     pub(crate) stop: CancellationToken,
+    lost_locks: LostLockTable,
     partitions: Mutex<HashMap<SharePartitionKey, Arc<LedSharePartition>>>,
 }
 
@@ -67,6 +71,7 @@ impl SharePartitionManager {
             sessions: ShareSessions::new(usize::try_from(sessions_max).unwrap_or(0)),
             counters: ShareCounters::default(),
             stop: CancellationToken::new(),
+            lost_locks: LostLockTable::default(),
             partitions: Mutex::default(),
         }
     }

@@ -51,7 +51,7 @@ pub(crate) struct ShareSession {
     pub(crate) client_host: IpAddr,
     principal: Principal,
     /// Set before the member's records are released, and checked under a share partition's lock before records are
-    /// acquired. So a closed session never holds a record.
+    /// acquired. So a closed session never acquires a record.
     is_closed: AtomicBool,
     inner: Mutex<SessionState>,
 }
@@ -169,12 +169,13 @@ impl ShareSessions {
 
     /// Closes a session at the member's request, and releases its records.
     pub(crate) fn close(&self, state: &BrokerState, key: &ShareSessionKey) {
-        self.close_all(state, |cache| cache.close(key).into_iter().collect());
+        self.close_all(state, true, |cache| cache.close(key).into_iter().collect());
     }
 
     fn close_all(
         &self,
         state: &BrokerState,
+        is_requested: bool,
         remove: impl FnOnce(&mut ShareSessionCache) -> Vec<ClosedShareSession>,
     ) {
         let mut table = self.0.lock();
@@ -187,7 +188,7 @@ impl ShareSessions {
             session.end();
             for partition in partitions {
                 if let Some(share) = state.shares.get(&session.key_of(partition)) {
-                    share.release_member(&session.key.member);
+                    share.on_session_closed(&session.key.member, is_requested);
                 }
             }
         }
@@ -196,7 +197,7 @@ impl ShareSessions {
 
 impl ConnectionCloseListener for BrokerState {
     fn on_closed(&self, connection_id: u64) {
-        (self.shares.sessions).close_all(self, |cache| cache.disconnect(connection_id));
+        (self.shares.sessions).close_all(self, false, |cache| cache.disconnect(connection_id));
     }
 }
 

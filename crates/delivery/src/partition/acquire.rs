@@ -9,14 +9,14 @@ use super::SharePartition;
 use crate::config::MAX_UNFINISHED;
 use crate::ranges::{RangeEntry, RangeStatus, Span};
 use crate::{
-    AcquireMode, AcquireRequest, AcquiredRange, DeliveryTime, LogBatch, ShareFetchPlan,
-    ShareLogRead, ShareMemberId,
+    AcquireMode, AcquireRequest, AcquiredRange, DeliveryConfig, DeliveryTime, LogBatch,
+    ShareFetchPlan, ShareLogRead, ShareMemberId,
 };
 
 /// A batch that is younger than the delivery delay. Nothing from it on is delivered until it is due.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DelayHold {
-    offset: Offset,
+    pub(super) offset: Offset,
     pub(super) until: Duration,
     /// All batches below this offset are due when the hold ends.
     pub(super) matures: Offset,
@@ -74,48 +74,45 @@ impl SharePartition {
     }
 
     /// Acquires for `member` what was read and is still available, and archives the offsets on the way that have no
-    /// record to deliver. The response must contain the batches that overlap the returned ranges.
+    /// record to deliver. The response must contain the batches that overlap the returned ranges. The reads are in
+    /// ascending order, and the offsets between them stay as they are.
     pub fn acquire(
         &mut self,
         member: &ShareMemberId,
         request: AcquireRequest,
-        read: &ShareLogRead<'_>,
+        reads: &[ShareLogRead<'_>],
         now: DeliveryTime,
     ) -> Vec<AcquiredRange> {
-        // A plan beyond the window was made by a predecessor of this share partition.
-        if !self.writes.is_open() || read.plan.offset > self.ranges.end() {
+        let Some(first) = reads.first().filter(|_| self.writes.is_open()) else {
             return Vec::new();
-        }
-        self.learn_keys(read);
+        };
+        let unknown = self.first_unknown_key();
         let mut acquisition = Acquisition {
             member,
             request,
             now,
-            visible_end: read.visible_end,
+            visible_end: first.visible_end,
             wanted: request
                 .max_records
                 .min(self.ranges.members.allowance(member, self.config.max_locks)),
             room: self.config.window_limit() - self.unfinished(),
-            next: read.plan.offset,
-            throttle: None,
+            next: 0,
+            throttle: Throttle::Unused,
             run: None,
             acquired: Vec::new(),
             partition: self,
         };
-        let flow = read.visible_batches().try_for_each(|(batch, deliverable)| {
-            if deliverable {
-                acquisition.skip_to(batch.first_offset);
-                acquisition.take_batch(batch)
-            } else {
-                acquisition.skip_to(batch.last_offset + 1);
-                ControlFlow::Continue(())
-            }
-        });
-        if flow.is_continue() {
-            acquisition.skip_to(covered_end(read));
-        }
+        let _stopped = reads
+            .iter()
+            .try_for_each(|read| acquisition.take_read(read));
         acquisition.flush();
         let acquired = acquisition.acquired;
+        if let Some(unknown) = unknown.filter(|unknown| *unknown < self.keys.scanned) {
+            let counts = acquired
+                .iter()
+                .map(|range| (range.last_offset + 1 - unknown).clamp(0, range.count()));
+            self.keys.scan_yield = counts.sum();
+        }
         if !acquired.is_empty() {
             self.ranges.members.give_up_place(member);
         }
@@ -179,14 +176,46 @@ fn covered_end(read: &ShareLogRead<'_>) -> Offset {
     }
 }
 
-/// The limit on a delivery of records that are near the delivery limit.
-struct Throttle {
-    /// Only these offsets may go out together.
-    cohort: Span,
-    left: i64,
+/// Keeps records that are near the delivery limit apart from all others in one delivery.
+pub(super) enum Throttle {
+    /// The delivery has no records yet.
+    Unused,
+    /// Its records are far from the limit.
+    Open,
+    /// Only `left` more records of `cohort` may join it.
+    Limited { cohort: Span, left: i64 },
 }
 
-/// One pass over the batches of a read.
+impl Throttle {
+    /// Shortens `span` to the records that may join the delivery. Breaks if the delivery is complete without them.
+    pub(super) fn admit(
+        &mut self,
+        config: &DeliveryConfig,
+        span: &mut Span,
+        entry: &RangeEntry,
+    ) -> ControlFlow<()> {
+        let limit = config.throttle(entry.deliveries, entry.cohort.end - entry.cohort.start);
+        match (&*self, limit) {
+            (Self::Unused, None) => *self = Self::Open,
+            (Self::Unused, Some(left)) => {
+                let cohort = entry.cohort.clone();
+                *self = Self::Limited { cohort, left };
+            }
+            (Self::Open, Some(_)) | (_, Some(1)) => return ControlFlow::Break(()),
+            _ => {}
+        }
+        if let Self::Limited { cohort, left } = self {
+            if *left == 0 || *cohort != entry.cohort {
+                return ControlFlow::Break(());
+            }
+            truncate(span, *left);
+            *left -= span.end - span.start;
+        }
+        ControlFlow::Continue(())
+    }
+}
+
+/// One pass over the batches that a fetch has read.
 struct Acquisition<'a> {
     partition: &'a mut SharePartition,
     member: &'a ShareMemberId,
@@ -199,13 +228,33 @@ struct Acquisition<'a> {
     room: i64,
     /// All lower offsets were dealt with.
     next: Offset,
-    throttle: Option<Throttle>,
+    throttle: Throttle,
     /// Adjacent records that were taken, with their entry from before. They change the map once, in `flush`.
     run: Option<(Span, RangeEntry)>,
     acquired: Vec<AcquiredRange>,
 }
 
 impl Acquisition<'_> {
+    /// Takes the available records of `read`. Breaks if the pass must not go beyond it.
+    fn take_read(&mut self, read: &ShareLogRead<'_>) -> ControlFlow<()> {
+        // A plan beyond the window was made by a predecessor of this share partition.
+        if read.plan.offset > self.next.max(self.partition.ranges.end()) {
+            return ControlFlow::Break(());
+        }
+        self.partition.learn_keys(read);
+        self.next = self.next.max(read.plan.offset);
+        for (batch, deliverable) in read.visible_batches() {
+            if deliverable {
+                self.skip_to(batch.first_offset);
+                self.take_batch(batch)?;
+            } else {
+                self.skip_to(batch.last_offset + 1);
+            }
+        }
+        self.skip_to(covered_end(read));
+        ControlFlow::Continue(())
+    }
+
     /// Archives the available offsets below `end`, which have no records to deliver.
     fn skip_to(&mut self, end: Offset) {
         if self.next < end {
@@ -257,7 +306,8 @@ impl Acquisition<'_> {
                     .ranges
                     .set(span.clone(), entry.with(RangeStatus::Blocked));
             } else {
-                self.apply_throttle(&mut span, &entry)?;
+                self.throttle
+                    .admit(&self.partition.config, &mut span, &entry)?;
                 self.take(span.clone(), entry);
             }
             if is_new {
@@ -325,33 +375,6 @@ impl Acquisition<'_> {
         ControlFlow::Continue(is_blocked)
     }
 
-    /// Shortens `span` if its records are near the delivery limit. Such records go out apart from all others.
-    fn apply_throttle(&mut self, span: &mut Span, entry: &RangeEntry) -> ControlFlow<()> {
-        let limit = self
-            .partition
-            .config
-            .throttle(entry.deliveries, entry.cohort.end - entry.cohort.start);
-        if let Some(left) = limit {
-            let is_first = self.run.is_none() && self.acquired.is_empty();
-            if is_first {
-                self.throttle = Some(Throttle {
-                    cohort: entry.cohort.clone(),
-                    left,
-                });
-            } else if self.throttle.is_none() || left == 1 {
-                return ControlFlow::Break(());
-            }
-        }
-        if let Some(throttle) = &mut self.throttle {
-            if throttle.left == 0 || throttle.cohort != entry.cohort {
-                return ControlFlow::Break(());
-            }
-            truncate(span, throttle.left);
-            throttle.left -= span.end - span.start;
-        }
-        ControlFlow::Continue(())
-    }
-
     fn take(&mut self, span: Span, entry: RangeEntry) {
         self.wanted -= span.end - span.start;
         match &mut self.run {
@@ -397,6 +420,6 @@ impl Acquisition<'_> {
     }
 }
 
-fn truncate(span: &mut Span, count: i64) {
+pub(super) fn truncate(span: &mut Span, count: i64) {
     span.end = span.end.min(span.start.saturating_add(count));
 }

@@ -2,6 +2,7 @@
 
 mod acquire;
 mod persistence;
+mod read_plan;
 mod settle;
 #[cfg(test)]
 mod tests;
@@ -14,7 +15,9 @@ use self::acquire::DelayHold;
 use self::persistence::{DeadLetterProgress, WriteProgress};
 use crate::key_order::KeyOrder;
 use crate::ranges::{RangeEntry, RangeMap, RangeStatus, Span};
-use crate::{DeliveryConfig, DeliveryCounters, InFlightRange, InFlightState, RecordState};
+use crate::{
+    DeliveryConfig, DeliveryCounters, InFlightRange, InFlightState, LostLocks, RecordState,
+};
 
 /// The delivery state of one partition for one share group, at the partition's leader, within one leader epoch.
 ///
@@ -78,18 +81,56 @@ impl SharePartition {
         });
     }
 
+    /// Under order by key, delivers no record with a key that `lost` covers until those locks have expired. Returns
+    /// whether records may have to wait. Must precede the first fetch.
+    ///
+    /// Holding back only the successors of such a record would not survive a second change of the leader: another
+    /// member could finish the record, and the stored state would no longer show that its key is in use.
+    pub fn await_lost_locks(&mut self, lost: LostLocks, now: Duration) -> bool {
+        // Nothing was delivered before the first start offset was stored.
+        let waits = self.config.order_by_key
+            && self.writes.is_open()
+            && lost.end_offset > self.ranges.start()
+            && lost.until > now;
+        if waits {
+            self.keys.lost_locks =
+                Some(self.keys.lost_locks.map_or(lost, |known| known.union(lost)));
+        }
+        waits
+    }
+
+    /// Under order by key, the locks that are lost if the share partition is dropped now.
+    #[must_use]
+    pub fn open_locks(&self) -> Option<LostLocks> {
+        if !self.config.order_by_key {
+            return None;
+        }
+        let held = self
+            .ranges
+            .iter()
+            .filter_map(|(span, entry)| match entry.status {
+                RangeStatus::Acquired { until, .. } => Some(LostLocks {
+                    end_offset: span.end,
+                    until,
+                }),
+                _ => None,
+            });
+        held.chain(self.keys.lost_locks).reduce(LostLocks::union)
+    }
+
     /// When [`Self::on_time`] has to be called next.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Duration> {
         let range = self.ranges.next_deadline().map(|(deadline, _)| deadline);
         let hold = self.hold.map(|hold| hold.until);
-        [range, hold, self.dead_letters.retry_at]
+        let lost_locks = self.keys.lost_locks.map(|lost| lost.until);
+        [range, hold, lost_locks, self.dead_letters.retry_at]
             .into_iter()
             .flatten()
             .min()
     }
 
-    /// Expires locks, and ends back-offs, the delivery delay and the pause after failed dead letters.
+    /// Expires locks, including lost ones, and ends back-offs, the delivery delay and the pause after failed dead letters.
     pub fn on_time(&mut self, now: Duration) {
         while let Some((deadline, first)) = self.ranges.next_deadline()
             && deadline <= now
@@ -102,6 +143,9 @@ impl SharePartition {
             } else {
                 self.ranges.set(span, entry.with(RangeStatus::Available));
             }
+        }
+        for offset in self.keys.expire_lost_locks(now) {
+            self.maybe_unblock(offset);
         }
         if let Some(hold) = self.hold.take_if(|hold| hold.until <= now) {
             self.matured = self.matured.max(hold.matures);
@@ -210,6 +254,16 @@ impl SharePartition {
             };
             change(self, next..end, entry);
             next = end.max(self.ranges.start());
+        }
+    }
+
+    fn maybe_unblock(&mut self, offset: Offset) {
+        if let Some((_, entry)) = self.ranges.get(offset)
+            && entry.status == RangeStatus::Blocked
+            && !self.keys.is_blocked(offset)
+        {
+            self.ranges
+                .set(offset..offset + 1, entry.with(RangeStatus::Available));
         }
     }
 

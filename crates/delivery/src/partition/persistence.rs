@@ -196,12 +196,7 @@ impl SharePartition {
         self.writes.committed = self.writes.issued;
         while let Some(finished) = self.writes.finishing.pop() {
             for successor in self.keys.finish(finished) {
-                if let Some((_, entry)) = self.ranges.get(successor)
-                    && entry.status == RangeStatus::Blocked
-                {
-                    self.ranges
-                        .set(successor..successor + 1, entry.with(RangeStatus::Available));
-                }
+                self.maybe_unblock(successor);
             }
         }
     }

@@ -48,7 +48,7 @@ impl SharePartition {
         Ok(outcome)
     }
 
-    /// Gives back all records of a member whose session has ended, without a back-off. Returns the write that stores
+    /// Gives back all records of a member that has closed its session, without a back-off. Returns the write that stores
     /// this, if the member held any.
     pub fn release_member(&mut self, member: &str) -> Option<WriteId> {
         self.ranges.members.give_up_place(member);
@@ -61,6 +61,16 @@ impl SharePartition {
             }
         });
         self.last_write()
+    }
+
+    /// Like [`Self::release_member`], for a member that has lost its connection. It may still be working, so under order
+    /// by key it keeps its locks until they expire.
+    pub fn on_disconnected(&mut self, member: &str) {
+        if self.config.order_by_key {
+            self.ranges.members.give_up_place(member);
+        } else {
+            self.release_member(member);
+        }
     }
 
     fn check_holder(&self, member: &str, span: Span) -> Result<(), AcknowledgeError> {

@@ -242,7 +242,7 @@ impl ShareLeader {
         let is_lost = env.is_lost();
         for range in loaded
             .partition
-            .acquire(&member.into(), request, &read, now)
+            .acquire(&member.into(), request, &[read], now)
         {
             env.note(node, format_args!("{member} acquires {range:?}"));
             for offset in range.first_offset..=range.last_offset {

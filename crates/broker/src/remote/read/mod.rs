@@ -33,7 +33,7 @@ use chunk::VerifiedChunk;
 
 pub(crate) use cache::RemoteCacheKey;
 pub(super) use downloads::run;
-pub(crate) use records::{RemoteReadParams, RemoteRecords, estimate_timestamp, records};
+pub(crate) use records::{RemoteReadParams, estimate_timestamp, records};
 pub(crate) use search::{SearchDeadlines, TimestampQuery, epoch_end, search};
 pub(crate) use signal::RemoteCacheMiss;
 

@@ -2,13 +2,16 @@
 
 mod acquire;
 mod extras;
+mod lost_locks;
 mod model;
 mod persistence;
+mod reads;
 mod settle;
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use proptest::test_runner::{Config, RngSeed};
 use types::Offset;
 
 use crate::{
@@ -31,6 +34,14 @@ struct Fixture {
     visible_end: Offset,
     batches_per_read: usize,
     now: Duration,
+}
+
+fn seeded() -> Config {
+    Config {
+        rng_seed: RngSeed::Fixed(932),
+        failure_persistence: None,
+        ..Config::default()
+    }
 }
 
 fn plain(offsets: RangeInclusive<Offset>) -> LogBatch {
@@ -136,7 +147,9 @@ impl Fixture {
             monotonic: self.now,
             wall_ms,
         };
-        let acquired = self.partition.acquire(&member.into(), request, &read, now);
+        let acquired = self
+            .partition
+            .acquire(&member.into(), request, &[read], now);
         acquired
             .iter()
             .map(|range| (range.first_offset, range.last_offset, range.delivery_count))

@@ -1,7 +1,6 @@
 //! Compares a share partition with a plain array that has one entry for each offset.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use types::ProducerId;
 
 use super::*;
@@ -516,11 +515,7 @@ fn log() -> impl Strategy<Value = Vec<LogBatch>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig {
-        rng_seed: RngSeed::Fixed(932),
-        failure_persistence: None,
-        ..ProptestConfig::default()
-    })]
+    #![proptest_config(seeded())]
 
     #[test]
     fn a_share_partition_behaves_like_an_array(
