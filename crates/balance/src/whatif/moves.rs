@@ -216,7 +216,7 @@ fn evacuation_obstacles(
         .iter()
         .filter(|broker| !matches!(broker.role, PlacementRole::Leaving | PlacementRole::Dead))
         .count();
-    let mut obstacles = Vec::new();
+    let mut wide_topics: BTreeMap<usize, Vec<String>> = BTreeMap::new();
     let mut stranded = BTreeSet::new();
     for topic in &settled.topics {
         let (too_wide, others): (Vec<_>, Vec<_>) = topic
@@ -234,14 +234,31 @@ fn evacuation_obstacles(
             .map(|partition| partition.replicas.len())
             .max()
         {
-            let plural = if remaining == 1 { "" } else { "s" };
-            obstacles.push(format!("topic {} has replication factor {factor}, but {remaining} broker{plural} would remain", topic.name));
+            wide_topics
+                .entry(factor)
+                .or_default()
+                .push(topic.name.to_string());
         }
         stranded.extend(
             others
                 .iter()
                 .map(|partition| TopicPartition::new(topic.name.clone(), partition.index)),
         );
+    }
+    let mut obstacles = Vec::new();
+    for (factor, mut names) in wide_topics {
+        names.sort_by_key(|name| name.starts_with('_'));
+        let count = names.len();
+        let (noun, verb) = if count == 1 {
+            ("topic", "has")
+        } else {
+            ("topics", "have")
+        };
+        let examples = PartitionSample { count, names }.examples();
+        let plural = if remaining == 1 { "" } else { "s" };
+        obstacles.push(format!(
+            "{noun} {examples} {verb} replication factor {factor}, but {remaining} broker{plural} would remain"
+        ));
     }
     if !stranded.is_empty() {
         if plan.steps.len() < STEPS_MAX {

@@ -390,6 +390,14 @@ fn remove_names_the_topic_that_prevents_it() {
         scenario.problems,
         ["topic wide has replication factor 3, but 2 brokers would remain"]
     );
+    let add_wide = |cluster: ForecastFixture, name| cluster.topic(name, &[[1, 2, 3]]);
+    let many = ["a", "b", "c", "d", "e"]
+        .into_iter()
+        .fold(ForecastFixture::new("aaa"), add_wide);
+    assert_eq!(
+        many.scenario(remove()).problems,
+        ["topics a, b, c and 2 more have replication factor 3, but 2 brokers would remain"]
+    );
     let full = ForecastFixture::new("aa")
         .topic("ballast", &[[2]; 170])
         .topic("stuck", &[[1]]);
