@@ -258,6 +258,38 @@ groups:
     annotations:
       summary: "Consumer group {{ $labels.consumergroup }} has lost its members and has a lag of {{ $value }} records."
       runbook_url: "docs/monitoring.md#raudalgroupwithoutmembers"
+  - alert: RaudalShareGroupBlocked
+    expr: "sum by (job, group) (raudal_sharegroup_blocked_partitions{job=~\"raudal.*\"}) > 0"
+    for: "2m"
+    labels:
+      severity: critical
+    annotations:
+      summary: "Share group {{ $labels.group }} cannot write the dead letters of {{ $value }} partitions, which stops their delivery."
+      runbook_url: "docs/monitoring.md#raudalsharegroupblocked"
+  - alert: RaudalShareGroupLagGrowing
+    expr: "deriv(sum by (job, group) (raudal_sharegroup_lag{job=~\"raudal.*\"})[10m:1m]) > 0"
+    for: "30m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "The lag of share group {{ $labels.group }} is growing."
+      runbook_url: "docs/monitoring.md#raudalsharegrouplaggrowing"
+  - alert: RaudalShareGroupStalled
+    expr: "sum by (job, group) (raudal_sharegroup_lag{job=~\"raudal.*\"}) > 0 and changes(sum by (job, group) (raudal_sharegroup_lag{job=~\"raudal.*\"})[5m:1m]) == 0"
+    for: "30m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "The lag of share group {{ $labels.group }} has stayed at {{ $value }} records for 30 minutes."
+      runbook_url: "docs/monitoring.md#raudalsharegroupstalled"
+  - alert: RaudalShareRecordsLost
+    expr: "sum by (job) (increase(raudal_share_lost_records_total{job=~\"raudal.*\"}[15m])) > 0"
+    for: "0m"
+    labels:
+      severity: critical
+    annotations:
+      summary: "Records were deleted before a share group had finished them."
+      runbook_url: "docs/monitoring.md#raudalsharerecordslost"
   - alert: RaudalTransactionHanging
     expr: "kafka_server_replicamanager_partitionswithlatetransactionscount{job=~\"raudal.*\"} > 0"
     for: "1m"

@@ -39,6 +39,7 @@ def check(
             if is_tiered:
                 cluster.kcli("config", "set", "topic/orders", "remote.storage.enable=true")
             stack.enter_context(clients.load(cluster.bootstrap))
+            block_share_group(cluster, prometheus, alerts)
             fail_over(cluster, prometheus, alerts)
         except TimeoutError as error:
             logs = (f"--- {log.name}\n{log.read_text()[-2000:]}" for log in sorted(work.glob("*.log")))
@@ -65,6 +66,13 @@ def prepare(cluster: Cluster) -> None:
     cluster.kcli("quota", "create", "client", "greedy", "produce=1KB/s")
     is_known = "PushTelemetry"
     wait_for("the subscription", lambda: all(is_known in cluster.kcli("debug", "api-versions", "--broker", n) for n in NODES))
+
+
+def block_share_group(cluster: Cluster, prometheus: Prometheus, alerts: dict[str, str]) -> None:
+    configs = ["share.auto.offset.reset=earliest", "errors.deadletterqueue.topic.name=dlq.missing"]
+    cluster.kcli("config", "set", "group/workers", *configs)
+    cluster.kcli("consume", "orders", "--share-group", "workers", "--acknowledge", "reject", "-n", 1)
+    wait_for("a blocked share group", lambda: prometheus.now(alerts["RaudalShareGroupBlocked"]))
 
 
 def fail_over(cluster: Cluster, prometheus: Prometheus, alerts: dict[str, str]) -> None:

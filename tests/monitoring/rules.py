@@ -15,6 +15,7 @@ BUCKET = "raudal_request_duration_seconds_bucket"
 LAG = 'kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}'
 AGE = 'raudal_consumergroup_lag_seconds{consumergroup="g",topic="t",partition="0"}'
 MEMBERS = 'kafka_consumergroup_members{consumergroup="g"}'
+SHARE_LAG = 'raudal_sharegroup_lag{group="g",topic="t",partition="0"}'
 MIRROR_ACTIVE = 'raudal_mirror_active{flow="A->B"}'
 OFFSETS_REPLICAS = 'kafka_topic_partition_replicas{topic="__consumer_offsets",partition="0"}'
 
@@ -86,6 +87,11 @@ CASES = {
     "FilesRunningOut": (6, {"process_open_fds": (81, 79), "process_max_fds": (100, 100)}),
     "GroupLagGrowing": (20, {LAG: ("100+10x20", "900-10x20"), AGE: (90, 90), MEMBERS: (1, 1)}),
     "GroupWithoutMembers": (20, {LAG: (5, 5), MEMBERS: ("1 0x19", 0)}),
+    "ShareGroupBlocked": (3, {'raudal_sharegroup_blocked_partitions{group="g"}': (1, "1 1 stale")}),
+    # The second queue works off each burst.
+    "ShareGroupLagGrowing": (35, {SHARE_LAG: ("100+10x35", "0+100x9 900-100x9 0+100x15")}),
+    "ShareGroupStalled": (35, {SHARE_LAG: (5, "900-1x35"), SHARE_LAG.replace('"g"', '"idle"'): (0, 0)}),
+    "ShareRecordsLost": (20, {"raudal_share_lost_records_total": ("0x15 7x4", "0 7x19")}),
     "TransactionHanging": (5, {REPLICAS + "partitionswithlatetransactionscount": (1, "0x4 1")}),
     "TopicSilent": (
         30,

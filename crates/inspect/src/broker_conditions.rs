@@ -1,4 +1,5 @@
-//! What Raudal's brokers report beyond Kafka's protocol: the demoted broker, stalling links, their disks and their clocks.
+//! What Raudal's brokers report beyond Kafka's protocol: the demoted broker, stalling links, their disks, their clocks and
+//! blocked share groups.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,6 +10,7 @@ use futures_util::future::join_all;
 use serde::Deserialize;
 use tokio::time::timeout;
 
+use crate::groups::BlockedShareGroup;
 use crate::reasons::HealthReason;
 use crate::{ClusterSnapshot, brokers};
 
@@ -16,6 +18,8 @@ use crate::{ClusterSnapshot, brokers};
 const FENCED_TIMEOUT_DIVISOR: u32 = 5;
 /// A disk with this latency is reported, whatever the other disks do.
 const SLOW_DISK_SECONDS: f64 = 1.0;
+/// This many blocked share groups are named, and the others are counted.
+const NAMED_GROUPS_MAX: usize = 20;
 
 const STALL_REMEDY: &str =
     "check these machines for packet loss, firewall rules, a wrong MTU and overload";
@@ -44,6 +48,8 @@ pub struct BrokerCondition {
     metadata_offset: i64,
     demoted: Option<DemotedBroker>,
     fenced: Vec<i32>,
+    #[serde(default)]
+    blocked_share_groups: Vec<BlockedShareGroup>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -157,6 +163,24 @@ pub(crate) fn symptoms(snapshot: &ClusterSnapshot) -> Vec<HealthReason> {
     }
     warnings.extend(stalling_links(&links));
     warnings
+}
+
+/// Warnings about the share groups whose dead letters cannot be written. They blame no node.
+pub(crate) fn blocked_share_groups(snapshot: &ClusterSnapshot) -> Vec<HealthReason> {
+    let conditions = snapshot.conditions.values();
+    let causes: BTreeMap<_, _> = conditions
+        .flat_map(|condition| &condition.blocked_share_groups)
+        .map(|blocked| (&blocked.group, &blocked.cause))
+        .collect();
+    let named = causes.iter().take(NAMED_GROUPS_MAX);
+    let named = named.map(|(group, cause)| format!("share group {group} is blocked: {cause}"));
+    let omitted = causes.len().saturating_sub(NAMED_GROUPS_MAX);
+    let others = (omitted > 0).then(|| format!("further blocked share groups: {omitted}"));
+    let warning = |message| HealthReason {
+        remedy: Some(BlockedShareGroup::REMEDY.to_owned()),
+        ..HealthReason::new(BlockedShareGroup::HEALTH_CODE, message)
+    };
+    named.chain(others).map(warning).collect()
 }
 
 /// Blames the broker that is an end of all links, if there is exactly one, and otherwise all ends.

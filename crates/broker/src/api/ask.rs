@@ -15,6 +15,7 @@ mod lag;
 mod registry;
 mod remote;
 mod restore;
+mod share_blocked;
 mod share_inflight;
 
 use std::future::ready;
@@ -53,6 +54,9 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
             ready(charts::answer(&asking, &query))
         }),
         "lag" => call(asking, body, lag::answer),
+        "share blocked" => call(asking, body, |asking, ()| {
+            ready(Ok(share_blocked::answer(&asking)))
+        }),
         "share inflight" => call(asking, body, |asking, query| {
             ready(share_inflight::answer(&asking, &query))
         }),

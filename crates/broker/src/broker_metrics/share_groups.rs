@@ -51,5 +51,22 @@ pub(super) fn write(
     for (labels, in_flight) in &rows {
         samples.add_with(labels, *in_flight);
     }
+
+    // An alert depends on these series, so healthy share partitions do not count towards their limit.
+    let mut blocked = Vec::new();
+    for shares in all.chunk_by(|a, b| a.key.group == b.key.group) {
+        let group = &*shares[0].key.group;
+        let count = shares
+            .iter()
+            .filter_map(|share| share.dead_letter_blockage())
+            .count();
+        if count > 0 && group.len() <= ID_BYTES_MAX && page.may_see(SampleSubject::Group(group)) {
+            blocked.push((group, count));
+        }
+    }
+    let mut samples = page.family(&names::BLOCKED);
+    for (group, count) in blocked.into_iter().take(partitions_max) {
+        samples.add(&[group.into()], count);
+    }
     left_out
 }

@@ -25,12 +25,18 @@ pub(super) struct EventLimiter {
     next_hot_key_check: Duration,
     /// Consecutive failures to write dead letters.
     pub(super) dead_letter_failures: u32,
+    /// Why the latest of them failed.
+    dead_letter_error: String,
 }
 
 impl LedSharePartition {
     /// Reports what has happened since the previous call.
     pub(super) fn report(&self, state: &BrokerState, loaded: &mut LoadedShare) {
         let (happened, totals) = (loaded.delivery.take_counters(), &state.shares.counters);
+        if loaded.delivery.archiving() == 0 {
+            // Removing the group's dead-letter topic ends a series of failures without a write.
+            loaded.events.dead_letter_failures = 0;
+        }
         if happened.expired > 0 {
             totals.expired.add(happened.expired.unsigned_abs());
         }
@@ -90,6 +96,7 @@ impl LedSharePartition {
         reason: &str,
     ) {
         state.shares.counters.dead_letter_failures.increment();
+        reason.clone_into(&mut loaded.events.dead_letter_error);
         let failures = &mut loaded.events.dead_letter_failures;
         *failures = failures.saturating_add(1);
         if *failures == BLOCKED_AFTER_FAILURES {
@@ -105,6 +112,18 @@ impl LedSharePartition {
             let details = json!({ "deadLetterTopic": topic, "count": loaded.delivery.archiving() });
             self.record(state, EventCode::DeadLettersBlocked, &message, details);
         }
+    }
+
+    /// The dead-letter topic and the latest error, while this broker leads and its writes to that topic keep failing.
+    /// Waiting dead letters keep a share partition loaded, so the group needs no members.
+    pub(crate) fn dead_letter_blockage(&self) -> Option<(String, String)> {
+        let phase = self.phase.lock();
+        let loaded = phase.loaded.as_ref()?;
+        let topic = loaded.settings.current.dead_letter_topic.as_deref()?;
+        let is_blocked = loaded.events.dead_letter_failures >= BLOCKED_AFTER_FAILURES
+            && loaded.delivery.archiving() > 0
+            && self.partition.elected_epoch().is_some();
+        is_blocked.then(|| (bounded_name(topic), loaded.events.dead_letter_error.clone()))
     }
 
     fn record(&self, state: &BrokerState, code: EventCode, message: &str, details: Value) {

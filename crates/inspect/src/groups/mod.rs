@@ -1,5 +1,6 @@
 //! Groups: how far they have read, and where a reset puts them.
 
+mod blocked;
 mod describe;
 mod history;
 mod inflight;
@@ -9,6 +10,7 @@ mod reset;
 mod survey;
 mod target;
 
+pub use blocked::BlockedShareGroup;
 pub use describe::{AnyGroupDescription, describe, describe_one};
 pub use history::CommitHistory;
 pub use inflight::{InFlightRange, InFlightRecords};

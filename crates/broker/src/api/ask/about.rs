@@ -4,7 +4,7 @@ use config::server::{ListenerConfig, ServerConfig};
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde_json::{Value, json};
 
-use super::Asking;
+use super::{Asking, share_blocked};
 
 /// Every client may know where else it can open the console: it needs that when a broker dies.
 pub(super) fn answer(asking: &Asking) -> Value {
@@ -47,6 +47,7 @@ fn condition(asking: &Asking) -> Option<Value> {
         "metadataOffset": image.offset(),
         "demoted": demoted,
         "fenced": fenced,
+        "blockedShareGroups": share_blocked::answer(asking),
     }))
 }
 

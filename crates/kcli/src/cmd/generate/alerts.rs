@@ -151,6 +151,18 @@ alerts! {
     GroupWithoutMembers warning "15m"
         "sum by (job, consumergroup) (kafka_consumergroup_lag_sum{@}) > 0 and max by (job, consumergroup) (kafka_consumergroup_members{@}) == 0 and max by (job, consumergroup) (max_over_time(kafka_consumergroup_members{@}[6h])) > 0"
         "Consumer group {{ $labels.consumergroup }} has lost its members and has a lag of {{ $value }} records.";
+    ShareGroupBlocked critical "2m"
+        "sum by (job, group) (raudal_sharegroup_blocked_partitions{@}) > 0"
+        "Share group {{ $labels.group }} cannot write the dead letters of {{ $value }} partitions, which stops their delivery.";
+    ShareGroupLagGrowing warning "30m"
+        "deriv(sum by (job, group) (raudal_sharegroup_lag{@})[10m:1m]) > 0"
+        "The lag of share group {{ $labels.group }} is growing.";
+    ShareGroupStalled warning "30m"
+        "sum by (job, group) (raudal_sharegroup_lag{@}) > 0 and changes(sum by (job, group) (raudal_sharegroup_lag{@})[5m:1m]) == 0"
+        "The lag of share group {{ $labels.group }} has stayed at {{ $value }} records for 30 minutes.";
+    ShareRecordsLost critical "0m"
+        "sum by (job) (increase(raudal_share_lost_records_total{@}[15m])) > 0"
+        "Records were deleted before a share group had finished them.";
     TransactionHanging warning "1m"
         "kafka_server_replicamanager_partitionswithlatetransactionscount{@} > 0"
         "{{ $value }} partitions on {{ $labels.instance }} have a hanging transaction.";

@@ -272,6 +272,18 @@ const GROUPS_ROWS: &[&[DashboardPanel]] = &[
             (r#"sum(raudal_consumergroup_lag_unknown_partitions{@,consumergroup=~"$group"})"#, "unknown"),
         ]),
     ],
+    &[
+        Lines("Lag of share groups", "short", &[
+            ("topk(20, sum by (group) (raudal_sharegroup_lag{@}))", "{{group}}"),
+        ]),
+        Lines("Blocked partitions of share groups", "none", &[
+            ("sum by (group) (raudal_sharegroup_blocked_partitions{@})", "{{group}}"),
+        ]),
+        Lines("Dead letters and lost records per second", "short", &[
+            ("sum(rate(raudal_share_dead_letters_total{@}[$__rate_interval]))", "dead letters"),
+            ("sum(rate(raudal_share_lost_records_total{@}[$__rate_interval]))", "lost"),
+        ]),
+    ],
 ];
 
 #[rustfmt::skip] // One query, one line.

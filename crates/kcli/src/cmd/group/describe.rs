@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use client::Admin;
-use inspect::groups::{GroupLag, group_lags};
+use inspect::groups::{BlockedShareGroup, GroupLag, group_lags};
 use serde_json::{Value, json};
 
 use super::list::{named, state_cell};
@@ -13,7 +13,7 @@ use super::names::{self, GroupIdArgs};
 use super::{lag, members};
 use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{ObjectFields, ReportPage, fact, write_stdout};
+use crate::output::{ColorTone, ObjectFields, ReportPage, TableCell, fact, note, write_stdout};
 use crate::time_spec;
 
 const EXAMPLES: &str = "\
@@ -87,11 +87,16 @@ impl GroupDescribeArgs {
     async fn once(&self, admin: &Admin, context: &CommandContext) -> Result {
         let names = self.groups.names(admin).await?;
         let (mut page, mut json, mut failures) = (ReportPage::default(), Vec::new(), Vec::new());
+        let mut blocked = None;
         for (name, result) in group_lags(admin, &names).await? {
             match result {
                 Ok(group_lag) => {
-                    page = page.followed_by(self.page(&group_lag));
-                    json.push(to_json(&group_lag));
+                    if group_lag.is_share() && blocked.is_none() {
+                        blocked = Some(blocked_groups(admin).await);
+                    }
+                    let blocked = blocked.as_deref().unwrap_or_default();
+                    page = page.followed_by(self.page(&group_lag, blocked));
+                    json.push(to_json(&group_lag, blocked));
                 }
                 Err(error) => {
                     let failure = names::explain(admin, &name, error).await;
@@ -116,12 +121,14 @@ impl GroupDescribeArgs {
         is_all || asked(part)
     }
 
-    fn page(&self, group_lag: &GroupLag) -> ReportPage {
+    fn page(&self, group_lag: &GroupLag, blocked: &[BlockedShareGroup]) -> ReportPage {
         let group = &group_lag.group;
         let mut page = ReportPage::default();
         if self.shows(Part::State) {
             let title = format!("group {}", group.group_id);
-            page = page.title(title).facts(facts(group_lag).into_parts().1);
+            page = page
+                .title(title)
+                .facts(facts(group_lag, blocked).into_parts().1);
         }
         if self.shows(Part::Lag) && (!group_lag.partitions.is_empty() || !self.section.is_empty()) {
             page = page.table(lag::table(group_lag));
@@ -133,8 +140,28 @@ impl GroupDescribeArgs {
     }
 }
 
+/// A failure is only a warning, because the rest of the description does not depend on the partition leaders.
+async fn blocked_groups(admin: &Admin) -> Vec<BlockedShareGroup> {
+    const WARNING: &str = "warning: cannot check for blocked share groups";
+    match Box::pin(BlockedShareGroup::list(admin)).await {
+        Ok((blocked, unheard)) => {
+            for broker in unheard {
+                note(&format!(
+                    "{WARNING} on broker {}: {}",
+                    broker.node, broker.why
+                ));
+            }
+            blocked
+        }
+        Err(error) => {
+            note(&format!("{WARNING}: {error}"));
+            Vec::new()
+        }
+    }
+}
+
 /// The state of a group. For people the epoch is left out if the group has none.
-fn facts(group_lag: &GroupLag) -> ObjectFields {
+fn facts(group_lag: &GroupLag, blocked: &[BlockedShareGroup]) -> ObjectFields {
     let group = &group_lag.group;
     let total_lag = group_lag.total_lag();
     let named = |name: &str| fact(name).shown(named(name));
@@ -154,17 +181,27 @@ fn facts(group_lag: &GroupLag) -> ObjectFields {
         )
         .json_only("unknownPartitions", fact(total_lag.unknown_count));
     let epoch = fact(group.group_epoch);
-    let facts = match group.group_epoch {
+    let mut facts = match group.group_epoch {
         Some(_) => facts.with("epoch", "groupEpoch", epoch),
         None => facts.json_only("groupEpoch", epoch),
     };
-    facts.json_only("assignmentEpoch", fact(group.assignment_epoch))
+    let own = blocked.iter().filter(|entry| entry.group == group.group_id);
+    let causes: Vec<_> = own.map(|entry| &entry.cause).collect();
+    for &cause in &causes {
+        facts = facts.shown_only("blocked", TableCell::toned(cause, ColorTone::Bad));
+    }
+    if !causes.is_empty() {
+        facts = facts.shown_only("remedy", BlockedShareGroup::REMEDY.to_owned());
+    }
+    facts
+        .json_only("assignmentEpoch", fact(group.assignment_epoch))
+        .json_only("blockedBy", fact(&causes))
 }
 
-fn to_json(group_lag: &GroupLag) -> Value {
+fn to_json(group_lag: &GroupLag, blocked: &[BlockedShareGroup]) -> Value {
     let partitions = fact(lag::partitions_json(group_lag));
     let members = fact(members::json(group_lag));
-    facts(group_lag)
+    facts(group_lag, blocked)
         .json_only("partitions", partitions)
         .json_only("members", members)
         .into_parts()

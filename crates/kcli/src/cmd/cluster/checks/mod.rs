@@ -9,6 +9,7 @@ mod replicas;
 mod transactions;
 
 use client::Admin;
+use inspect::groups::BlockedShareGroup;
 use inspect::{ClusterHealth, ClusterSnapshot};
 
 use crate::context::CommandContext;
@@ -41,6 +42,7 @@ pub(crate) async fn all(
     findings.extend(replicas::spread(snapshot));
     findings.extend(replicas::moves(admin).await);
     findings.extend(transactions::hanging(admin, snapshot, now_ms).await);
+    findings.extend(share_groups(snapshot, now_ms));
     findings
 }
 
@@ -58,4 +60,21 @@ fn health(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<DoctorFinding> {
         }
     };
     vec![finding]
+}
+
+/// The blocked share groups. The check does not apply to Apache Kafka, whose brokers report no conditions.
+fn share_groups(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<DoctorFinding> {
+    const CHECK: &str = "share groups";
+    let mut blocked = ClusterHealth::of(snapshot, now_ms).warnings;
+    blocked.retain(|warning| warning.code == BlockedShareGroup::HEALTH_CODE);
+    if blocked.is_empty() && !snapshot.conditions.is_empty() {
+        return vec![DoctorFinding::ok(
+            CHECK,
+            "no broker reports a blocked share group",
+        )];
+    }
+    blocked
+        .into_iter()
+        .map(|reason| DoctorFinding::warn(CHECK, reason.message, BlockedShareGroup::REMEDY))
+        .collect()
 }
