@@ -9,6 +9,7 @@
 //!  the topic is gone                 now
 //!  the partition is gone (restore)   now
 //!  members read the topic            never
+//!  it is the progress of a redrive   never
 //!  members are joining               never, as long as they do
 //!  the group is empty                offsets.retention.minutes after it became empty
 //!  otherwise                         offsets.retention.minutes after the commit
@@ -38,6 +39,9 @@ const LOOKED_AT_MAX: usize = 4096;
 const PAUSE: Duration = Duration::from_millis(1);
 /// Records written in one step, beyond which the rest of a group is left for the next sweep.
 const TOMBSTONES_MAX: usize = 4096;
+/// `kcli group redrive` stores its progress in a group with this suffix, which no member joins. If those offsets expired,
+/// the next run would produce all dead letters again.
+const REDRIVE_GROUP_SUFFIX: &str = ".redrive";
 
 impl OffsetMetadataManager {
     /// Sweeps a part of the groups and arms its timer again: at once if there is more.
@@ -161,9 +165,11 @@ fn sweep_group(
     env: &mut GroupEnvironment<'_>,
 ) -> bool {
     let emptiness = group.empty_since();
+    let is_redrive =
+        matches!(emptiness, GroupEmptiness::NoGroup) && id.ends_with(REDRIVE_GROUP_SUFFIX);
     let mut is_any_left = pending.has_any(id);
     for (topic, partitions) in topics.into_iter().flatten() {
-        let is_read = group.is_subscribed(topic);
+        let is_read = is_redrive || group.is_subscribed(topic);
         for (partition, committed) in partitions {
             let is_gone = Topic::of(committed, topic, env.image) != Topic::Same;
             let is_over = is_gone || (!is_read && is_expired(committed, emptiness, env));

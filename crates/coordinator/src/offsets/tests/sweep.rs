@@ -47,6 +47,19 @@ fn offsets_of_a_group_grow_old_from_when_it_became_empty() {
 }
 
 #[test]
+fn the_progress_of_a_redrive_never_expires() {
+    let mut world = World::new();
+    world.commit("g.redrive", &[1]);
+    world.commit("app.redrive", &[1]);
+    let member = world.join("app.redrive", "consumer", &["u"]);
+    world.leave("app.redrive", &member);
+    world.fail_over();
+    world.pass(DAY * 8);
+    assert_eq!(world.fetch("g.redrive"), "t-0 = 1");
+    assert_eq!(world.fetch("app.redrive"), "");
+}
+
+#[test]
 fn what_members_read_never_grows_old() {
     let mut world = World::new();
     world.settings.max_session_timeout = DAY * 10;
