@@ -4,7 +4,9 @@
 //! `errors.deadletterqueue.group.enable` are all that protects other topics, so the sender and the receiver check both for
 //! every write.
 
-use std::collections::VecDeque;
+mod builder;
+mod source;
+
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +15,7 @@ use bytes::Bytes;
 use config::ConfigValue;
 use config::share::ShareGroupSettings;
 use config::topic::TopicConfig;
-use delivery::{DeadLetterCause, DeadLetterRange};
+use delivery::DeadLetterRange;
 use metadata::{ConfigResourceType, MetadataImage};
 use protocol::Str;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
@@ -21,21 +23,18 @@ use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse,
     TopicProduceData, TopicProduceResponse,
 };
-use protocol::records::{
-    BatchBuilder, Compression, HEADER_LEN, Record, RecordHeader, split_batches,
-};
-use storage::{ReadError, ReadResult};
+use storage::ReadError;
 use thiserror::Error;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
-use types::{ErrorCode, Offset, PartitionIndex, TimestampMs};
+use types::{ErrorCode, PartitionIndex, TimestampMs};
 
+use self::builder::DeadLetterBuilder;
+use self::source::OriginalReader;
 use super::led_partition::LedSharePartition;
 use crate::auto_create;
-use crate::partition::{
-    AckOutcome, CommitWait, DECOMPRESSED_BYTES_MAX, PartitionAppendError, PendingAcks,
-};
-use crate::remote::read::{self as remote_read, RemoteCacheMiss, RemoteReadParams};
+use crate::partition::{AckOutcome, CommitWait, PartitionAppendError, PendingAcks};
+use crate::remote::read::RemoteCacheMiss;
 use crate::state::BrokerState;
 
 const ENABLE_KEY: &str = "errors.deadletterqueue.group.enable";
@@ -44,8 +43,6 @@ const AUTO_CREATE_KEY: &str = "errors.deadletterqueue.auto.create.topics.enable"
 /// The last version that names topics.
 const PRODUCE_VERSION: i16 = 12;
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// A batch is closed at this size, even if the topic takes larger ones.
-const BATCH_BYTES: usize = 1024 * 1024;
 
 /// Why dead letters were not written.
 #[derive(Debug, Error)]
@@ -58,12 +55,35 @@ enum DeadLetterError {
     NotEnabled,
     #[error("its leader is not available")]
     NoLeader,
-    #[error("its leader responded with error code {0}")]
-    Rejected(i16),
+    #[error(
+        "the topic is compacted, and a dead letter has no key; set its cleanup.policy to delete"
+    )]
+    NoKey,
+    #[error("{}", rejection(*.0))]
+    Rejected(ErrorCode),
     #[error("the records cannot be read")]
     Unreadable,
     #[error("the records cannot be read from the bucket")]
     NotDownloaded(RemoteCacheMiss),
+}
+
+fn rejection(code: ErrorCode) -> String {
+    let reason = match code {
+        ErrorCode::NotEnoughReplicas => {
+            "its partition has fewer in-sync replicas than min.insync.replicas"
+        }
+        ErrorCode::RequestTimedOut => "its replicas did not acknowledge the write in time",
+        ErrorCode::KafkaStorageError => "its leader's disk is full or has failed",
+        ErrorCode::NotLeaderOrFollower => "its leader has changed",
+        ErrorCode::UnknownTopicOrPartition | ErrorCode::TopicAuthorizationFailed => {
+            "its leader does not know it as a dead-letter topic"
+        }
+        ErrorCode::InvalidRecord => {
+            "the records violate its max.message.bytes or its timestamp limits"
+        }
+        _ => "its leader rejected the write",
+    };
+    format!("{reason} ({})", code.name())
 }
 
 impl From<ReadError> for DeadLetterError {
@@ -124,8 +144,7 @@ async fn write_all(
         max_bytes: usize::try_from(target.max_message_bytes).unwrap_or(0),
         now_ms,
         kept_timestamps: kept_timestamps(&target, now_ms),
-        originals: VecDeque::new(),
-        read_end: 0,
+        originals: Some(OriginalReader::default()),
     };
     while !builder.ranges.is_empty() {
         let building = state
@@ -140,21 +159,33 @@ async fn write_all(
         {
             continue;
         }
-        let (batch, count) = built?;
-        produce(state, topic, share.key.partition, batch).await?;
-        if let Some(rest) = builder.ranges.front() {
-            // If a later batch fails, this one is not repeated.
-            share.change(state, |loaded| {
+        if built.is_err() && !builder.copies_records && builder.originals.take().is_some() {
+            // Dead letters without copies need not wait for a source that cannot be read.
+            continue;
+        }
+        let Some(batch) = built? else { break };
+        match produce(state, topic, share.key.partition, batch.bytes).await {
+            Err(DeadLetterError::Rejected(ErrorCode::InvalidRecord))
+                if target.cleanup_compact && batch.lacks_key =>
+            {
+                return Err(DeadLetterError::NoKey);
+            }
+            result => result?,
+        }
+        share.change(state, |loaded| {
+            share.report_loss(state, loaded, batch.lost_count);
+            if let Some(rest) = builder.ranges.front() {
+                // If a later batch fails, this one is not repeated.
                 loaded
                     .delivery
                     .dead_letters_written_below(rest.first_offset);
-            });
-        }
+            }
+        });
         state
             .shares
             .counters
             .dead_letters
-            .add(count.unsigned_abs().into());
+            .add(batch.record_count.unsigned_abs().into());
     }
     Ok(())
 }
@@ -261,7 +292,9 @@ async fn produce(
     });
     match code {
         Some(0) => Ok(()),
-        Some(code) => Err(DeadLetterError::Rejected(code)),
+        Some(code) => Err(DeadLetterError::Rejected(
+            ErrorCode::from_wire(code).unwrap_or(ErrorCode::UnknownServerError),
+        )),
         None => Err(DeadLetterError::NoLeader),
     }
 }
@@ -339,157 +372,4 @@ fn append(
         pending.complete(0, outcome);
     }
     Ok(commit)
-}
-
-/// Turns ranges of offsets into batches of dead letters. It reads the log, so it runs on a worker.
-struct DeadLetterBuilder {
-    state: Arc<BrokerState>,
-    share: Arc<LedSharePartition>,
-    /// What is left, in ascending order.
-    ranges: VecDeque<DeadLetterRange>,
-    copies_records: bool,
-    /// The target's `max.message.bytes`.
-    max_bytes: usize,
-    now_ms: TimestampMs,
-    kept_timestamps: RangeInclusive<TimestampMs>,
-    /// The records of the latest source batch that may still be needed, with their offsets and timestamps.
-    originals: VecDeque<(Offset, TimestampMs, Record)>,
-    /// The end of that batch.
-    read_end: Offset,
-}
-
-impl DeadLetterBuilder {
-    /// The next batch, and the number of its records.
-    fn next_batch(&mut self) -> Result<(Bytes, i32), DeadLetterError> {
-        let mut batch = BatchBuilder::new(Compression::None);
-        while let Some(range) = self.ranges.front().copied() {
-            let mut headers = self.headers(&range);
-            let (mut timestamp, mut key, mut value) = (self.now_ms, None, None);
-            let original = match self.original(range.first_offset) {
-                Err(DeadLetterError::NotDownloaded(_)) if !batch.is_empty() => break,
-                original => original?,
-            };
-            if let Some((written_at, record)) = original {
-                let all_headers = [&record.headers[..], &headers[..]].concat();
-                let fits = |value: Option<&[u8]>| {
-                    HEADER_LEN
-                        + BatchBuilder::record_size_max(record.key.as_deref(), value, &all_headers)
-                        <= self.max_bytes
-                };
-                // A record that is too large for the target goes without its value, or else without anything of its own.
-                if fits(None) {
-                    value = record.value.clone().filter(|value| fits(Some(value)));
-                    (key, headers) = (record.key, all_headers);
-                }
-                if self.kept_timestamps.contains(&written_at) {
-                    timestamp = written_at;
-                }
-            }
-            let size = BatchBuilder::record_size_max(key.as_deref(), value.as_deref(), &headers);
-            if !batch.is_empty() && batch.size_in_bytes() + size > self.max_bytes.min(BATCH_BYTES) {
-                break;
-            }
-            let appended = batch.append(timestamp, key.as_deref(), value.as_deref(), &headers);
-            appended.ok().ok_or(DeadLetterError::Unreadable)?;
-            match self.ranges.front_mut() {
-                Some(range) if range.first_offset < range.last_offset => range.first_offset += 1,
-                _ => drop(self.ranges.pop_front()),
-            }
-        }
-        let count = batch.record_count();
-        Ok((
-            batch.build().ok().ok_or(DeadLetterError::Unreadable)?.bytes,
-            count,
-        ))
-    }
-
-    /// The record at this offset, if records are copied and the log still has it in a form that can be decoded.
-    fn original(
-        &mut self,
-        offset: Offset,
-    ) -> Result<Option<(TimestampMs, Record)>, DeadLetterError> {
-        if !self.copies_records {
-            return Ok(None);
-        }
-        if offset >= self.read_end {
-            let Some(read) = self.read_batch(offset)? else {
-                return Ok(None);
-            };
-            self.read_end = read.next_offset;
-            self.originals.clear();
-            if let Some(Ok(batch)) = split_batches(read.bytes).next()
-                && batch.check_crc().is_ok()
-                && let Ok(records) = batch.records(DECOMPRESSED_BYTES_MAX)
-            {
-                self.originals
-                    .extend(records.map_while(Result::ok).map(|record| {
-                        let timestamp = batch.header.timestamp_at(record.timestamp_delta);
-                        (
-                            batch.header.offset_at(record.offset_delta),
-                            timestamp,
-                            record,
-                        )
-                    }));
-            }
-        }
-        while self
-            .originals
-            .pop_front_if(|(earlier, ..)| *earlier < offset)
-            .is_some()
-        {}
-        let found = self
-            .originals
-            .front()
-            .filter(|(found, ..)| *found == offset);
-        Ok(found.map(|(_, timestamp, record)| (*timestamp, record.clone())))
-    }
-
-    /// The batch at this offset; `None` if it was deleted.
-    fn read_batch(&self, offset: Offset) -> Result<Option<ReadResult>, DeadLetterError> {
-        let partition = &self.share.partition;
-        let view = partition.inspect().ok_or(DeadLetterError::Unreadable)?;
-        let up_to = view.log_end_offset;
-        if offset < view.log_start_offset {
-            return Ok(None);
-        }
-        if !view.is_remote(offset) {
-            return Ok(Some(
-                view.reader.without_crc().read(offset, 1, up_to, true)?,
-            ));
-        }
-        let params = RemoteReadParams {
-            offset,
-            max_bytes: 1,
-            up_to,
-            min_one_batch: true,
-        };
-        let found = remote_read::records(&self.state, partition, &view, params);
-        Ok(found
-            .map_err(DeadLetterError::NotDownloaded)?
-            .map(|records| records.read))
-    }
-
-    /// The headers for the first offset of the range. The topic ID is Raudal's addition, by which a redrive recognizes the
-    /// topic. The names, order and texts of the other six are those of Kafka 4.4.0.
-    fn headers(&self, range: &DeadLetterRange) -> Vec<RecordHeader> {
-        let (key, source) = (&self.share.key, self.share.partition.topic_partition());
-        let message = match range.cause {
-            DeadLetterCause::Rejected => "Offset rejected by client.",
-            DeadLetterCause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
-        };
-        [
-            ("__dlq.errors.topic.id", key.topic_id.to_string()),
-            ("__dlq.errors.topic", source.topic.to_string()),
-            ("__dlq.errors.partition", key.partition.to_string()),
-            ("__dlq.errors.offset", range.first_offset.to_string()),
-            ("__dlq.errors.group", key.group.to_string()),
-            (
-                "__dlq.errors.delivery.count",
-                range.delivery_count.to_string(),
-            ),
-            ("__dlq.errors.message", message.to_owned()),
-        ]
-        .map(|(name, text)| RecordHeader::new(Str::from_static(name), Some(text.into())))
-        .into()
-    }
 }

@@ -40,12 +40,15 @@ impl LedSharePartition {
         if happened.expired > 0 {
             totals.expired.add(happened.expired.unsigned_abs());
         }
-        if happened.removed_by_retention > 0 {
-            totals
-                .lost
-                .add(happened.removed_by_retention.unsigned_abs());
+        self.report_loss(state, loaded, happened.removed_by_retention);
+    }
+
+    /// Counts offsets that were deleted before they were finished.
+    pub(super) fn report_loss(&self, state: &BrokerState, loaded: &mut LoadedShare, count: i64) {
+        if count > 0 {
+            state.shares.counters.lost.add(count.unsigned_abs());
             let (limiter, now) = (&mut loaded.events, state.clock.monotonic());
-            limiter.unreported_loss += happened.removed_by_retention;
+            limiter.unreported_loss += count;
             if now >= limiter.next_loss_event {
                 limiter.next_loss_event = now + EVENT_INTERVAL;
                 let count = std::mem::take(&mut limiter.unreported_loss);

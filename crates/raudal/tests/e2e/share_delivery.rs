@@ -1,5 +1,6 @@
 //! The delivery of records to share groups, over the wire.
 
+mod dead_letters;
 pub(crate) mod member;
 
 use std::time::Duration;
@@ -246,8 +247,14 @@ fn a_rejected_record_waits_for_its_dead_letter_topic_even_across_a_crash() {
         "__dlq.errors.group=g",
         "__dlq.errors.delivery.count=1",
         "__dlq.errors.message=Offset rejected by client.",
+        "__dlq.errors.leader.epoch=0",
+        "__dlq.errors.transaction=none",
+        "__dlq.errors.copy=complete",
     ];
-    assert_eq!(headers(&letter), expected);
+    let mut headers = headers(&letter);
+    let failed_at = headers.remove(8).replace("__dlq.errors.timestamp=", "");
+    assert!(failed_at.parse::<i64>().expect("a time") > timestamp);
+    assert_eq!(headers, expected);
 }
 
 #[test]
@@ -278,7 +285,7 @@ fn redeliveries_back_off_and_end_in_a_dead_letter_topic_that_is_created() {
         "__dlq.errors.delivery.count=3",
         "__dlq.errors.message=Offset delivery count exceeded the threshold.",
     ];
-    assert_eq!(headers(&letter)[5..], expected);
+    assert_eq!(headers(&letter)[5..7], expected);
 }
 
 #[test]
