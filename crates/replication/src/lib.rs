@@ -85,8 +85,8 @@ pub use messages::{
 };
 pub use progress::{FollowerProgress, ReplicationSession, SessionId, SessionPhase};
 pub use receiver::{
-    FollowedPartitions, KnownPartition, LeaderStatus, LogCut, OpenFailure, PartitionLookup,
-    PendingLogCut, ReplicationReceiver,
+    DeferredAppends, FollowedPartitions, KnownPartition, LeaderStatus, LogCut, OpenFailure,
+    PartitionLookup, PendingLogCut, ReplicationReceiver,
 };
 pub use replica::{
     AckEffect, HighWatermarkAdvance, LocalReplica, ReplicaRole, ReplicaStopReason, RoleTransition,

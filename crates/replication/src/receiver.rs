@@ -14,6 +14,8 @@
 //! leader may also not be the process that is registered under its id: an earlier process that
 //! resumes after a long pause knows the leader epoch too, but has an older log.
 
+mod deferred;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -23,6 +25,7 @@ use crate::{
     FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToFollower,
     MessageToLeader, OpenPartitionError, ReconcileAction, SessionId,
 };
+pub use deferred::DeferredAppends;
 
 /// How long an opening waits for this broker's metadata to reach its leader epoch.
 const PARKED_MAX: Duration = Duration::from_secs(3);
@@ -164,6 +167,18 @@ pub trait FollowedPartitions {
         records: Self::Records,
     ) -> Result<Option<FollowerAck>, FollowerRejection>;
 
+    /// Charges an append to the follower's replication quota, if one applies to the partition.
+    ///
+    /// # Errors
+    /// The time until the next attempt, if the quota is exhausted. Nothing is charged then.
+    fn try_charge_quota(
+        &mut self,
+        _partition: &Self::Partition,
+        _bytes: usize,
+    ) -> Result<(), Duration> {
+        Ok(())
+    }
+
     /// The leader's high watermark or log start moved.
     ///
     /// # Errors
@@ -272,8 +287,7 @@ impl<P> Default for ReplicationReceiver<P> {
 
 impl<P: Clone> ReplicationReceiver<P> {
     /// The partition of that handle, if it is open.
-    #[must_use]
-    pub fn partition(&self, handle: u32) -> Option<&P> {
+    fn partition(&self, handle: u32) -> Option<&P> {
         self.open.get(&handle).map(|open| &open.partition)
     }
 

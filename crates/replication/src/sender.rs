@@ -10,9 +10,9 @@
 //! Batching needs no timer: when the connection has room for a frame, it is filled from all
 //! partitions that are marked as ready. Replicas that are far behind use the catch-up lane, whose
 //! records are read from disk one partition at a time. So do throttled replicas, however small
-//! their lag, because a quota pauses the whole connection at the follower and must not delay
-//! in-sync replicas.
+//! their lag, so that the live lane needs no quotas.
 
+mod catch_up;
 mod restarts;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -24,6 +24,7 @@ use crate::{
     FollowerRejection, LedPartitions, MessageToFollower, MessageToLeader, OutboundData,
     OutboundRecords, PartitionKey, ReadBackoff, ReconcileAction, ReplicationLane, SessionId,
 };
+use catch_up::ThrottleQueues;
 use restarts::FollowerRestarts;
 
 /// How long offsets wait for records to travel with. A consumer that reads from a follower waits as long for the last
@@ -65,7 +66,7 @@ pub struct SenderLimits {
 struct Carried<P> {
     partition: P,
     session: SessionId,
-    /// It is in [`ReplicationSender::data`].
+    /// It is in [`ReplicationSender::data`] or [`ReplicationSender::throttled`].
     is_queued: bool,
     /// Where the follower began to follow. What it acknowledges beyond is progress.
     follows_from: Option<Offset>,
@@ -100,12 +101,9 @@ pub struct ReplicationSender<P, R> {
     /// Record bytes sent since the connection was opened.
     sent_bytes: u64,
     consumed_bytes: u64,
-    /// The value of `sent_bytes` after the last throttled append.
-    throttled_end: u64,
     /// The partition whose records are being read from disk.
     reading: Option<u32>,
-    /// Until this time, a quota delays reads for the partitions in `data`.
-    held_back_until: Option<Duration>,
+    throttled: ThrottleQueues,
     restarts: FollowerRestarts,
 }
 
@@ -128,9 +126,8 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             failures: BTreeMap::new(),
             sent_bytes: 0,
             consumed_bytes: 0,
-            throttled_end: 0,
             reading: None,
-            held_back_until: None,
+            throttled: ThrottleQueues::new(),
             restarts: FollowerRestarts::new(),
         }
     }
@@ -159,7 +156,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
     #[must_use]
     pub fn next_deadline(&self, now: Duration) -> Option<Duration> {
         let to_reopen = self.reopenings.first().map(|(at, _)| *at).into_iter();
-        next_look(to_reopen.chain(self.held_back_until), self.idle_due, now)
+        next_look(to_reopen.chain(self.throttled.deadline), self.idle_due, now)
     }
 
     /// These partitions have something to send.
@@ -264,6 +261,8 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             self.handles.remove(&key);
         }
         led.close(&carried.partition, carried.session);
+        self.throttled.remove(handle);
+        self.throttled.forget_appends(handle, Offset::MAX);
         self.control.push_back(MessageToFollower::Close { handle });
         Some(carried.partition)
     }
@@ -353,6 +352,8 @@ impl<P: Clone, R> ReplicationSender<P, R> {
                 }
                 if carried.leaves_at.is_some_and(|leaves_at| end >= leaves_at) {
                     self.hand_over(led, handle);
+                } else if self.lane == ReplicationLane::CatchUp {
+                    self.on_catch_up_ack(led, handle, end);
                 }
             }
             MessageToLeader::Refused { reason, .. } => {
@@ -493,48 +494,6 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         self.idle_due = self.idle_due.filter(|_| !self.idle.is_empty());
     }
 
-    /// Sends for the partition whose turn it is, if none is being read for.
-    fn catch_up(
-        &mut self,
-        led: &mut impl LedPartitions<Partition = P, Records = R>,
-        now: Duration,
-    ) {
-        self.held_back_until = None;
-        for _ in 0..self.data.len() {
-            let is_busy = self.reading.is_some() || !self.control.is_empty();
-            if is_busy || !self.has_window() {
-                return;
-            }
-            let Some(handle) = self.data.pop_front() else {
-                return;
-            };
-            let Some(carried) = self.carried.get_mut(&handle) else {
-                continue;
-            };
-            let rate = led.throttled_rate(&carried.partition);
-            // The follower's quota delays everything behind a throttled append, even the last records of a replica
-            // that has just joined the ISR. The window of throttled records is therefore one second's worth.
-            let bytes_in_flight = self.throttled_end.saturating_sub(self.consumed_bytes);
-            if rate.is_some_and(|rate| bytes_in_flight >= rate.max(1)) {
-                self.data.push_back(handle);
-                continue;
-            }
-            if let Some(pause) = rate.and_then(|_| led.held_back(&carried.partition)) {
-                self.held_back_until = Some(now + pause);
-                self.data.push_back(handle);
-                continue;
-            }
-            carried.is_queued = false;
-            // A quota is charged after sending, so a frame has at most one second's worth of it, or one batch.
-            let quota_bytes = rate.and_then(|rate| usize::try_from(rate.max(1)).ok());
-            let bytes_max = quota_bytes
-                .unwrap_or(usize::MAX)
-                .min(self.limits.frame_bytes);
-            let taken = led.take(&carried.partition, carried.session, bytes_max);
-            self.on_taken(led, handle, taken, now);
-        }
-    }
-
     /// What was being read is there.
     pub fn on_read(
         &mut self,
@@ -558,13 +517,13 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         match taken {
             OutboundData::Records(records) => {
                 let (end, has_more) = (records.end_offset, records.has_more);
+                // The partition may have been closed during the read.
+                if self.carried.contains_key(&handle) {
+                    let (bytes, rate) = (records.bytes as u64, self.rate_of(led, handle));
+                    self.throttled.on_sent(handle, end, bytes, rate);
+                }
                 let item = self.append(handle, records);
                 self.control.push_back(item);
-                if let Some(carried) = self.carried.get(&handle)
-                    && led.throttled_rate(&carried.partition).is_some()
-                {
-                    self.throttled_end = self.sent_bytes;
-                }
                 if has_more {
                     self.queue(handle);
                 } else if let Some(carried) = self.carried.get_mut(&handle) {

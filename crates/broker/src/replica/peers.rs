@@ -94,7 +94,7 @@ impl FollowerPeers {
         }
     }
 
-    /// See [`ResponseWatch::sample`]. Only the live lane counts, because quotas pause the other.
+    /// See [`ResponseWatch::sample`]. Only the live lane counts, because quotas delay acknowledgements on the other.
     pub(crate) fn sample_responses(&self, follower: NodeId) -> bool {
         let lanes = self.lanes.lock();
         lanes

@@ -18,14 +18,14 @@ use std::task::Poll;
 use bytes::Bytes;
 use net::threads::balanced;
 use protocol::records::joined;
-use replication::{LogCut, PendingLogCut, ReplicationReceiver};
+use replication::{DeferredAppends, LogCut, PendingLogCut, ReplicationReceiver};
 use rpc::replication::{
     AckSender, FollowerFrame, FrameReceiver, IncomingStream, LeaderFrame, ReplicationLane,
     ReplicationStreamError, StreamClosedError, StreamWelcome, WireMessageToFollower,
 };
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, yield_now};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
@@ -89,6 +89,7 @@ async fn serve(state: Arc<BrokerState>, stream: IncomingStream, stop: Cancellati
     let late_acks = Arc::<LateAcks>::default();
     let mut stream = FromLeader {
         receiver: ReplicationReceiver::default(),
+        deferred: DeferredAppends::default(),
         followed: StreamFollowerPartitions::new(
             state,
             (leader, leader_broker_epoch),
@@ -137,6 +138,8 @@ enum Ended {
 /// The follower's end of one stream. Owned by one task.
 struct FromLeader {
     receiver: ReplicationReceiver<Arc<Partition>>,
+    /// Empty on the live lane.
+    deferred: DeferredAppends<Vec<Bytes>>,
     followed: StreamFollowerPartitions,
     lane: ReplicationLane,
     late_acks: Arc<LateAcks>,
@@ -151,14 +154,23 @@ impl FromLeader {
         let late_acks = Arc::clone(&self.late_acks);
         let mut timer = LazyTimer::new();
         loop {
-            let parked_until = self.receiver.parked_until().map(|at| self.began + at);
+            let parked_until = self.receiver.parked_until();
+            let deadline = parked_until
+                .into_iter()
+                .chain(self.deferred.deadline())
+                .min();
             tokio::select! {
                 frame = frames.next() => if let Err(broken) = self.on_frames(frame, &mut frames).await {
                     return broken.into();
                 },
                 () = late_acks.arrived() => self.acknowledge_late(),
                 Ok(()) = metadata_cache.changed(), if parked_until.is_some() => self.try_parked().await,
-                () = timer.fires_by(parked_until) => self.receiver.give_up_parked(self.began.elapsed()),
+                () = timer.fires_by(deadline.map(|at| self.began + at)) => self.receiver.give_up_parked(self.began.elapsed()),
+            }
+            if self.deferred.deadline().is_some() {
+                let now = self.began.elapsed();
+                self.deferred
+                    .release(&mut self.receiver, &mut self.followed, now);
             }
             while let Some((items, consumed_bytes)) = self.receiver.take_answer() {
                 let frame = FollowerFrame {
@@ -197,16 +209,16 @@ impl FromLeader {
 
     /// Acts on one message. What has to wait for the disk is awaited: the messages behind it build on it.
     async fn on_message(&mut self, mut message: WireMessageToFollower) {
-        if let WireMessageToFollower::Append {
-            handle, batches, ..
-        } = &mut message
-        {
+        if let WireMessageToFollower::Append { batches, .. } = &mut message {
             *batches = gathered(std::mem::take(batches));
-            let bytes = batches.iter().map(Bytes::len).sum();
-            self.throttle(*handle, bytes).await;
         }
         let now = || self.began.elapsed();
-        let work = self.receiver.on_message(&mut self.followed, message, now);
+        let (receiver, followed) = (&mut self.receiver, &mut self.followed);
+        let message = match self.lane {
+            ReplicationLane::Live => Some(message),
+            ReplicationLane::CatchUp => self.deferred.intercept(receiver, followed, message, now()),
+        };
+        let work = message.and_then(|message| receiver.on_message(followed, message, now));
         self.carry_out(work).await;
         self.message_count = (self.message_count + 1) % MESSAGES_PER_TURN;
         if self.message_count == 0 {
@@ -253,34 +265,6 @@ impl FromLeader {
             let opened = (handle, late.session);
             self.receiver
                 .on_late(&mut self.followed, opened, late.acked);
-        }
-    }
-
-    /// On the lane for replicas that are behind: waits as long as the quota says. The leader stops by
-    /// itself once its window is full.
-    async fn throttle(&self, handle: u32, bytes: usize) {
-        if self.lane != ReplicationLane::CatchUp {
-            return;
-        }
-        let Some(partition) = self.receiver.partition(handle) else {
-            return;
-        };
-        let (state, partition) = (self.followed.state(), partition.topic_partition());
-        let throttle = &state.replication.follower_throttle;
-        let node = state.node_id();
-        // Checked after each pause, since a cancelled reassignment takes the replica away.
-        let is_out_of_sync = || {
-            let image = state.metadata_cache.newest();
-            let topic = image.topic(&partition.topic);
-            let registration = topic.and_then(|topic| topic.partition(partition.partition));
-            registration
-                .is_some_and(|state| state.replicas.contains(&node) && !state.isr.contains(&node))
-        };
-        while is_out_of_sync() {
-            let Some(pause) = throttle.pause(state, partition, node) else {
-                return throttle.spend(state, partition, node, bytes);
-            };
-            sleep(pause).await;
         }
     }
 }

@@ -152,9 +152,9 @@ impl LeaderState {
     /// Whether replication quotas apply to the follower (KIP-73): it is not in the ISR, and is not about to join.
     #[must_use]
     pub fn is_catching_up(&self, follower: NodeId) -> bool {
-        let progress = self.followers.get(&follower);
-        progress.is_some_and(|progress| !progress.has_caught_up)
-            && !self.is_in_maximal_isr(follower)
+        let is_behind =
+            |progress: &FollowerProgress| !progress.has_caught_up && !self.may_join(*progress);
+        !self.is_in_maximal_isr(follower) && self.followers.get(&follower).is_some_and(is_behind)
     }
 
     /// The catch-up lane has brought the follower to the log's end, and has closed its session. No quota applies during

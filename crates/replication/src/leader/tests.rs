@@ -518,3 +518,12 @@ fn quotas_apply_outside_the_isr_except_between_catching_up_and_joining() {
     leader.on_registration(registration(2, &[1], 1));
     assert!(leader.is_catching_up(NodeId(2)) && leader.is_catching_up(node));
 }
+
+#[test]
+fn quotas_end_at_the_high_watermark_before_the_follower_is_proposed() {
+    let mut leader = leader(&[1, 2], 1, 10, 10);
+    follow(&mut leader, 3, 1, 9);
+    assert!(leader.is_catching_up(NodeId(3)));
+    follow(&mut leader, 3, 2, 10);
+    assert!(!leader.is_catching_up(NodeId(3)));
+}

@@ -1,6 +1,7 @@
 //! Applies what one connection from a leader delivers to the local replicas.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use replication::{
@@ -129,6 +130,30 @@ impl FollowedPartitions for StreamFollowerPartitions {
     ) -> Result<Option<FollowerAck>, FollowerRejection> {
         let appended = partition.append_as_follower(session, base_offset, &records, offsets);
         appended.map_err(|failure| self.reason_of(partition, &failure))
+    }
+
+    fn try_charge_quota(
+        &mut self,
+        partition: &Arc<Partition>,
+        bytes: usize,
+    ) -> Result<(), Duration> {
+        let (state, node) = (&self.state, self.state.node_id());
+        let (topic_id, index) = partition.key();
+        let image = state.metadata_cache.newest();
+        let is_out_of_sync = image
+            .partition(topic_id, index)
+            .is_some_and(|known| known.replicas.contains(&node) && !known.isr.contains(&node));
+        if is_out_of_sync {
+            let (throttle, name) = (
+                &state.replication.follower_throttle,
+                partition.topic_partition(),
+            );
+            if let Some(pause) = throttle.pause(state, name, node) {
+                return Err(pause);
+            }
+            throttle.spend(state, name, node, bytes);
+        }
+        Ok(())
     }
 
     fn on_offsets(
