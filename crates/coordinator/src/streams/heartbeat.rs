@@ -59,6 +59,10 @@ pub(super) fn decide(
     let CoordinatedGroup::Streams(group) = slot else {
         let message = match slot {
             CoordinatedGroup::Absent => format!("Streams group {id} not found."),
+            CoordinatedGroup::Classic(classic) if !classic.is_empty() => format!(
+                "Group {id} is not a streams group. It is a classic group that still has members. Stop them, and wait \
+                 until their sessions have expired and the group is empty."
+            ),
             _ => format!("Group {id} is not a streams group."),
         };
         return Err(ConsumerGroupError::new(ErrorCode::GroupIdNotFound, message));

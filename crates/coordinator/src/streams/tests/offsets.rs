@@ -141,6 +141,8 @@ fn an_empty_group_changes_its_protocol_and_keeps_its_offsets() {
     let joined = classic_join(&mut fixture);
     assert_eq!(joined.error_code, 0);
     assert_eq!(fixture.send(&join("a", stateful())), "GroupIdNotFound");
+    let refused = fixture.heartbeat(&join("a", stateful())).response;
+    assert!(refused.error_message.unwrap().contains("wait until"));
     let leave = LeaveGroupRequest {
         group_id: "g".into(),
         members: vec![MemberIdentity {
