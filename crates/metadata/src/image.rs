@@ -133,6 +133,15 @@ impl MetadataImage {
         self.offset
     }
 
+    /// The offset at which the metadata log of a cluster begins that was adopted from Kafka. No other log gets this far.
+    pub const ADOPTED_OFFSET: MetadataOffset = 1 << 40;
+
+    /// Whether the cluster was adopted from Kafka. A restore keeps the offset, and so the answer.
+    #[must_use]
+    pub const fn is_adopted(&self) -> bool {
+        self.offset >= Self::ADOPTED_OFFSET
+    }
+
     /// The cluster's name, once chosen.
     #[must_use]
     pub fn cluster_id(&self) -> Option<&str> {

@@ -26,7 +26,7 @@ use super::raft_types::{
 };
 use super::state_machine::stored_snapshot;
 
-const OFFSET_BITS: u32 = 40;
+const OFFSET_BITS: u32 = MetadataImage::ADOPTED_OFFSET.ilog2();
 /// Beyond the offsets of Kafka's log: those are the epochs of its brokers, which go on growing.
 pub(crate) const BEGIN: u64 = 1 << OFFSET_BITS;
 

@@ -9,6 +9,7 @@
 //! - A write never lowers the start offset, a delivery state or a delivery count. Writes can therefore be repeated and
 //!   reordered. Only [`ShareStateRequest::Initialize`] and [`ShareStateRequest::Truncate`] go back, each once per epoch.
 //! - A leader is fenced from the moment that a later leader has read the state.
+//! - No record that the state covers is of a later leader epoch than the stored one, unless [`may_be_kafkas`].
 //! - The log start offset passes a record only when a later snapshot or tombstone of its key is committed.
 
 mod ranges;
@@ -24,6 +25,7 @@ use protocol::data::share_snapshot::ShareSnapshotValue;
 use protocol::messages::write_share_group_state::PartitionData;
 use types::{ErrorCode, Offset};
 
+pub use self::rules::may_be_kafkas;
 pub use self::shard::ShareStateShard;
 
 /// A start offset, an epoch or a count that is not set.

@@ -1,5 +1,6 @@
 //! How requests and records change the state of one share partition. The state is held as the value of its next snapshot.
 
+use metadata::MetadataImage;
 use protocol::data::share_snapshot::{ShareSnapshotValue, StateBatch};
 use protocol::data::share_update::{self, ShareUpdateValue};
 use protocol::messages::write_share_group_state::PartitionData;
@@ -10,6 +11,9 @@ use super::{ShareStateRequest, ShareStateTruncation, UNSET, ranges};
 /// A snapshot with this many batches still fits the smallest segment. A leader has at most 20,000 unfinished
 /// records, and so at most 40,000 batches.
 pub(super) const BATCHES_MAX: usize = 50_000;
+
+/// In an adopted cluster, the first truncation sets this bit in the state epoch. Kafka's state epochs are far lower.
+const TAKEN_OVER: i32 = 1 << 30;
 
 /// Copies the fields that Kafka's schemas repeat in several types of state batches.
 macro_rules! convert_batch {
@@ -30,6 +34,13 @@ pub(super) enum StateChange {
     Update(ShareUpdateValue),
     Snapshot,
     Tombstone,
+}
+
+/// Whether Kafka may have stored the state's leader epoch. The state can then cover records of later epochs: Kafka keeps
+/// the epoch in which it loaded the share partition, and stores 0 at a reset.
+#[must_use]
+pub const fn may_be_kafkas(image: &MetadataImage, state: &ShareSnapshotValue) -> bool {
+    image.is_adopted() && state.state_epoch < TAKEN_OVER
 }
 
 /// The state of a share partition that has not been initialized.
@@ -56,6 +67,7 @@ pub(super) fn initial(state_epoch: i32, start_offset: Offset) -> ShareSnapshotVa
 pub(super) fn decide(
     state: &mut ShareSnapshotValue,
     request: &ShareStateRequest,
+    image: &MetadataImage,
 ) -> Result<StateChange, ErrorCode> {
     match *request {
         ShareStateRequest::Initialize {
@@ -67,7 +79,7 @@ pub(super) fn decide(
             Ok(update(state, leader_epoch, UNSET.into(), Vec::new()))
         }
         ShareStateRequest::ReadSummary => Ok(StateChange::None),
-        ShareStateRequest::Truncate(truncation) => truncate(state, truncation),
+        ShareStateRequest::Truncate(truncation) => truncate(state, truncation, image),
         ShareStateRequest::Write(ref data) => write(state, data),
         ShareStateRequest::Delete => Ok(StateChange::Tombstone),
     }
@@ -94,6 +106,7 @@ fn initialize(
 fn truncate(
     state: &mut ShareSnapshotValue,
     truncation: ShareStateTruncation,
+    image: &MetadataImage,
 ) -> Result<StateChange, ErrorCode> {
     let (leader_epoch, end_offset) = (truncation.leader_epoch, truncation.end_offset);
     if leader_epoch < 0 || end_offset < 0 {
@@ -110,7 +123,9 @@ fn truncate(
         return Err(ErrorCode::FencedStateEpoch);
     }
     let last = state.state_batches.last();
-    if last.map_or(state.start_offset, |batch| batch.last_offset + 1) <= end_offset {
+    if may_be_kafkas(image, state) {
+        state.state_epoch = state.state_epoch.max(0) | TAKEN_OVER;
+    } else if last.map_or(state.start_offset, |batch| batch.last_offset + 1) <= end_offset {
         return Ok(update(state, leader_epoch, UNSET.into(), Vec::new()));
     }
     state.leader_epoch = leader_epoch;

@@ -206,7 +206,7 @@ impl CoordinatorShard for ShareStateShard {
         let Some(stored) = self.partitions.get_mut(key) else {
             return self.handle_unknown(step, id, key, request);
         };
-        let (change, result) = match rules::decide(&mut stored.state, request) {
+        let (change, result) = match rules::decide(&mut stored.state, request, step.image) {
             Ok(change) => (change, Ok(())),
             Err(code) => (StateChange::None, Err(code)),
         };

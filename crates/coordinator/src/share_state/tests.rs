@@ -303,6 +303,26 @@ fn a_truncation_applies_once_and_only_to_the_state_that_the_leader_has_seen() {
 }
 
 #[test]
+fn the_leader_epoch_of_adopted_state_is_trusted_from_its_first_truncation_on() {
+    let mut scene = Scene::new();
+    let is_kafkas = |scene: &mut Scene| {
+        let summary = scene.call("g", &ReadSummary).expect("served");
+        may_be_kafkas(&scene.image, &summary)
+    };
+    scene.apply(&write(1, 10, &[(12, 20, ACKNOWLEDGED, 1)]));
+    assert!(!is_kafkas(&mut scene));
+    let adopted = replay(&scene.image, MetadataImage::ADOPTED_OFFSET, &[]);
+    scene.image = adopted.expect("valid").0;
+    assert!(is_kafkas(&mut scene));
+    for _attempt in 0..2 {
+        scene.apply(&truncate(1, 5, 30));
+        scene.fail_over();
+        assert!(!is_kafkas(&mut scene));
+        assert_eq!(scene.stored(), (10, vec![(12, 20, ACKNOWLEDGED, 1)]));
+    }
+}
+
+#[test]
 fn malformed_batches_are_rejected() {
     let mut scene = Scene::new();
     for range in [

@@ -9,7 +9,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::share_state::{ShareStateRequest, ShareStateResponse, ShareStateTruncation};
+use coordinator::share_state::{
+    ShareStateRequest, ShareStateResponse, ShareStateTruncation, may_be_kafkas,
+};
 use protocol::messages::{
     read_share_group_state, read_share_group_state_summary, write_share_group_state,
 };
@@ -42,7 +44,13 @@ pub(crate) async fn read(
     if summary.leader_epoch < leader_epoch {
         let partition = state.partitions.get(key.topic_id, key.partition);
         let partition = partition.ok_or(ErrorCode::NotLeaderOrFollower)?;
-        let end_offset = epoch_end(&partition, leader_epoch, summary.leader_epoch)?;
+        let mut covered_epoch = summary.leader_epoch;
+        if covered_epoch >= 0 && may_be_kafkas(&state.image(), &summary) {
+            // It is only certain that Kafka has delivered none of the records that this leader has appended.
+            let elected = partition.elected_epoch();
+            covered_epoch = covered_epoch.max(elected.ok_or(ErrorCode::NotLeaderOrFollower)?.0 - 1);
+        }
+        let end_offset = epoch_end(&partition, leader_epoch, covered_epoch)?;
         let end_offset = end_offset.min(restored_end(state, key, summary.leader_epoch));
         let truncation = ShareStateTruncation {
             state_epoch: summary.state_epoch,
