@@ -56,6 +56,22 @@ pub(crate) fn share_start_offset_lowered(
     )
 }
 
+/// The share coordinator had no state for a partition that the group had initialized.
+pub(crate) fn share_state_lost(partition: &TopicPartition, group: &str, offset: Offset) -> Event {
+    let message = format!(
+        "its stored state is missing, so all records from offset {offset} on are delivered again; \
+         `kcli group reset` sets another start offset"
+    );
+    let details = json!({ "offset": offset });
+    of_share_partition(
+        EventCode::ShareStateLost,
+        partition,
+        group,
+        &message,
+        details,
+    )
+}
+
 /// A follower has dropped the records from `to` up to `from` (exclusive).
 pub(crate) fn truncated(
     partition: &TopicPartition,

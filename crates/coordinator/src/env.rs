@@ -127,7 +127,7 @@ pub enum ShareStateOperationKind {
     Reset,
     /// Deletes the state, if it exists.
     Delete,
-    /// Changes nothing. The result is `UNKNOWN_TOPIC_OR_PARTITION` if there is no state.
+    /// Recreates state that has been lost, at the log start offset. Other state stays as it is.
     Verify,
 }
 

@@ -115,7 +115,14 @@ pub(crate) fn on_time(
         GroupTimerKind::Session if update.group.members.contains_key(&key.member) => {
             update.remove_member(&key.member);
         }
-        GroupTimerKind::ShareState => update.resume_operations(counters),
+        GroupTimerKind::ShareState => {
+            if update.group.partitions.is_in_transition() {
+                update.resume_operations(counters);
+            }
+            if update.group.is_unverified {
+                update.verify(counters);
+            }
+        }
         _ => {}
     }
 }
@@ -147,12 +154,13 @@ pub(crate) fn replay(slot: &mut CoordinatedGroup, part: &ShareGroupPart) {
 }
 
 impl ShareGroup {
-    /// Gives every member a full session timeout, and resumes the operations that the previous coordinator began.
+    /// Gives every member a full session timeout, resumes the previous coordinator's operations, and verifies the state.
     pub(crate) fn on_loaded(&mut self, id: &GroupId, env: &mut GroupEnvironment<'_>) {
         for member in self.members.keys() {
             heartbeat::restart_session(id, member, env);
         }
-        if self.partitions.is_in_transition() {
+        self.is_unverified = !self.partitions.initialized.is_empty();
+        if self.has_due_operation() {
             env.timers.arm(operation::timer(id), env.now.monotonic);
         }
         self.verified_at = env.now.monotonic;

@@ -7,8 +7,9 @@
 //! A group runs one operation at a time. What has failed, or was begun by an earlier coordinator, is still in the record and
 //! is tried again.
 //!
-//! A deletion carries no epoch, so one that was delayed can remove the state of a group that has been recreated since. A
-//! group with members therefore verifies its partitions periodically, and initializes again those without state.
+//! State can be lost while its group survives: in a restore, with a partition of `__share_group_state`, or by a delayed
+//! deletion, which carries no epoch. A group therefore verifies its partitions after a load, and periodically while it has
+//! members. Lost state is recreated at the log start offset, because `share.auto.offset.reset` could skip records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -66,6 +67,10 @@ impl ShareGroup {
     pub(super) fn is_busy(&self) -> bool {
         (self.running.as_ref())
             .is_some_and(|running| running.kind != ShareStateOperationKind::Verify)
+    }
+
+    pub(super) fn has_due_operation(&self) -> bool {
+        self.is_unverified || self.partitions.is_in_transition()
     }
 
     pub(super) fn has_waiting_request(&self) -> bool {
@@ -178,25 +183,24 @@ impl ShareGroupUpdate<'_, '_> {
     }
 
     pub(super) fn verify_when_due(&mut self, counters: &mut ShareStateCounters) {
-        let (now, interval) = (
-            self.env.now.monotonic,
-            self.env.settings.share.initialize_retry_interval,
-        );
-        if self.group.running.is_some() || now < self.group.verified_at + interval {
+        let interval = self.env.settings.share.initialize_retry_interval;
+        if self.env.now.monotonic >= self.group.verified_at + interval {
+            self.verify(counters);
+        }
+    }
+
+    /// Starts a verification, unless an operation is running.
+    pub(super) fn verify(&mut self, counters: &mut ShareStateCounters) {
+        if self.group.running.is_some() {
             return;
         }
-        self.group.verified_at = now;
-        let assignable = self.assignable();
-        if !assignable.is_empty() {
-            let partitions = assignable
-                .partitions()
-                .map(|(id, index)| (id, index, NO_START_OFFSET));
-            self.start(
-                counters,
-                ShareStateOperationKind::Verify,
-                partitions.collect(),
-                None,
-            );
+        self.group.verified_at = self.env.now.monotonic;
+        let partitions: Vec<_> = (self.group.partitions.initialized.partitions())
+            .filter(|(id, index)| self.env.image.partition(*id, *index).is_some())
+            .map(|(id, index)| (id, index, 0))
+            .collect();
+        if !partitions.is_empty() {
+            self.start(counters, ShareStateOperationKind::Verify, partitions, None);
         }
     }
 
@@ -222,9 +226,8 @@ impl ShareGroupUpdate<'_, '_> {
                 partitions.deleting.retain(|id| done.of(*id).is_empty());
             }
             ShareStateOperationKind::Verify => {
-                partitions.initialized = filtered(&partitions.initialized, |id, index| {
-                    errors.get(&(id, index)) != Some(&ErrorCode::UnknownTopicOrPartition)
-                });
+                self.group.is_unverified &= !errors.is_empty();
+                return;
             }
         }
         self.write_partitions(&partitions);
@@ -261,7 +264,7 @@ pub(crate) fn on_completed(
         update.write_result(operation, errors);
     }
     let has_succeeded = errors.as_ref().is_ok_and(BTreeMap::is_empty);
-    if update.group.partitions.is_in_transition() {
+    if update.group.has_due_operation() {
         let pause = if has_succeeded {
             Duration::ZERO
         } else {

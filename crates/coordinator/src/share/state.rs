@@ -43,6 +43,8 @@ pub struct ShareGroup {
     pub(super) initializing_since: Duration,
     /// When the share coordinator was last asked whether the initialized partitions have state.
     pub(super) verified_at: Duration,
+    /// Whether no verification has succeeded since the group was loaded.
+    pub(super) is_unverified: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -79,6 +81,7 @@ impl Default for ShareGroup {
             running: None,
             initializing_since: Duration::ZERO,
             verified_at: Duration::ZERO,
+            is_unverified: false,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Fetches the high watermarks of partitions from their leaders, for the lag of share groups.
+//! Fetches the high watermarks or log start offsets of partitions from their leaders, for share groups.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -16,6 +16,8 @@ use crate::state::BrokerState;
 const VERSION: i16 = 6;
 /// The timestamp that asks for the end of a partition.
 const LATEST: i64 = -1;
+/// The timestamp that asks for its start.
+const EARLIEST: i64 = -2;
 /// How long a leader may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -23,6 +25,23 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) async fn fetch(
     state: &BrokerState,
     partitions: impl Iterator<Item = (TopicId, PartitionIndex)>,
+) -> HashMap<(TopicId, PartitionIndex), Offset> {
+    fetch_at(state, partitions, LATEST).await
+}
+
+/// The log start offset, if the leader responds with it. Version 0.3.0 does not.
+pub(super) async fn fetch_start(
+    state: &BrokerState,
+    partition: (TopicId, PartitionIndex),
+) -> Option<Offset> {
+    let mut offsets = fetch_at(state, std::iter::once(partition), EARLIEST).await;
+    offsets.remove(&partition)
+}
+
+async fn fetch_at(
+    state: &BrokerState,
+    partitions: impl Iterator<Item = (TopicId, PartitionIndex)>,
+    timestamp: i64,
 ) -> HashMap<(TopicId, PartitionIndex), Offset> {
     let image = arc_swap::Guard::into_inner(state.image());
     let mut by_leader = BTreeMap::<NodeId, BTreeMap<&str, Vec<ListOffsetsPartition>>>::new();
@@ -38,7 +57,7 @@ pub(super) async fn fetch(
                 .or_default()
                 .push(ListOffsetsPartition {
                     partition_index,
-                    timestamp: LATEST,
+                    timestamp,
                     ..ListOffsetsPartition::default()
                 });
         }
@@ -91,14 +110,14 @@ async fn call(
     timeout(TIMEOUT, response).await.ok()?
 }
 
-/// Serves another broker's `ListOffsets`, which may ask for high watermarks only.
+/// Serves another broker's `ListOffsets`, which may ask only for high watermarks and log start offsets.
 pub(crate) fn serve_list_offsets(
     state: &BrokerState,
     request: &ListOffsetsRequest,
 ) -> ListOffsetsResponse {
     let image = state.image();
-    let high_watermark = |topic: &str, wanted: &ListOffsetsPartition| {
-        if wanted.timestamp != LATEST {
+    let find = |topic: &str, wanted: &ListOffsetsPartition| {
+        if ![EARLIEST, LATEST].contains(&wanted.timestamp) {
             return Err(ErrorCode::InvalidRequest);
         }
         let topic = image
@@ -107,12 +126,15 @@ pub(crate) fn serve_list_offsets(
         let partition = state.partitions.get(topic.id(), wanted.partition_index);
         let readable = partition.and_then(|partition| partition.readable(LeaderEpoch::NONE).ok());
         let readable = readable.ok_or(ErrorCode::NotLeaderOrFollower)?;
+        if wanted.timestamp == EARLIEST {
+            return Ok(readable.log_start_offset);
+        }
         (readable.is_latest_known.then_some(readable.high_watermark))
             .ok_or(ErrorCode::OffsetNotAvailable)
     };
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|wanted| {
-            let offset = high_watermark(&topic.name, wanted);
+            let offset = find(&topic.name, wanted);
             ListOffsetsPartitionResponse {
                 partition_index: wanted.partition_index,
                 error_code: offset.err().unwrap_or_default().to_wire(),

@@ -12,10 +12,12 @@ use rpc::transport::should_log;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 use tracing::warn;
-use types::{ErrorCode, Offset, SharePartitionKey};
+use types::{ErrorCode, Offset, SharePartitionKey, TopicPartition};
 
+use super::end_offsets;
 use crate::coordinators::runtime::ShardHandle;
 use crate::coordinators::share_state::persister;
+use crate::local_events;
 use crate::state::BrokerState;
 
 /// The most concurrent calls to the share coordinator for one operation or one request.
@@ -144,7 +146,9 @@ impl ShareOperationTask<'_> {
         }
         let stored = persister::read_summary(state, &key).await?;
         match (operation.kind, has_state(&stored)) {
-            (ShareStateOperationKind::Verify, false) => Err(ErrorCode::UnknownTopicOrPartition),
+            (ShareStateOperationKind::Verify, false) => {
+                Box::pin(self.recreate(&key, start_offset)).await
+            }
             // An earlier attempt has created it, possibly for a reset whose start offset must stay.
             (ShareStateOperationKind::Verify | ShareStateOperationKind::Initialize, true) => Ok(()),
             _ => {
@@ -156,6 +160,23 @@ impl ShareOperationTask<'_> {
                 persister::initialize(state, &key, epoch, start_offset).await
             }
         }
+    }
+
+    /// Recreates lost state at the log start offset, or at `fallback` if that is unknown.
+    async fn recreate(self, key: &SharePartitionKey, fallback: Offset) -> Result<(), ErrorCode> {
+        let state = self.state;
+        let log_start = end_offsets::fetch_start(state, (key.topic_id, key.partition)).await;
+        let start_offset = log_start.unwrap_or(fallback);
+        self.check_lease()?;
+        // State epoch 0 replaces nothing, so a stale summary or a concurrent reset is harmless.
+        persister::initialize(state, key, 0, start_offset).await?;
+        if let Some(topic) = state.image().topic_by_id(key.topic_id) {
+            let partition = TopicPartition::new(&**topic.name(), key.partition);
+            warn!(group = ?key.group, %partition, start_offset, "the state of a share partition was lost");
+            let event = local_events::share_state_lost(&partition, &key.group, start_offset);
+            state.events.record(event);
+        }
+        Ok(())
     }
 }
 

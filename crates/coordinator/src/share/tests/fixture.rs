@@ -232,19 +232,16 @@ impl Fixture {
         for operation in self.operations.take() {
             let mut codes = Vec::new();
             for &(topic, index, offset) in &operation.partitions {
-                let (key, mut code) = ((topic, index), error);
+                let key = (topic, index);
                 match (operation.kind, self.stored.contains_key(&key)) {
                     (ShareStateOperationKind::Delete, _) => drop(self.stored.remove(&key)),
-                    (ShareStateOperationKind::Verify, false) => {
-                        code = ErrorCode::UnknownTopicOrPartition;
-                    }
                     (
                         ShareStateOperationKind::Verify | ShareStateOperationKind::Initialize,
                         true,
                     ) => {}
                     _ => drop(self.stored.insert(key, (operation.state_epoch, offset))),
                 }
-                codes.push(code);
+                codes.push(error);
             }
             self.run(|runtime, log, cx| {
                 runtime.execute(log, cx, |shard, step| {

@@ -125,16 +125,28 @@ fn a_new_coordinator_finishes_a_deletion() {
 }
 
 #[test]
-fn state_that_a_late_deletion_has_removed_is_initialized_again() {
+fn a_group_with_members_recreates_lost_state_at_the_log_start() {
     let mut fixture = consumed();
     let epoch = fixture.join("m", &["a"]).member_epoch;
     fixture.stored.clear();
     fixture.advance(30);
-    for _ in 0..2 {
-        fixture.heartbeat("m", epoch, &[]);
-        fixture.perform(ErrorCode::None);
+    fixture.heartbeat("m", epoch, &[]);
+    fixture.perform(ErrorCode::None);
+    assert_eq!(fixture.stored[&(topic_id("a"), 0)].1, 0);
+}
+
+#[test]
+fn a_new_coordinator_verifies_an_empty_group_until_that_succeeds() {
+    let mut fixture = consumed();
+    fixture.fail_over();
+    for code in [ErrorCode::CoordinatorNotAvailable, ErrorCode::None] {
+        fixture.stored.clear();
+        fixture.advance(1);
+        fixture.perform(code);
+        assert_eq!(fixture.stored[&(topic_id("a"), 0)].1, 0);
     }
-    assert_eq!(fixture.stored.len(), 1);
+    fixture.advance(60);
+    assert!(fixture.operations.borrow().is_empty());
 }
 
 #[test]
