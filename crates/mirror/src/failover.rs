@@ -1,12 +1,14 @@
-//! Moves consumer groups to the other cluster by committing their translated offsets there.
+//! Moves groups to the other cluster by setting their configs and their translated offsets there.
 
 use std::collections::{BTreeMap, HashMap};
 
+use client::admin::ListedGroup;
 use types::{Offset, TimestampMs, TopicPartition};
 
 use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
 use crate::formats::{CopyPosition, GroupCheckpoint};
-use crate::groups::{self, ExistingOffsetPolicy};
+use crate::group_configs::{self, ConfigsByGroup, GroupConfigWriter};
+use crate::groups::{self, ExistingOffsetPolicy, NOT_STARTED};
 use crate::logs::PartitionLogs;
 use crate::pair::is_same_topic;
 use crate::settings::{FlowConfig, NameFilter};
@@ -33,6 +35,8 @@ pub struct FailoverOutcome {
     pub source_error: Option<Error>,
     /// Each group by name, with its new offsets or why it has not moved.
     pub groups: BTreeMap<String, Result<Vec<MovedOffset>>>,
+    /// The group configs that were not copied, and the dead-letter topics that are missing.
+    pub warnings: Vec<String>,
 }
 
 /// The offset of a group for one partition.
@@ -46,11 +50,20 @@ pub struct MovedOffset {
     pub to: Offset,
     /// Whether the group already had a later offset there, which was kept.
     pub is_kept: bool,
+    /// Whether the offsets are a share group's start offsets. They are -1 if it has not fetched from the partition yet.
+    pub is_share: bool,
     /// When the checkpoint was written, if one was used.
     pub checkpoint_ms: Option<TimestampMs>,
 }
 
-type Translated = BTreeMap<String, Result<Vec<(GroupCheckpoint, Option<TimestampMs>)>>>;
+/// What the groups take to the other cluster.
+struct TranslatedGroups {
+    offsets: BTreeMap<String, Result<TimedCheckpoints>>,
+    configs: ConfigsByGroup,
+}
+
+/// The checkpoints of a group, each with its time if it was read from a topic.
+type TimedCheckpoints = Vec<(GroupCheckpoint, Option<TimestampMs>)>;
 
 /// Commits the translated offsets of the groups that have members in neither cluster. Offsets never move back, so it may
 /// be repeated.
@@ -65,7 +78,8 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         // The groups of an offline coordinator are not listed, so they move by their checkpoints.
         Ok((translated, coordinator_error)) => {
             let mut all = of_checkpoints(order.flow, choice, &target).await?;
-            all.extend(translated);
+            all.offsets.extend(translated.offsets);
+            all.configs.extend(translated.configs);
             (all, coordinator_error)
         }
         Err(error) if is_down(&error, &order.flow.source.alias) => (
@@ -74,19 +88,30 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         ),
         Err(error) => return Err(error),
     };
-    let mut busy = groups::list(&target).await?;
-    busy.retain(groups::has_members);
+    let listed = groups::list(&target).await?;
     let mut outcome = BTreeMap::new();
-    for (name, translated) in translated {
-        let moved = match busy.iter().any(|group| group.group_id == name) {
-            true => Err(has_members(&target)),
-            false => async { commit(&target, translated?, order.is_dry_run).await }.await,
+    for (name, offsets) in translated.offsets {
+        let existing = listed.iter().find(|group| group.group_id == name);
+        let moved = if existing.is_some_and(groups::has_members) {
+            Err(has_members(&target))
+        } else {
+            Box::pin(async { commit(&target, existing, offsets?, order.is_dry_run).await }).await
         };
         outcome.insert(name, moved);
     }
+    let mut configs = translated.configs;
+    configs.retain(|name, _| outcome.get(name).is_some_and(Result::is_ok));
+    let writer = GroupConfigWriter {
+        source_alias: &order.flow.source.alias,
+        target: &target,
+        rules: &order.flow.rules,
+        is_dry_run: order.is_dry_run,
+    };
+    let warnings = writer.write_all(&configs).await;
     Ok(FailoverOutcome {
         source_error,
         groups: outcome,
+        warnings,
     })
 }
 
@@ -114,7 +139,7 @@ async fn translate_all(
     order: &FailoverRequest<'_>,
     choice: &NameFilter,
     target: &AliasedCluster,
-) -> Result<(Translated, Option<Error>)> {
+) -> Result<(TranslatedGroups, Option<Error>)> {
     let source = AliasedCluster::connect(&order.flow.source).await?;
     let survey = groups::survey(&source, choice).await?;
     let there = order
@@ -126,7 +151,7 @@ async fn translate_all(
         .map(|flow| ClusterPair::of(flow, target.clone(), source.clone()));
     let (there, back) = (Way::open(there).await?, Way::open(back).await?);
     let unreadable = survey.unreadable.into_iter();
-    let mut translated: Translated = unreadable.map(|(name, error)| (name, Err(error))).collect();
+    let mut offsets: BTreeMap<_, _> = unreadable.map(|(name, error)| (name, Err(error))).collect();
     for group in survey.groups {
         let mut checkpoints = Vec::new();
         for (partition, committed) in &group.offsets {
@@ -144,6 +169,7 @@ async fn translate_all(
                 partition,
                 offsets: OffsetAnchor::new(from, to),
                 metadata: committed.metadata.clone(),
+                is_share: group.is_share,
             }));
         }
         if !checkpoints.is_empty() {
@@ -153,10 +179,15 @@ async fn translate_all(
             } else {
                 Ok(checkpoints)
             };
-            translated.insert(group.name, result);
+            offsets.insert(group.name, result);
         }
     }
-    Ok((translated, survey.coordinator_error))
+    let names = Vec::from_iter(offsets.keys().cloned());
+    let configs = group_configs::read(&source, &order.flow.rules, &names).await;
+    Ok((
+        TranslatedGroups { offsets, configs },
+        survey.coordinator_error,
+    ))
 }
 
 /// A flow with the topics that it has copied, its positions and its offset syncs.
@@ -243,6 +274,9 @@ impl Way {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(TopicPartition, Offset)> {
+        if offset == NOT_STARTED {
+            return Ok((self.pair.remote(partition), offset));
+        }
         let logs = PartitionLogs::open(&self.pair, partition).await?;
         let anchors = self.anchors(&logs).await?;
         let translated = translate::downstream_in(&logs, offset, &anchors, None).await?;
@@ -264,6 +298,9 @@ impl Way {
             return Ok(None);
         };
         let partition = TopicPartition::new(topic, copy.partition);
+        if offset == NOT_STARTED {
+            return Ok(Some((partition, offset)));
+        }
         let logs = PartitionLogs::open(&self.pair, &partition).await?;
         let anchors = self.anchors(&logs).await?;
         let translated = translate::upstream(&logs, offset, &anchors).await?;
@@ -276,30 +313,49 @@ async fn of_checkpoints(
     flow: &FlowConfig,
     choice: &NameFilter,
     target: &AliasedCluster,
-) -> Result<Translated> {
+) -> Result<TranslatedGroups> {
     let all = journal::checkpoints(target, &flow.source.alias, &flow.rules).await?;
     let existing = target.client().all_topics().await.map_err(target.blame())?;
-    let mut by_group: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    let mut by_group: BTreeMap<String, TimedCheckpoints> = BTreeMap::new();
     for (checkpoint, at_ms) in all {
-        if choice.has(&checkpoint.group)
+        if choice.has_group(&checkpoint.group)
             && existing.topics.contains_key(&checkpoint.partition.topic)
         {
             let of_group = by_group.entry(checkpoint.group.clone()).or_default();
             of_group.push((checkpoint, Some(at_ms)));
         }
     }
-    Ok(by_group
-        .into_iter()
-        .map(|(name, it)| (name, Ok(it)))
-        .collect())
+    let (mut offsets, mut configs) = (BTreeMap::new(), group_configs::stored(flow, target).await?);
+    for (name, mut checkpoints) in by_group {
+        // The group may have been deleted, and recreated with another type.
+        let newest = checkpoints.iter().max_by_key(|(_, at_ms)| *at_ms);
+        let is_share = newest.is_some_and(|(checkpoint, _)| checkpoint.is_share);
+        checkpoints.retain(|(checkpoint, _)| checkpoint.is_share == is_share);
+        if is_share && !configs.contains_key(&name) {
+            let error = Error::State(format!("the mirror has stored none for share group {name}"));
+            configs.insert(name.clone(), Err(error));
+        }
+        offsets.insert(name, Ok(checkpoints));
+    }
+    Ok(TranslatedGroups { offsets, configs })
 }
 
+/// `existing` is the target's group of the same name.
 async fn commit(
     target: &AliasedCluster,
-    translated: Vec<(GroupCheckpoint, Option<TimestampMs>)>,
+    existing: Option<&ListedGroup>,
+    translated: TimedCheckpoints,
     is_dry_run: bool,
 ) -> Result<Vec<MovedOffset>> {
-    let (checkpoints, times): (Vec<_>, Vec<_>) = translated.into_iter().unzip();
+    let (mut checkpoints, mut times): (Vec<_>, Vec<_>) = translated.into_iter().unzip();
+    if existing.is_some_and(|group| groups::is_share(group) != groups::are_share(&checkpoints)) {
+        return Err(Error::State(format!(
+            "a group of another type has this ID in {}; delete it first",
+            target.alias
+        )));
+    }
+    groups::add_new_partitions(target, &mut checkpoints).await?;
+    times.resize(checkpoints.len(), times.first().copied().flatten());
     let offsets = groups::commit(
         target,
         &checkpoints,
@@ -313,6 +369,7 @@ async fn commit(
         from: checkpoint.offsets.upstream,
         to,
         is_kept: to > checkpoint.offsets.downstream,
+        is_share: checkpoint.is_share,
         checkpoint_ms,
     });
     Ok(moved.collect())

@@ -1,4 +1,4 @@
-//! The records of MirrorMaker 2's own topics, byte for byte, and the mirror's status record.
+//! The records of MirrorMaker 2's own topics, byte for byte, and those that the mirror adds to the position topic.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +12,11 @@ use crate::anchors::OffsetAnchor;
 const CONNECTOR: &str = "MirrorSourceConnector";
 /// The connector name in the key of the status record. MirrorMaker 2 and older mirrors skip records of other connectors.
 const STATUS_CONNECTOR: &str = "RaudalMirror";
+/// The connector name of share groups' checkpoints. In the checkpoint topic, MirrorMaker 2 and older mirrors would commit
+/// them as a consumer group's offsets, and that group would take the share group's ID.
+const SHARE_CONNECTOR: &str = "RaudalShareCheckpoint";
+/// The connector name of the records with a group's configs.
+const GROUP_CONFIGS_CONNECTOR: &str = "RaudalGroupConfigs";
 /// Keeps the status record small when thousands of topics have a problem.
 pub(crate) const STATUS_PROBLEMS_MAX: usize = 100;
 /// The version of heartbeats and checkpoints.
@@ -66,6 +71,16 @@ pub(crate) struct GroupCheckpoint {
     pub(crate) offsets: OffsetAnchor,
     /// The metadata that the group committed with its offset.
     pub(crate) metadata: String,
+    /// Whether the offsets are a share group's start offsets. Both are -1 if it has not fetched from the partition yet.
+    pub(crate) is_share: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct ShareCheckpointKey {
+    cluster: String,
+    group: String,
+    partition: i32,
+    topic: String,
 }
 
 impl GroupCheckpoint {
@@ -86,8 +101,73 @@ impl GroupCheckpoint {
             partition: partition(&mut key)?,
             offsets: anchor(&mut value)?,
             metadata: text(&mut value)?,
+            is_share: false,
         })
     }
+
+    /// The record of a share group's checkpoint, for the position topic.
+    pub(crate) fn encode_share(&self, source_alias: &str) -> MirrorStateRecord {
+        let key = ShareCheckpointKey {
+            cluster: source_alias.to_owned(),
+            group: self.group.clone(),
+            partition: self.partition.partition,
+            topic: self.partition.topic.to_string(),
+        };
+        let value = BTreeMap::from([
+            ("upstream", self.offsets.upstream),
+            ("downstream", self.offsets.downstream),
+        ]);
+        (json(&(SHARE_CONNECTOR, key)), json(&value))
+    }
+
+    pub(crate) fn decode_share(key: &[u8], value: &[u8], source_alias: &str) -> Option<Self> {
+        let (connector, key): (String, ShareCheckpointKey) = serde_json::from_slice(key).ok()?;
+        if connector != SHARE_CONNECTOR || key.cluster != source_alias {
+            return None;
+        }
+        let value: serde_json::Value = serde_json::from_slice(value).ok()?;
+        let offset = |name: &str| {
+            value[name]
+                .as_i64()
+                .filter(|offset| (-1..OFFSET_MAX).contains(offset))
+        };
+        Some(Self {
+            group: key.group,
+            partition: TopicPartition::new(key.topic, key.partition),
+            offsets: OffsetAnchor::new(offset("upstream")?, offset("downstream")?),
+            metadata: String::new(),
+            is_share: true,
+        })
+    }
+}
+
+/// The configs that are set on a group.
+pub(crate) type GroupConfigValues = BTreeMap<String, String>;
+
+/// The record of a group's configs, for the position topic.
+pub(crate) fn group_configs_record(
+    source_alias: &str,
+    group: &str,
+    configs: &GroupConfigValues,
+) -> MirrorStateRecord {
+    let key = BTreeMap::from([("cluster", source_alias), ("group", group)]);
+    (json(&(GROUP_CONFIGS_CONNECTOR, key)), json(configs))
+}
+
+/// The group and its configs, unless the record is of another kind or source.
+pub(crate) fn decode_group_configs(
+    (key, value): (&[u8], &[u8]),
+    source_alias: &str,
+) -> Option<(String, GroupConfigValues)> {
+    let (connector, mut fields): (String, BTreeMap<String, String>) =
+        serde_json::from_slice(key).ok()?;
+    if connector != GROUP_CONFIGS_CONNECTOR || fields.get("cluster")? != source_alias {
+        return None;
+    }
+    Some((
+        fields.remove("group")?,
+        serde_json::from_slice(value).unwrap_or_default(),
+    ))
 }
 
 /// How far a partition is copied. MirrorMaker 2 reads and writes only `offset`.
@@ -263,12 +343,36 @@ mod tests {
     }
 
     #[test]
+    fn the_records_of_share_groups_are_neither_positions_nor_status_records() {
+        let checkpoint = GroupCheckpoint {
+            group: "g".to_owned(),
+            partition: TopicPartition::new("A.t", 1),
+            offsets: OffsetAnchor::new(-1, -1),
+            metadata: String::new(),
+            is_share: true,
+        };
+        let (key, value) = checkpoint.encode_share("A");
+        assert_eq!(
+            GroupCheckpoint::decode_share(&key, &value, "A"),
+            Some(checkpoint)
+        );
+        assert_eq!(GroupCheckpoint::decode_share(&key, &value, "B"), None);
+        for key in [key, group_configs_record("A", "g", &BTreeMap::new()).0] {
+            assert_eq!(
+                (CopyPosition::decode_key(&key), decode_status_key(&key)),
+                (None, None)
+            );
+        }
+    }
+
+    #[test]
     fn a_checkpoint_is_read_whole_or_not_at_all() {
         let checkpoint = GroupCheckpoint {
             group: "g".to_owned(),
             partition: TopicPartition::new("A.t", 1),
             offsets: OffsetAnchor::new(7, 5),
             metadata: "ñ".to_owned(),
+            is_share: false,
         };
         let (key, value) = checkpoint.encode();
         assert_eq!(&*key, b"\0\x01g\0\x03A.t\0\0\0\x01");

@@ -1,31 +1,36 @@
-//! The offsets of groups: read in the source, translated, and written to the target as checkpoints and as commits.
+//! The offsets of groups: read in the source, translated, and committed in the target.
+//!
+//! A share group's start offsets take the place of committed offsets. Clients can neither read nor write what it has
+//! finished above them, so those records are delivered again.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::Arc;
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use client::admin::{CommittedOffset, GroupFilter, GroupType, ListedGroup, NewOffset};
+use client::admin::{CommittedOffset, GroupFilter, GroupType, ListedGroup, NewOffset, ShareOffset};
 use client::metadata::Cluster;
 use client::{IsolationLevel, OffsetSpec};
-use tokio::time::{Instant, sleep};
 use types::{ErrorCode, OFFSETS_TOPIC, Offset, TopicPartition};
 
 use crate::anchors::{AnchorLookup, OffsetAnchor, OffsetAnchors, OffsetRun};
 use crate::flow_state::FlowState;
 use crate::formats::{CopyPosition, GroupCheckpoint};
-use crate::journal::{self, HistoryRetention, StateTopicWriter};
+use crate::pair::partitions_of;
 use crate::settings::NameFilter;
 use crate::{AliasedCluster, ClusterPair, Error, Result, translate};
 
 /// How often the groups are listed while coordinators move between brokers.
 const LISTINGS_MAX: usize = 3;
+/// The start offset of a share group that has not fetched from a partition yet. It is the same in both clusters.
+pub(crate) const NOT_STARTED: Offset = -1;
+
+type GroupOffsets = BTreeMap<TopicPartition, CommittedOffset>;
 
 /// A group with its committed offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct GroupWithOffsets {
     pub(crate) name: String,
     pub(crate) has_members: bool,
-    pub(crate) offsets: BTreeMap<TopicPartition, CommittedOffset>,
+    pub(crate) is_share: bool,
+    pub(crate) offsets: GroupOffsets,
 }
 
 /// The groups whose offsets could be read, and why others could not.
@@ -41,7 +46,7 @@ pub(crate) struct GroupSurvey {
 
 impl GroupSurvey {
     /// The first reason why `groups` may be incomplete.
-    fn error(&self) -> Option<Error> {
+    pub(crate) fn error(&self) -> Option<Error> {
         let mut errors = self
             .coordinator_error
             .iter()
@@ -66,6 +71,15 @@ pub(crate) fn has_members(group: &ListedGroup) -> bool {
     !matches!(group.state.as_str(), "" | "Empty" | "Dead")
 }
 
+pub(crate) fn is_share(group: &ListedGroup) -> bool {
+    group.group_type == GroupType::Share
+}
+
+/// Whether the checkpoints of one group are those of a share group.
+pub(crate) fn are_share(checkpoints: &[GroupCheckpoint]) -> bool {
+    checkpoints.first().is_some_and(|first| first.is_share)
+}
+
 /// The chosen groups that have committed offsets, by name. Fails if one of them may be missing.
 pub(crate) async fn read(
     side: &AliasedCluster,
@@ -78,18 +92,26 @@ pub(crate) async fn read(
 /// Reads the offsets of the chosen groups. A group that fails does not affect the others.
 pub(crate) async fn survey(side: &AliasedCluster, choice: &NameFilter) -> Result<GroupSurvey> {
     let (mut listed, coordinator_error) = list_checked(side).await?;
-    listed.retain(|group| group.group_type != GroupType::Share && choice.has(&group.group_id));
+    listed.retain(|group| choice.has_group(&group.group_id));
     listed.sort_by(|a, b| a.group_id.cmp(&b.group_id));
     listed.dedup_by(|a, b| a.group_id == b.group_id);
-    let names = listed.iter().map(|group| (&*group.group_id, None));
-    let committed = side.admin.committed_offsets(&Vec::from_iter(names)).await;
-    let mut committed = committed.map_err(side.blame())?;
+    let names = Vec::from_iter(
+        listed
+            .iter()
+            .map(|group| (group.group_id.clone(), is_share(group))),
+    );
+    let mut committed = fetch_offsets(side, &names).await?;
     let (mut groups, mut unreadable) = (Vec::new(), BTreeMap::new());
     for group in listed {
-        match committed_of(side, committed.remove(&group.group_id)) {
+        match committed
+            .remove(&group.group_id)
+            .transpose()
+            .map(Option::unwrap_or_default)
+        {
             Ok(offsets) if offsets.is_empty() => {}
             Ok(offsets) => groups.push(GroupWithOffsets {
                 has_members: has_members(&group),
+                is_share: is_share(&group),
                 name: group.group_id,
                 offsets,
             }),
@@ -177,31 +199,101 @@ fn incomplete_listing(side: &AliasedCluster, why: &str) -> Error {
     side.blame()(client::Error::refused(code, Some(why), what))
 }
 
-type Answered = client::Result<BTreeMap<TopicPartition, client::Result<CommittedOffset>>>;
-
-fn committed_of(
+/// The offsets of groups, each of which is given with whether it is a share group.
+pub(crate) async fn fetch_offsets(
     side: &AliasedCluster,
-    answered: Option<Answered>,
-) -> Result<BTreeMap<TopicPartition, CommittedOffset>> {
+    groups: &[(String, bool)],
+) -> Result<BTreeMap<String, Result<GroupOffsets>>> {
+    let (mut shares, mut others, mut all) = (Vec::new(), Vec::new(), BTreeMap::new());
+    for (name, is_share) in groups {
+        if *is_share {
+            shares.push(name.as_str());
+        } else {
+            others.push((name.as_str(), None));
+        }
+    }
+    let committed = side.admin.committed_offsets(&others).await;
+    for (name, fetched) in committed.map_err(side.blame())? {
+        let if_committed = |found: CommittedOffset| (found.offset >= 0).then_some(found);
+        all.insert(name, offsets_of(side, fetched, if_committed));
+    }
+    if shares.is_empty() {
+        return Ok(all);
+    }
+    // An offline share coordinator must not hold up the other groups.
+    let started = Box::pin(side.admin.share_offsets(&shares))
+        .await
+        .unwrap_or_else(|error| {
+            let failed = shares
+                .iter()
+                .map(|name| ((*name).to_owned(), Err(error.clone())));
+            failed.collect()
+        });
+    for (name, fetched) in started {
+        let as_committed = |found: ShareOffset| {
+            Some(CommittedOffset {
+                offset: found.start_offset.unwrap_or(NOT_STARTED),
+                leader_epoch: -1,
+                metadata: String::new(),
+            })
+        };
+        all.insert(name, offsets_of(side, fetched, as_committed));
+    }
+    Ok(all)
+}
+
+fn offsets_of<T>(
+    side: &AliasedCluster,
+    fetched: client::Result<BTreeMap<TopicPartition, client::Result<T>>>,
+    convert: impl Fn(T) -> Option<CommittedOffset>,
+) -> Result<GroupOffsets> {
     let mut offsets = BTreeMap::new();
-    let answered = match answered {
-        Some(Err(error)) if error.code() == Some(ErrorCode::GroupIdNotFound) => None,
-        other => other.transpose().map_err(side.blame())?,
+    let fetched = match fetched {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => return Ok(offsets),
+        other => other.map_err(side.blame())?,
     };
-    for (partition, committed) in answered.unwrap_or_default() {
-        let committed = committed.map_err(side.blame())?;
-        offsets.extend((committed.offset >= 0).then_some((partition, committed)));
+    for (partition, found) in fetched {
+        offsets.extend(convert(found.map_err(side.blame())?).map(|offset| (partition, offset)));
     }
     Ok(offsets)
 }
 
-/// The committed offsets of one group.
+/// The committed offsets or start offsets of one group.
 pub(crate) async fn committed(
     side: &AliasedCluster,
     group: &str,
-) -> Result<BTreeMap<TopicPartition, CommittedOffset>> {
-    let fetched = side.admin.committed_offsets(&[(group, None)]).await;
-    committed_of(side, fetched.map_err(side.blame())?.remove(group))
+    is_share: bool,
+) -> Result<GroupOffsets> {
+    let mut fetched = fetch_offsets(side, &[(group.to_owned(), is_share)]).await?;
+    Ok(fetched.remove(group).transpose()?.unwrap_or_default())
+}
+
+/// Adds offset 0 for the partitions that a share group's topics have gained since it last had members. It would read them
+/// from the beginning in its own cluster, but `share.auto.offset.reset` would apply in a cluster where the topic is new to it.
+pub(crate) async fn add_new_partitions(
+    side: &AliasedCluster,
+    checkpoints: &mut Vec<GroupCheckpoint>,
+) -> Result<()> {
+    let Some(first) = checkpoints.first().filter(|first| first.is_share).cloned() else {
+        return Ok(());
+    };
+    let known: BTreeSet<_> = checkpoints
+        .iter()
+        .map(|known| known.partition.clone())
+        .collect();
+    let names: BTreeSet<&str> = known.iter().map(|partition| &*partition.topic).collect();
+    for name in names {
+        let Some(topic) = side.topic(name).await? else {
+            continue;
+        };
+        let new = partitions_of(&topic).filter(|partition| !known.contains(partition));
+        checkpoints.extend(new.map(|partition| GroupCheckpoint {
+            partition,
+            offsets: OffsetAnchor::ORIGIN,
+            ..first.clone()
+        }));
+    }
+    Ok(())
 }
 
 /// What [`commit`] does with an offset that the group has already.
@@ -223,7 +315,8 @@ pub(crate) async fn commit(
     let Some(group) = checkpoints.first().map(|it| it.group.as_str()) else {
         return Ok(Vec::new());
     };
-    let committed = committed(side, group).await?;
+    let is_share = are_share(checkpoints);
+    let committed = committed(side, group, is_share).await?;
     let partitions: Vec<_> = checkpoints.iter().map(|it| it.partition.clone()).collect();
     let offsets = |spec| side.offsets(&partitions, spec, IsolationLevel::ReadUncommitted);
     let (starts, ends) = (
@@ -234,7 +327,10 @@ pub(crate) async fn commit(
     for checkpoint in checkpoints {
         // Before the log's start, `auto.offset.reset=latest` would skip all that is there.
         let start = starts.get(&checkpoint.partition).cloned().transpose()?;
-        let wanted = checkpoint.offsets.downstream.max(start.unwrap_or(0));
+        let wanted = match checkpoint.offsets.downstream {
+            NOT_STARTED => NOT_STARTED,
+            offset => offset.max(start.unwrap_or(0)),
+        };
         let end = ends.get(&checkpoint.partition).cloned().transpose()?;
         if end.is_some_and(|end| end < wanted) {
             return Err(Error::State(format!(
@@ -260,7 +356,12 @@ pub(crate) async fn commit(
         }
     }
     if !is_dry_run && !changes.is_empty() {
-        let altered = side.admin.alter_offsets(group, &changes).await;
+        let altered = if is_share {
+            let starts = Vec::from_iter(changes.into_iter().map(|(key, new)| (key, new.offset)));
+            Box::pin(side.admin.alter_share_offsets(group, &starts)).await
+        } else {
+            side.admin.alter_offsets(group, &changes).await
+        };
         for altered in altered.map_err(side.blame())?.into_values() {
             altered.map_err(side.blame())?;
         }
@@ -288,6 +389,7 @@ impl Known {
     fn of(upstream: Offset, position: &CopyPosition, anchors: &OffsetAnchors) -> Self {
         let end = position.anchor().unwrap_or(OffsetAnchor::ORIGIN);
         match anchors.find(upstream) {
+            _ if upstream == NOT_STARTED => Self::Downstream(NOT_STARTED),
             // A group that is ahead of the mirror goes on with the next record that is copied.
             _ if upstream >= end.upstream => Self::Downstream(end.downstream),
             AnchorLookup::Exact(downstream) if anchors.end_by(end.downstream) => {
@@ -312,6 +414,16 @@ impl Known {
 }
 
 impl OffsetTranslator {
+    /// Forgets all but these groups, which are sorted by name.
+    pub(crate) fn retain(&mut self, groups: &[GroupWithOffsets]) {
+        let exists = |name: &String| {
+            groups
+                .binary_search_by(|group| group.name.cmp(name))
+                .is_ok()
+        };
+        self.earlier.retain(|(name, _), _| exists(name));
+    }
+
     /// The checkpoints of a group, for the partitions that are being copied.
     pub(crate) async fn checkpoints(
         &mut self,
@@ -331,6 +443,7 @@ impl OffsetTranslator {
                 partition: pair.remote(partition),
                 offsets: OffsetAnchor::new(upstream, downstream),
                 metadata: committed.metadata.clone(),
+                is_share: group.is_share,
             });
         }
         Ok(checkpoints)
@@ -362,126 +475,5 @@ impl OffsetTranslator {
         self.earlier
             .insert(key, (OffsetAnchor::new(upstream, downstream), ids));
         Ok(Some(downstream))
-    }
-}
-
-/// Writes checkpoints, and commits them if the flow is to, for as long as it is polled.
-pub(crate) async fn watch(pair: ClusterPair, flow_state: Arc<FlowState>, every: Duration) {
-    let mut writer = Writer {
-        pair,
-        flow_state: Arc::clone(&flow_state),
-        pen: None,
-        translator: OffsetTranslator::default(),
-        written: HashMap::new(),
-        committed_at: Instant::now(),
-    };
-    loop {
-        sleep(every).await;
-        flow_state.on_outcome("checkpoints", Box::pin(writer.round()).await);
-    }
-}
-
-struct Writer {
-    pair: ClusterPair,
-    flow_state: Arc<FlowState>,
-    /// `None` until the topic exists.
-    pen: Option<StateTopicWriter>,
-    translator: OffsetTranslator,
-    /// The last checkpoints of each group that were written.
-    written: HashMap<String, Vec<GroupCheckpoint>>,
-    committed_at: Instant,
-}
-
-impl Writer {
-    /// A group that fails does not hold up the others.
-    async fn round(&mut self) -> Result<()> {
-        let (pair, rules) = (&self.pair, &self.pair.rules);
-        let pen = match &self.pen {
-            Some(pen) => pen,
-            None => {
-                let name = rules.naming.checkpoints(&pair.source.alias);
-                journal::ensure(
-                    &pair.target,
-                    &name,
-                    rules.own_topics.checkpoints_factor,
-                    HistoryRetention::Short,
-                )
-                .await?;
-                self.pen.insert(StateTopicWriter::new(&pair.target, &name)?)
-            }
-        };
-        let survey = survey(&pair.source, &rules.groups).await?;
-        let (mut outcome, groups) = (survey.error().map_or(Ok(()), Err), survey.groups);
-        let exists = |name: &String| groups.binary_search_by(|it| it.name.cmp(name)).is_ok();
-        self.translator.earlier.retain(|(name, _), _| exists(name));
-        let (mut newest, mut entries) = (HashMap::new(), Vec::new());
-        for group in &groups {
-            match self
-                .translator
-                .checkpoints(pair, &self.flow_state, group)
-                .await
-            {
-                Ok(checkpoints) => {
-                    let written = self.written.get(&group.name).map_or(&[][..], Vec::as_slice);
-                    let news = checkpoints
-                        .iter()
-                        .enumerate()
-                        .filter(|(at, it)| written.get(*at) != Some(it));
-                    entries.extend(news.map(|(_, it)| it.encode()));
-                    newest.insert(group.name.clone(), checkpoints);
-                }
-                Err(error) => outcome = outcome.and(Err(error)),
-            }
-        }
-        // Some of them may be written although that fails.
-        self.written.clear();
-        pen.write(entries).await?;
-        self.written = newest;
-        if rules
-            .sync_group_offsets
-            .is_some_and(|every| self.committed_at.elapsed() >= every)
-        {
-            self.committed_at = Instant::now();
-            outcome = outcome.and(self.commit_idle().await);
-        }
-        outcome
-    }
-
-    /// Commits the checkpoints of the groups that have no members in the target. The target's offsets are fetched in each
-    /// round, because it may lose them: they expire there, or the group is deleted.
-    async fn commit_idle(&self) -> Result<()> {
-        let target = &self.pair.target;
-        let busy = list(target).await?.into_iter().filter(has_members);
-        let busy: HashSet<String> = busy.map(|group| group.group_id).collect();
-        let idle = || {
-            self.written
-                .iter()
-                .filter(|(name, _)| !busy.contains(*name))
-        };
-        let names: Vec<_> = idle().map(|(name, _)| (name.as_str(), None)).collect();
-        let fetched = target.admin.committed_offsets(&names).await;
-        let mut fetched = fetched.map_err(target.blame())?;
-        let mut outcome = Ok(());
-        for (name, checkpoints) in idle() {
-            let synced = async {
-                let offsets = committed_of(target, fetched.remove(name))?;
-                let is_reached = |checkpoint: &GroupCheckpoint| {
-                    let committed = offsets.get(&checkpoint.partition);
-                    committed.is_some_and(|had| had.offset >= checkpoint.offsets.downstream)
-                };
-                if !checkpoints.iter().all(is_reached) {
-                    commit(
-                        target,
-                        checkpoints,
-                        ExistingOffsetPolicy::KeptIfLater,
-                        false,
-                    )
-                    .await?;
-                }
-                Ok(())
-            };
-            outcome = outcome.and(synced.await);
-        }
-        outcome
     }
 }

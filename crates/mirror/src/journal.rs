@@ -147,14 +147,24 @@ pub(crate) async fn checkpoints(
     rules: &FlowPolicy,
 ) -> Result<Vec<(GroupCheckpoint, TimestampMs)>> {
     let mut newest = BTreeMap::new();
-    let see = |item| {
-        let (key, value) = parts(&item);
-        match GroupCheckpoint::decode(key, value) {
-            Some(checkpoint) => newest.insert(key.to_vec(), (checkpoint, item.timestamp_ms)),
-            None => newest.remove(key),
+    for (topic, is_share) in [
+        (rules.naming.checkpoints(source_alias), false),
+        (rules.own_topics.positions.clone(), true),
+    ] {
+        let see = |item| {
+            let (key, value) = parts(&item);
+            let decoded = if is_share {
+                GroupCheckpoint::decode_share(key, value, source_alias)
+            } else {
+                GroupCheckpoint::decode(key, value)
+            };
+            match decoded {
+                Some(checkpoint) => newest.insert(key.to_vec(), (checkpoint, item.timestamp_ms)),
+                None => newest.remove(key),
+            };
         };
-    };
-    read(target, &rules.naming.checkpoints(source_alias), see).await?;
+        read(target, &topic, see).await?;
+    }
     Ok(newest.into_values().collect())
 }
 

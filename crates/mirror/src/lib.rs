@@ -7,7 +7,7 @@
 //!                   ├─ copy         copies batches, each record once
 //!                   ├─ journal      stores progress in mm2-offsets and mm2-offset-syncs
 //!                   ├─ schema_sync  copies the schemas that the target's registry lacks
-//!                   └─ groups       translates group offsets and writes checkpoints
+//!                   └─ groups       translates group offsets and writes checkpoints, with the group configs
 //! status, verify, failover          read the same topics, whether or not a flow runs
 //! inbound                           finds the flows into a cluster, without their file or their source
 //! migrate                           runs one flow that keeps all names, then cuts over
@@ -25,6 +25,7 @@ pub mod failover;
 pub mod flow;
 mod flow_state;
 mod formats;
+mod group_configs;
 mod groups;
 pub mod inbound;
 mod journal;

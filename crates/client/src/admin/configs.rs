@@ -14,12 +14,14 @@ use crate::{Error, Result};
 
 /// Kafka's number of topics among the resource types.
 const TOPIC: i8 = 2;
+/// Kafka's number of groups among the resource types.
+const GROUP: i8 = 32;
 /// Kafka's number of a node's log levels among the resource types.
 const BROKER_LOGGER: i8 = 8;
 /// Kafka's number of the source of log levels.
 const LOGGER_SOURCE: i8 = 6;
-/// Topics described with one request.
-const TOPICS_PER_REQUEST: usize = 500;
+/// Topics or groups described with one request.
+const RESOURCES_PER_REQUEST: usize = 500;
 
 /// The resources that have configs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +79,7 @@ impl Resource {
         match self.kind {
             ResourceKind::Topic => TOPIC,
             ResourceKind::Broker => 4,
-            ResourceKind::Group => 32,
+            ResourceKind::Group => GROUP,
         }
     }
 
@@ -262,12 +264,40 @@ impl Admin {
         topics: &[String],
         keys: &[&str],
     ) -> Result<Vec<(String, Result<Vec<ConfigEntry>>)>> {
-        let mut described = Vec::with_capacity(topics.len());
-        for chunk in topics.chunks(TOPICS_PER_REQUEST) {
-            let resources = chunk.iter().map(|topic| DescribeConfigsResource {
-                resource_type: TOPIC,
-                resource_name: Str::from(topic.as_str()),
-                configuration_keys: Some(keys.iter().map(|key| Str::from(*key)).collect()),
+        self.describe_many((TOPIC, "topic"), topics, Some(keys))
+            .await
+    }
+
+    /// All configs of many groups, with a result for each group. Brokers before Kafka 4.0 have no group configs, and
+    /// give no results.
+    ///
+    /// # Errors
+    /// The request as a whole failed.
+    pub async fn group_configs(
+        &self,
+        groups: &[String],
+    ) -> Result<Vec<(String, Result<Vec<ConfigEntry>>)>> {
+        // Older brokers log an error for a resource type that they do not know.
+        let features = self.api_versions(None).await?.supported_features;
+        if !features.contains_key("group.version") {
+            return Ok(Vec::new());
+        }
+        self.describe_many((GROUP, "group"), groups, None).await
+    }
+
+    async fn describe_many(
+        &self,
+        (resource_type, noun): (i8, &str),
+        names: &[String],
+        keys: Option<&[&str]>,
+    ) -> Result<Vec<(String, Result<Vec<ConfigEntry>>)>> {
+        let keys = keys.map(|keys| Vec::from_iter(keys.iter().map(|key| Str::from(*key))));
+        let mut described = Vec::with_capacity(names.len());
+        for chunk in names.chunks(RESOURCES_PER_REQUEST) {
+            let resources = chunk.iter().map(|name| DescribeConfigsResource {
+                resource_type,
+                resource_name: Str::from(name.as_str()),
+                configuration_keys: keys.clone(),
             });
             let request = DescribeConfigsRequest {
                 resources: resources.collect(),
@@ -280,12 +310,12 @@ impl Admin {
                 .request(RequestTarget::Any, make, |_| Ok(()))
                 .await?;
             described.extend(response.results.iter().map(|result| {
-                let topic = result.resource_name.to_string();
+                let name = result.resource_name.to_string();
                 let message = result.error_message.as_deref();
-                let what = || format!("configs of topic {topic}");
+                let what = || format!("configs of {noun} {name}");
                 let checked = Error::check(result.error_code, message, what);
                 let configs = checked.map(|()| result.configs.iter().map(entry).collect());
-                (topic, configs)
+                (name, configs)
             }));
         }
         Ok(described)

@@ -1,5 +1,6 @@
 //! Runs a flow, and keeps it running through failures of its clusters.
 
+mod checkpoints;
 mod leader_election;
 mod monitor;
 mod status_writer;

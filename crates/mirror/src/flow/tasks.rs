@@ -8,11 +8,12 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::checkpoints;
 use crate::copy::FlowCopier;
 use crate::flow_state::FlowState;
 use crate::journal::FlowJournal;
 use crate::topics::TopicRoutes;
-use crate::{ClusterPair, Error, Result, acls, groups, topics};
+use crate::{ClusterPair, Error, Result, acls, topics};
 
 /// After a kill, MirrorMaker 2 would copy the records of this long once more.
 const JOURNAL_EVERY: Duration = Duration::from_secs(1);
@@ -40,7 +41,11 @@ impl FlowTasks {
         let (mut chores, mut copying) = (JoinSet::new(), JoinSet::new());
         chores.spawn(topics::watch(pair.clone(), Arc::clone(flow_state), routes));
         if let Some(every) = pair.rules.emit_checkpoints {
-            chores.spawn(groups::watch(pair.clone(), Arc::clone(flow_state), every));
+            chores.spawn(checkpoints::watch(
+                pair.clone(),
+                Arc::clone(flow_state),
+                every,
+            ));
         }
         if let Some(every) = pair.rules.sync_acls {
             chores.spawn(sync_acls(pair.clone(), Arc::clone(flow_state), every));

@@ -106,7 +106,7 @@ pub(super) async fn moving_acls(pair: &ClusterPair) -> Result<(BTreeSet<Acl>, us
     let moves = |acl: &Acl| match acl.resource {
         _ if acl.pattern == PatternKind::Prefixed || &*acl.name == "*" => true,
         ResourceKind::Topic => pair.rules.topics.has(&acl.name),
-        ResourceKind::Group => pair.rules.groups.has(&acl.name),
+        ResourceKind::Group => pair.rules.groups.has_group(&acl.name),
         _ => true,
     };
     let moving = listing.acls.into_iter().filter(moves);

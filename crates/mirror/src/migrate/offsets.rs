@@ -1,6 +1,6 @@
-//! Commits the translated offsets of the groups in the target.
+//! Sets the configs and the translated offsets of the groups in the target.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use types::TopicPartition;
 
@@ -9,10 +9,10 @@ use super::snapshot::SourceSnapshot;
 use crate::flow_state::FlowState;
 use crate::formats::{GroupCheckpoint, MirrorStateRecord};
 use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets, OffsetTranslator};
-use crate::{AliasedCluster, ClusterPair, Error, Result};
+use crate::{AliasedCluster, ClusterPair, Error, Result, group_configs};
 
-/// Returns a warning for each group that keeps a later offset. That is the case if the group has committed the offset in the
-/// target itself; one that an earlier cut-over has committed is replaced, because the source may have been reset since.
+/// Returns a warning for each config that is not copied, and for each group that keeps a later offset, which it has committed in
+/// the target itself; one that an earlier cut-over has committed is replaced, because the source may have been reset since.
 pub(super) async fn commit_all(
     (pair, flow_state): (&ClusterPair, &FlowState),
     translator: &mut OffsetTranslator,
@@ -22,7 +22,7 @@ pub(super) async fn commit_all(
     let ledger = MigrationLedger::read(pair).await?;
     let mut plan = OffsetPlan::default();
     for group in groups {
-        let checkpoints = translator.checkpoints(pair, flow_state, group).await?;
+        let mut checkpoints = translator.checkpoints(pair, flow_state, group).await?;
         let existing = group
             .offsets
             .keys()
@@ -33,8 +33,11 @@ pub(super) async fn commit_all(
                 format!("a topic of group {name} has just changed; run the cut-over again");
             return Err(Error::State(message));
         }
+        groups::add_new_partitions(&pair.target, &mut checkpoints).await?;
         Box::pin(plan.add(&pair.target, &ledger, &group.name, checkpoints)).await?;
     }
+    plan.warnings
+        .extend(group_configs::copy(pair, groups, false).await);
     // The ledger comes first. After a kill, the next run would otherwise take these offsets for the groups' own.
     ledger::write(pair, plan.entries).await?;
     for checkpoints in &plan.commits {
@@ -74,7 +77,7 @@ impl OffsetPlan {
         group: &str,
         checkpoints: Vec<GroupCheckpoint>,
     ) -> Result<()> {
-        let committed = groups::committed(target, group).await?;
+        let committed = groups::committed(target, group, groups::are_share(&checkpoints)).await?;
         let had = |checkpoint: &GroupCheckpoint| Some(committed.get(&checkpoint.partition)?.offset);
         let (of_cut_over, of_group): (Vec<_>, Vec<_>) =
             checkpoints.into_iter().partition(|checkpoint| {
@@ -126,24 +129,55 @@ async fn delete_withdrawn(
     let mut withdrawn: BTreeMap<&str, Vec<TopicPartition>> = BTreeMap::new();
     for (name, partition) in ledger.committed.keys() {
         let found = groups.binary_search_by(|group| group.name.cmp(name));
-        let is_in_source = found.is_ok_and(|index| groups[index].offsets.contains_key(partition));
-        if !is_in_source && has(snapshot, partition) && pair.rules.groups.has(name) {
+        let is_in_source = found.is_ok_and(|index| {
+            let group = &groups[index];
+            // A share group's offsets are deleted only for whole topics.
+            group.offsets.contains_key(partition)
+                || (group.is_share && group.offsets.keys().any(|key| key.topic == partition.topic))
+        });
+        if !is_in_source && has(snapshot, partition) && pair.rules.groups.has_group(name) {
             withdrawn.entry(name).or_default().push(partition.clone());
         }
     }
     let target = &pair.target;
+    let shares = groups::list(target)
+        .await?
+        .into_iter()
+        .filter(groups::is_share);
+    let shares: BTreeSet<String> = shares.map(|group| group.group_id).collect();
     for (name, mut partitions) in withdrawn {
-        let committed = groups::committed(target, name).await?;
-        partitions.retain(|partition| {
+        let is_share = shares.contains(name);
+        let committed = groups::committed(target, name, is_share).await?;
+        let is_of_cut_over = |partition: &TopicPartition| {
             let had = committed.get(partition);
             had.is_some_and(|had| ledger.has_committed(name, partition, had.offset))
+        };
+        partitions.retain(|partition| {
+            let mut of_topic = committed.keys().filter(|key| key.topic == partition.topic);
+            is_of_cut_over(partition) && (!is_share || of_topic.all(is_of_cut_over))
         });
         if !partitions.is_empty() {
-            let deleted = target.admin.delete_offsets(name, &partitions).await;
-            for result in deleted.map_err(target.blame())?.into_values() {
-                result.map_err(target.blame())?;
-            }
+            let deleted = Box::pin(delete_offsets(target, name, is_share, &partitions));
+            deleted.await.map_err(target.blame())?;
         }
     }
     Ok(())
+}
+
+/// `partitions` are sorted.
+async fn delete_offsets(
+    target: &AliasedCluster,
+    group: &str,
+    is_share: bool,
+    partitions: &[TopicPartition],
+) -> client::Result<()> {
+    if is_share {
+        let mut topics = Vec::from_iter(partitions.iter().map(|partition| &*partition.topic));
+        topics.dedup();
+        let deleted = target.admin.delete_share_offsets(group, &topics).await?;
+        deleted.into_values().collect()
+    } else {
+        let deleted = target.admin.delete_offsets(group, partitions).await?;
+        deleted.into_values().collect()
+    }
 }

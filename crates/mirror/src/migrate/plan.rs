@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use client::admin::{GroupType, ListedGroup, NewTopic};
+use client::admin::{GroupType, NewTopic};
 use security::acl::Operation::{self, AlterConfigs, Delete, DescribeConfigs, Read, Write};
 use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, TopicPartition};
 
@@ -11,9 +11,9 @@ use super::copies::{self, CopyPositions};
 use super::ledger::MigrationLedger;
 use super::snapshot::SourceSnapshot;
 use super::{ClusterMigration, access, settings, write_block};
-use crate::groups::{self, offline_partitions};
+use crate::groups::{self, GroupWithOffsets, offline_partitions};
 use crate::topics::{self, PlannedTopic, TopicToCopy, configs};
-use crate::{AliasedCluster, Result, acls, journal};
+use crate::{AliasedCluster, Result, acls, group_configs, journal};
 
 /// The result of a migration's preflight.
 #[derive(Clone, Debug, Default)]
@@ -357,6 +357,9 @@ impl ClusterMigration {
                 "group {name} has members in the target; the cut-over waits until they stop"
             ));
         }
+        self.check_share_groups(plan, &moving).await?;
+        plan.remarks
+            .extend(group_configs::copy(&self.pair, &moving, true).await);
         for group in moving {
             let has_members = group.has_members || active.contains(&group.name);
             plan.groups.push((group.name, has_members));
@@ -381,14 +384,13 @@ impl ClusterMigration {
         let listed = groups::list(source).await?;
         let staying = listed
             .iter()
-            .filter(|group| !rules.groups.has(&group.group_id));
+            .filter(|group| !rules.groups.has_group(&group.group_id));
         if let count @ 1.. = staying.count() {
             plan.remarks.push(format!(
                 "groups that are not migrated, and whose offsets in these topics cannot be \
                  migrated later: {count}"
             ));
         }
-        plan.remarks.extend(share_groups_remark(&listed));
         let streams = listed.iter();
         let streams = streams.filter(|group| group.group_type == GroupType::Streams);
         if let count @ 1.. = streams.count() {
@@ -400,6 +402,41 @@ impl ClusterMigration {
                 ));
             }
         }
+        Ok(())
+    }
+
+    /// `moving` is sorted by name.
+    async fn check_share_groups(
+        &self,
+        plan: &mut MigrationPlan,
+        moving: &[GroupWithOffsets],
+    ) -> Result<()> {
+        let target = &self.pair.target;
+        for existing in groups::list(target).await? {
+            let name = &existing.group_id;
+            let found = moving.binary_search_by(|group| group.name.cmp(name));
+            if found.is_ok_and(|index| moving[index].is_share != groups::is_share(&existing)) {
+                plan.cut_over_obstacles.push(format!(
+                    "group {name} has another type in the target; delete it there, or leave it out with --groups"
+                ));
+            }
+        }
+        let shares = moving.iter().filter(|group| group.is_share);
+        let names = Vec::from_iter(shares.map(|group| group.name.as_str())).join(", ");
+        if names.is_empty() {
+            return Ok(());
+        }
+        let versions = target.admin.api_versions(None).await;
+        let levels = versions.map_err(target.blame())?.finalized_features;
+        if levels.get("share.version").is_none_or(|level| *level < 1) {
+            plan.cut_over_obstacles.push(format!(
+                "the feature share.version is 0 in the target; enable it, or leave these share groups out with --groups: {names}"
+            ));
+        }
+        plan.remarks.push(format!(
+            "share groups resume at the first unfinished record of each partition, and receive the finished records after it \
+             again: {names}"
+        ));
         Ok(())
     }
 
@@ -497,19 +534,6 @@ impl ClusterMigration {
             ));
         }
     }
-}
-
-/// Names the share groups. Their state refers to offsets of the source, and is not translated.
-fn share_groups_remark(listed: &[ListedGroup]) -> Option<String> {
-    let groups = listed.iter().filter(|it| it.group_type == GroupType::Share);
-    let names: BTreeSet<&str> = groups.map(|it| it.group_id.as_str()).collect();
-    (!names.is_empty()).then(|| {
-        format!(
-            "share groups are not migrated, and start in the target where share.auto.offset.reset \
-             says: {}",
-            Vec::from_iter(names).join(", ")
-        )
-    })
 }
 
 /// Whether the migration has begun to fill the copy that exists now.

@@ -85,4 +85,11 @@ impl NameFilter {
     pub(crate) fn has(&self, name: &str) -> bool {
         self.included.matches(name) && !self.excluded.matches(name)
     }
+
+    /// As [`Self::has`], but the group with the progress of `kcli group redrive` goes with its share group.
+    pub(crate) fn has_group(&self, name: &str) -> bool {
+        let owner = name.strip_suffix(".redrive");
+        self.has(name)
+            || (owner.is_some_and(|owner| self.has(owner)) && !self.excluded.matches(name))
+    }
 }

@@ -105,6 +105,13 @@ impl SimulatedAdmin {
         described.await
     }
 
+    pub(crate) async fn group_configs(
+        &self,
+        _groups: &[String],
+    ) -> Result<Vec<(String, Result<Vec<ConfigEntry>>)>> {
+        self.0.cluster.serve(|_state| Ok(Vec::new())).await
+    }
+
     pub(crate) async fn list_offsets(
         &self,
         asked: &[(TopicPartition, OffsetSpec)],

@@ -70,6 +70,15 @@ pub(super) async fn run(arguments: &MirrorFailoverArgs, context: &CommandContext
         }
     }
     context.output.print(&rows(context).report(&moved))?;
+    for warning in &outcome.warnings {
+        note(&format!("warning: {warning}"));
+    }
+    if moved.iter().any(|(_, offset)| offset.is_share) {
+        context.remark(
+            "note: a share group resumes at the first unfinished record of each partition, and \
+             receives the finished records after it again",
+        );
+    }
     for failure in &failures {
         note(&format!("error: {failure}"));
     }
@@ -129,6 +138,7 @@ fn rows(context: &CommandContext) -> RowFields<'_, (String, MovedOffset)> {
                     .shown(format!("checkpoint, {age} old"))
                     .toned(ColorTone::Warn)
             }
+            None if it.is_share => fact("commit").shown("its start offset"),
             None => fact("commit").shown("its last commit"),
         })
 }

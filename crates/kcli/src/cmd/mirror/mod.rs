@@ -31,7 +31,7 @@ pub(crate) enum Command {
     Status(file::MirrorFlowArgs),
     /// Compare mirrored topics with their source topics, record by record
     Verify(verify::MirrorVerifyArgs),
-    /// Fail over consumer groups: translate their offsets and commit them in the other cluster
+    /// Fail over consumer groups and share groups: set their translated offsets and their configs in the other cluster
     ///
     /// Stop the groups' consumers first. If the cluster that the groups leave is reachable, they
     /// resume at exactly the next record. If it is down, they resume at their last checkpoint. To

@@ -1,0 +1,213 @@
+//! The task of a flow that writes the checkpoints and configs of groups, and syncs idle groups to the target.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use crate::flow_state::FlowState;
+use crate::formats::{self, GroupCheckpoint, GroupConfigValues};
+use crate::group_configs::{self, ConfigsByGroup, GroupConfigWriter};
+use crate::groups::{self, ExistingOffsetPolicy, OffsetTranslator};
+use crate::journal::{self, HistoryRetention, StateTopicWriter};
+use crate::{ClusterPair, Error, Result};
+
+/// How often group configs are read if topic configs are not synced. Otherwise both have the same interval.
+const CONFIGS_INTERVAL: Duration = Duration::from_secs(30);
+
+type CheckpointsByGroup = HashMap<String, Vec<GroupCheckpoint>>;
+
+/// Writes checkpoints, and commits them if the flow is to, for as long as it is polled.
+pub(super) async fn watch(pair: ClusterPair, flow_state: Arc<FlowState>, every: Duration) {
+    let mut writer = CheckpointWriter {
+        pair,
+        flow_state: Arc::clone(&flow_state),
+        topics: None,
+        translator: OffsetTranslator::default(),
+        written: HashMap::new(),
+        committed_at: Instant::now(),
+        configs: ConfigsByGroup::new(),
+        configs_read_at: Instant::now(),
+        synced_configs: HashMap::new(),
+    };
+    loop {
+        sleep(every).await;
+        flow_state.on_outcome("checkpoints", Box::pin(writer.round()).await);
+    }
+}
+
+struct CheckpointTopics {
+    checkpoints: StateTopicWriter,
+    /// Takes what MirrorMaker 2 has no format for: the checkpoints of share groups, and group configs.
+    positions: StateTopicWriter,
+}
+
+struct CheckpointWriter {
+    pair: ClusterPair,
+    flow_state: Arc<FlowState>,
+    /// `None` until the checkpoint topic exists.
+    topics: Option<Arc<CheckpointTopics>>,
+    translator: OffsetTranslator,
+    /// The last checkpoints of each group that were written.
+    written: CheckpointsByGroup,
+    committed_at: Instant,
+    /// The last configs of each group that were written.
+    configs: ConfigsByGroup,
+    configs_read_at: Instant,
+    /// What this process has set in the target. It sets only changes, so that two opposite flows do not undo one.
+    synced_configs: HashMap<String, GroupConfigValues>,
+}
+
+impl CheckpointWriter {
+    /// A group that fails does not hold up the others.
+    async fn round(&mut self) -> Result<()> {
+        let topics = self.open_topics().await?;
+        let pair = &self.pair;
+        let survey = groups::survey(&pair.source, &pair.rules.groups).await?;
+        let mut outcome = survey.error().map_or(Ok(()), Err);
+        self.translator.retain(&survey.groups);
+        let (mut newest, mut of_consumers, mut of_shares) =
+            (HashMap::new(), Vec::new(), Vec::new());
+        for group in &survey.groups {
+            match self
+                .translator
+                .checkpoints(pair, &self.flow_state, group)
+                .await
+            {
+                Ok(checkpoints) if checkpoints.is_empty() => {}
+                Ok(checkpoints) => {
+                    let written = self.written.get(&group.name).map_or(&[][..], Vec::as_slice);
+                    let changed = (checkpoints.iter().enumerate())
+                        .filter(|(index, new)| written.get(*index) != Some(new));
+                    if group.is_share {
+                        of_shares
+                            .extend(changed.map(|(_, new)| new.encode_share(&pair.source.alias)));
+                    } else {
+                        of_consumers.extend(changed.map(|(_, new)| new.encode()));
+                    }
+                    newest.insert(group.name.clone(), checkpoints);
+                }
+                Err(error) => outcome = outcome.and(Err(error)),
+            }
+        }
+        // The configs come first, so that a failover finds them with a group's first checkpoint.
+        outcome = outcome.and(self.store_configs(&topics.positions, &newest).await);
+        // Some of them may be written although that fails.
+        self.written.clear();
+        topics.checkpoints.write(of_consumers).await?;
+        topics.positions.write(of_shares).await?;
+        self.written = newest;
+        let sync_interval = self.pair.rules.sync_group_offsets;
+        if sync_interval.is_some_and(|every| self.committed_at.elapsed() >= every) {
+            self.committed_at = Instant::now();
+            outcome = outcome.and(Box::pin(self.sync_idle()).await);
+        }
+        outcome
+    }
+
+    async fn open_topics(&mut self) -> Result<Arc<CheckpointTopics>> {
+        if let Some(topics) = &self.topics {
+            return Ok(Arc::clone(topics));
+        }
+        let (target, rules) = (&self.pair.target, &self.pair.rules);
+        let name = rules.naming.checkpoints(&self.pair.source.alias);
+        let factor = rules.own_topics.checkpoints_factor;
+        journal::ensure(target, &name, factor, HistoryRetention::Short).await?;
+        let topics = CheckpointTopics {
+            checkpoints: StateTopicWriter::new(target, &name)?,
+            positions: StateTopicWriter::new(target, &rules.own_topics.positions)?,
+        };
+        Ok(Arc::clone(self.topics.insert(Arc::new(topics))))
+    }
+
+    /// Stores the configs of new groups, and periodically those that have changed. Unreadable configs are an error only for
+    /// a share group: other groups rarely have any, and MirrorMaker 2 needs no permission to read them.
+    async fn store_configs(
+        &mut self,
+        topic: &StateTopicWriter,
+        groups: &CheckpointsByGroup,
+    ) -> Result<()> {
+        let (source, rules) = (&self.pair.source, &self.pair.rules);
+        self.configs.retain(|name, _| groups.contains_key(name));
+        let mut names = Vec::from_iter(groups.keys().cloned());
+        if self.configs_read_at.elapsed() >= rules.sync_configs.unwrap_or(CONFIGS_INTERVAL) {
+            self.configs_read_at = Instant::now();
+        } else {
+            names.retain(|name| !self.configs.contains_key(name));
+        }
+        let read = group_configs::read(source, rules, &names).await;
+        let mut records = Vec::new();
+        for (name, values) in &read {
+            let stored = self.configs.remove(name).and_then(Result::ok);
+            if let Ok(values) = values
+                && stored.as_ref() != Some(values)
+            {
+                records.push(formats::group_configs_record(&source.alias, name, values));
+            }
+        }
+        topic.write(records).await?;
+        self.configs.extend(read);
+        let mut of_shares = (self.configs.iter())
+            .filter(|(name, _)| groups.get(*name).is_some_and(|all| groups::are_share(all)));
+        let error = of_shares.find_map(|(_, values)| values.as_ref().err());
+        error.cloned().map_or(Ok(()), Err)
+    }
+
+    /// Syncs the groups that have no members in the target. The target's offsets are fetched in each round, because it may
+    /// lose them: they expire there, or the group is deleted.
+    async fn sync_idle(&mut self) -> Result<()> {
+        let target = &self.pair.target.clone();
+        let busy = groups::list(target)
+            .await?
+            .into_iter()
+            .filter(groups::has_members);
+        let busy: HashSet<String> = busy.map(|group| group.group_id).collect();
+        let idle: Vec<_> = (self.written.iter())
+            .filter(|(name, _)| !busy.contains(*name))
+            .map(|(name, checkpoints)| (name.clone(), groups::are_share(checkpoints)))
+            .collect();
+        let mut fetched = groups::fetch_offsets(target, &idle).await?;
+        self.synced_configs
+            .retain(|name, _| self.written.contains_key(name));
+        let mut outcome = Ok(());
+        for (name, is_share) in &idle {
+            outcome = outcome.and(self.sync_configs(name, *is_share).await);
+            let mut checkpoints = self.written.get(name).cloned().unwrap_or_default();
+            let synced = async {
+                let offsets = fetched.remove(name).transpose()?.unwrap_or_default();
+                let is_reached = |checkpoint: &GroupCheckpoint| {
+                    let committed = offsets.get(&checkpoint.partition);
+                    committed.is_some_and(|had| had.offset >= checkpoint.offsets.downstream)
+                };
+                if !checkpoints.iter().all(is_reached) {
+                    groups::add_new_partitions(target, &mut checkpoints).await?;
+                    let policy = ExistingOffsetPolicy::KeptIfLater;
+                    groups::commit(target, &checkpoints, policy, false).await?;
+                }
+                Ok(())
+            };
+            outcome = outcome.and(synced.await);
+        }
+        outcome
+    }
+
+    /// A failure is an error for a share group, and is retried. For another group it is one warning.
+    async fn sync_configs(&mut self, group: &str, is_share: bool) -> Result<()> {
+        let Some(Ok(values)) = self.configs.get(group) else {
+            return Ok(());
+        };
+        if self.synced_configs.get(group) == Some(values) {
+            return Ok(());
+        }
+        let writer = GroupConfigWriter::of(&self.pair, false);
+        for warning in writer.write(group, values).await {
+            if is_share {
+                return Err(Error::State(warning));
+            }
+            self.flow_state.warn(warning);
+        }
+        self.synced_configs.insert(group.to_owned(), values.clone());
+        Ok(())
+    }
+}
