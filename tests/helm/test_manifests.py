@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+import shutil
 import tempfile
 import unittest
 
@@ -36,6 +37,9 @@ REFUSED = {
     "extraVolumeMounts: [{name: a, mountPath: /var/lib/raudal/data}]": "would hide the data",
     "tls: {secretName: a}": "need tls.enabled",
     "auth: {users: [{name: a, secretName: a}]}": "need auth.enabled",
+    "tls: {migration: prepare}": "need tls.enabled",
+    "auth: {otherNodeSecret: a}": "need auth.enabled",
+    "fullnameOverride: Kafka": "fullnameOverride",
     "auth: {enabled: true}": "needs auth.nodeSecret",
     "external: {enabled: true, host: example.com}": "must contain {id}",
 }
@@ -88,6 +92,30 @@ class ManifestTests(unittest.TestCase):
 
     def test_openshift_can_choose_the_user(self):
         self.assertNotRegex(template("podSecurityContext: {runAsUser: null, fsGroup: null}"), "runAsUser:|fsGroup:")
+
+    def test_two_subcharts_share_no_name_or_selector_with_each_other_or_their_parent(self):
+        parent = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "shop"
+        helm("create", parent)
+        shutil.copytree(CHART, parent / "charts/raudal")
+        names = "kafka", "events"
+        for file, addition in {
+            "Chart.yaml": {"dependencies": [{"name": "raudal", "version": "*", "alias": name} for name in names]},
+            "values.yaml": {name: EVERYTHING | {"fullnameOverride": name, "openShift": True} for name in names},
+        }.items():
+            (parent / file).write_text(json.dumps(yaml.safe_load((parent / file).read_text()) | addition))
+        text = template("{}", "shop", parent)
+        documents = [document for document in yaml.load_all(text, yaml.CSafeLoader) if document]
+        manifests = {f"{document['kind']}/{document['metadata']['name']}": document for document in documents}
+        self.assertEqual(len(manifests), len(documents))
+        self.assertNotRegex(text, "runAsUser:|fsGroup:")
+        for name, manifest in render(EVERYTHING | {"openShift": True}).items():
+            if not re.match("Job/|Role/.*-change|.*-name$", name):
+                self.assertEqual(manifests[name], manifest)
+
+    def test_the_values_of_chart_0_3_0_suffice(self):
+        # With --reuse-values, Helm does not add the defaults of newer values.
+        absent = {"fullnameOverride": None, "openShift": None}
+        self.assertEqual(render(absent | {"tls": {"migration": None}, "auth": {"otherNodeSecret": None}}), render({}))
 
     def test_rules_and_dashboards_are_those_of_deploy_monitoring(self):
         manifests, source = render(EVERYTHING), ROOT / "deploy/monitoring"

@@ -1,6 +1,8 @@
-"""The init container, and the hook before a change while no broker is reachable."""
+"""The init container, and the hook before a change, without a running cluster."""
 
+import itertools
 import pathlib
+import re
 import tempfile
 import unittest
 
@@ -8,6 +10,19 @@ from chart import EXAMPLES, render
 from pod import LocalPod, ScriptError
 
 PRE_UPGRADE, PRE_ROLLBACK = "Job/kafka-pre-upgrade", "Job/kafka-pre-rollback"
+TLS_STEPS = [{"tls": {"enabled": bool(step), "migration": step}} for step in ("", "prepare", "switch", "complete")]
+ROTATION = [("old", ""), ("old", "new"), ("new", "old"), ("new", "")]
+PASSWORD_STEPS = [{"auth": {"enabled": True, "nodeSecret": own, "otherNodeSecret": other}} for own, other in ROTATION]
+
+# Stands in for a cluster that has the topic "old", and no room for the replicas of another broker.
+KCLI = """#!/bin/bash
+case $* in
+  'topic list'*) echo '[{"name": "old"}]' ;;
+  apply*--yes*) ! grep -q impossible "$3" && jq -r '.topics[].name' "$3" >>applied ;;
+  *--help) echo --enforce-disk-limit ;;
+  *--enforce-disk-limit*) exit 1 ;;
+esac
+"""
 
 
 class PodTestCase(unittest.TestCase):
@@ -20,7 +35,8 @@ class InitContainerTests(PodTestCase):
         super().setUp()
         self.schedule("zone-a")
         status = {"loadBalancer": {"ingress": [{"ip": "2001:db8::1"}]}}
-        self.pod.add_object("services/kafka-0-external", {"spec": {"ports": [{"nodePort": 30091}]}, "status": status})
+        ports = [{"port": 9095, "nodePort": 30091}, {"port": 9195, "nodePort": 30191}]
+        self.pod.add_object("services/kafka-0-external", {"spec": {"ports": ports}, "status": status})
 
     def schedule(self, zone):
         addresses = [{"type": "InternalIP", "address": "10.0.0.1"}, {"type": "ExternalIP", "address": "192.0.2.1"}]
@@ -58,6 +74,32 @@ class InitContainerTests(PodTestCase):
         }.items():
             properties = self.pod.configure(render(EXAMPLES[example]))
             self.assertIn(f"EXTERNAL://{address}", properties["advertised.listeners"])
+
+    def test_the_tls_listeners_have_their_own_addresses_and_inherit_the_keys_of_the_others(self):
+        self.pod.add_secrets()
+        values = EXAMPLES["tls-scram"] | EXAMPLES["dedicated-controllers"] | EXAMPLES["external-node-port"]
+        values["config"] = {"listener.name.client.sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+        for step in TLS_STEPS[1:]:
+            self.pod.configure(render(values | step), "StatefulSet/kafka-controller")
+            properties = self.pod.configure(render(values | step))
+            self.assertIn("EXTERNAL_TLS://192.0.2.1:30191", properties["advertised.listeners"])
+            self.assertEqual(properties["listener.name.client_tls.sasl.enabled.mechanisms"], "SCRAM-SHA-512")
+        self.assertNotIn("PLAINTEXT", properties["listener.security.protocol.map"])
+
+    def test_nodes_accept_each_other_in_consecutive_steps_of_a_rotation(self):
+        def credentials(own, other):
+            self.pod.write("run/raudal/auth/password", own)
+            file = self.pod.write("run/raudal/auth/otherPassword", other)
+            if not other:
+                file.unlink()
+            jaas = self.pod.configure(render(PASSWORD_STEPS[0]))["listener.name.controller.plain.sasl.jaas.config"]
+            return dict(re.findall(r'(\S+)="(.*?)"', jaas))
+
+        nodes = [credentials(*step) for step in ROTATION]
+        for pair in itertools.pairwise(nodes):
+            for client, server in itertools.product(pair, pair):
+                self.assertEqual(server["user_" + client["username"]], client["password"])
+        self.assertNotIn(nodes[0]["password"], nodes[-1].values())
 
     def test_config_values_stay_text(self):
         cases = {
@@ -116,10 +158,64 @@ class PreChangeHookTests(PodTestCase):
         self.install({})
         self.assert_refused(EXAMPLES["dedicated-controllers"], "controllers.dedicated from")
         self.assert_refused(EXAMPLES["single-node"], "controllers.replicas from.*storage.size from")
-        self.assert_refused(EXAMPLES["tls-scram"], "auth.enabled from.*tls.enabled from", PRE_ROLLBACK)
+        self.assert_refused(EXAMPLES["tls-scram"], "auth.enabled from", PRE_ROLLBACK)
+
+    def test_the_name_cannot_change(self):
+        older = render({})["StatefulSet/kafka"]
+        del older["spec"]["template"]["metadata"]["annotations"]["raudal/staged-values"]
+        self.pod.add_object("statefulsets/kafka", older)
+        self.assert_refused({"fullnameOverride": "events"}, 'from "kafka" to "events"', "Job/events-pre-upgrade")
+        record = render({"fullnameOverride": "events"})["ConfigMap/kafka-raudal-name"]
+        self.pod.add_object("configmaps/kafka-raudal-name", record)
+        self.assert_refused({}, 'from "events" to "kafka"')
+
+    def test_tls_and_the_node_password_change_one_step_at_a_time(self):
+        self.pod.add_secrets()
+        self.pod.write("kcli", KCLI).chmod(0o755)
+        self.assert_refused(PASSWORD_STEPS[1], "auth.otherNodeSecret: the Secret")
+        self.pod.write("run/raudal/auth/otherPassword", "other")
+        for steps in TLS_STEPS, PASSWORD_STEPS:
+            for old, new in (0, 1), (2, 1), (2, 3):
+                self.install(steps[old])
+                self.pod.run(render(steps[new]), PRE_ROLLBACK)
+            for old, new in (0, 2), (1, 3), (3, 0):
+                self.install(steps[old])
+                self.assert_refused(steps[new], "which cannot change")
+        for step in TLS_STEPS[0], TLS_STEPS[3]:
+            self.install(step)
+            self.assert_refused({"tls": {"enabled": True}}, "cannot change to tls.enabled=true")
+
+    def test_a_step_waits_for_the_last_pod_of_the_previous_one(self):
+        for steps in TLS_STEPS, PASSWORD_STEPS:
+            self.install(steps[1])
+            self.pod.add_object("pods/kafka-0", render(steps[0])["StatefulSet/kafka"]["spec"]["template"])
+            self.assert_refused(steps[2], "has not finished")
+            self.pod.add_object("pods/kafka-0", {"metadata": {"name": "kafka-0"}})
+            self.assert_refused(steps[1], "kafka-0 is from an older chart")
+
+    def test_topics_are_applied_early_unless_a_healthy_cluster_will_restart(self):
+        self.pod.write("kcli", KCLI).chmod(0o755)
+        restart = {"image": {"tag": "next"}}
+        for ready, values, topic, expected in [
+            (3, {}, "new", ["old", "new"]),
+            (3, restart, "new", []),
+            (0, restart, "new", ["old"]),
+            (0, {}, "impossible", ["old"]),
+        ]:
+            status = {"readyReplicas": ready, "updatedReplicas": 3}
+            self.pod.add_object("statefulsets/kafka", render({})["StatefulSet/kafka"] | {"status": status})
+            applied = self.pod.write("applied", "")
+            self.pod.run(render(values | {"topics": [{"name": "old"}, {"name": topic}]}), PRE_UPGRADE)
+            self.assertEqual(applied.read_text().split(), expected)
+
+    def test_a_removal_must_respect_the_disk_limit(self):
+        self.pod.write("kcli", KCLI).chmod(0o755)
+        self.install({"replicas": 4})
+        self.assert_refused({}, "cannot decommission broker 3")
 
     def test_a_reinstall_must_match_the_recorded_cluster(self):
-        for key, value in {"replicas": "4", "controllers.replicas": "1", "tieredStorage.url": "s3://old"}.items():
+        state = {"replicas": "4", "controllers.replicas": "1", "tieredStorage.url": "s3://old", "tls.enabled": "true"}
+        for key, value in state.items():
             self.pod.add_object("configmaps/kafka-cluster-id", {"data": {key: value}})
             self.assert_refused({}, f"error: .*{key}")
 

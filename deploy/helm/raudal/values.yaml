@@ -1,6 +1,9 @@
 # The examples/ directory has complete setups, and docs/kubernetes-values.md has a recipe for each topic.
 # An upgrade or rollback that changes a value marked "Fixed" is refused before any pod stops.
 
+# Replaces the release name (RELEASE below) in all names and labels. A subchart needs it. Fixed.
+fullnameOverride: ""
+
 # No image is published. Build one, and push it to your registry:
 #   docker build -t REGISTRY/raudal:0.4.0 -f deploy/container/Containerfile .
 image:
@@ -97,8 +100,11 @@ tieredStorage:
 ## Security
 
 tls:
-  # Whether all ports use TLS. Fixed.
+  # Whether all ports use TLS. An existing cluster also needs `migration`.
   enabled: false
+  # Enables TLS in a running cluster, with one upgrade for each step: "prepare" adds TLS ports (9192 for clients),
+  # "switch" moves the nodes to them, and "complete" closes the other ports. Keep "complete" afterwards.
+  migration: ""
   # A Secret with tls.crt, tls.key and ca.crt; by default RELEASE-tls. Pods reload it without a restart. The certificate
   # must cover *.RELEASE-nodes.NAMESPACE.svc.cluster.local and the names that clients bootstrap from.
   secretName: ""
@@ -110,8 +116,11 @@ tls:
 auth:
   # Whether clients need SASL/SCRAM authentication and ACLs. Fixed.
   enabled: false
-  # A Secret whose key "password" the nodes use to authenticate to each other. Fixed.
+  # A Secret whose key "password" the nodes use to authenticate to each other. Never edit that Secret.
   nodeSecret: ""
+  # A second Secret whose password the nodes accept. To rotate the password, upgrade three times: name a new Secret here,
+  # swap the two values, and clear this one.
+  otherNodeSecret: ""
   # - {name: billing, secretName: billing-kafka, secretKey: password, mechanism: SCRAM-SHA-512}
   users: []
   # The names of the users that need no ACLs.
@@ -210,7 +219,9 @@ diagnosticMode: false
 serviceAccount:
   annotations: {}
 
-# On OpenShift, set runAsUser and fsGroup to null.
+# Omits runAsUser, runAsGroup and fsGroup from podSecurityContext, so that OpenShift assigns them.
+openShift: false
+
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000

@@ -2,14 +2,12 @@
 
 import secrets
 import ssl
-import tempfile
-from pathlib import Path
 
+from certificates import CA, renew_tls_secret
 from commands import assert_contains, assert_equal, error_of, run, wait_until
 from load import TOPIC, under_load
 from release import Release
 
-FILES = Path(tempfile.mkdtemp())
 # The punctuation has to survive the shell, a properties file and a JAAS entry.
 PASSWORDS = {"admin": secrets.token_hex(), "app": f"{secrets.token_hex()} \"$,=]\\", "nodes": secrets.token_hex()}
 ACLS = [
@@ -18,28 +16,11 @@ ACLS = [
 ]
 APP_CONFIG = {
     "security.protocol": "SASL_SSL",
-    "ssl.ca.location": f"{FILES}/ca.crt",
+    "ssl.ca.location": f"{CA}/ca.crt",
     "sasl.mechanism": "SCRAM-SHA-512",
     "sasl.username": "app",
     "sasl.password": PASSWORDS["app"],
 }
-
-
-def create_certificate(name: str, options: str = "") -> None:
-    key = f"-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {FILES}/{name}.key"
-    run(*f"openssl req -x509 -subj /CN={name} {key} -out {FILES}/{name}.crt {options}".split())
-
-
-def renew_tls_secret(release: Release) -> str:
-    create_certificate(
-        "tls",
-        f"-CA {FILES}/ca.crt -CAkey {FILES}/ca.key -addext basicConstraints=CA:FALSE "
-        f"-addext subjectAltName=DNS:*.kafka-nodes.{release.domain},DNS:kafka.{release.domain}",
-    )
-    files = " ".join(f"--from-file {FILES}/{name}" for name in ("tls.crt", "tls.key", "ca.crt"))
-    create = f"create secret generic kafka-tls --type kubernetes.io/tls {files} --dry-run=client -o yaml"
-    release.kubectl("apply -f -", release.kubectl(create))
-    return (FILES / "tls.crt").read_text()
 
 
 def login(user: str, password: str) -> str:
@@ -48,7 +29,6 @@ def login(user: str, password: str) -> str:
 
 
 def set_up(release: Release) -> None:
-    create_certificate("ca")
     renew_tls_secret(release)
     for name, password in PASSWORDS.items():
         release.kubectl(f"create secret generic {name} --from-literal 'password={password}'")
@@ -62,7 +42,7 @@ def test_clients_need_the_right_password(release: Release) -> None:
     release.helm("test kafka")
     assert_contains(release.kubectl("exec kafka-0 -- kcli topic list"), "load")
     assert_contains(error_of(lambda: release.kcli(f"{login('app', 'wrong')} topic list")).lower(), "authentication")
-    anonymous = f"kcli -b {release.bootstrap} -X security.protocol=SSL -X ssl.ca.location={FILES}/ca.crt topic list"
+    anonymous = f"kcli -b {release.bootstrap} -X security.protocol=SSL -X ssl.ca.location={CA}/ca.crt topic list"
     assert_contains(error_of(lambda: run(*anonymous.split(), "--timeout=10s")), "SASL")
 
 

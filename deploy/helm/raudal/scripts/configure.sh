@@ -34,21 +34,23 @@ node_address() {
     jq -er '.status.addresses | map(select(.type == "ExternalIP")) + map(select(.type == "InternalIP")) | .[0].address'
 }
 
-find_external_address() {
+find_external_listener() { # LISTENER_SET
   [ -n "${EXTERNAL_TYPE:-}" ] || return 0
-  local service=$RELEASE-$POD_INDEX-external host=${EXTERNAL_HOST//'{id}'/$POD_INDEX} port=$EXTERNAL_PORT
+  local service=$RELEASE-$POD_INDEX-external host=${EXTERNAL_HOST//'{id}'/$POD_INDEX} port
+  port=$(port "$EXTERNAL_PORT" "$1")
   if [ "$EXTERNAL_TYPE" = NodePort ]; then
-    port=$(wait_for "the node port of Service $service" service_field "$service" '.spec.ports[0].nodePort')
+    port=$(wait_for "the node port of Service $service" \
+      service_field "$service" ".spec.ports[]? | select(.port == $port) | .nodePort")
     [ -n "$host" ] || host=$(node_address)
   elif [ -z "$host" ]; then
     host=$(wait_for "the load balancer of Service $service" \
       service_field "$service" '.status.loadBalancer.ingress[0] | .hostname // .ip')
   fi
   if [[ $host == *:* ]]; then host="[$host]"; fi
-  echo "$host:$port"
+  echo "EXTERNAL${1%:*}://$host:$port"
 }
 
 rack=$(find_rack)
-external=$(find_external_address)
+external=$(for set in "${listener_sets[@]}"; do find_external_listener "$set"; done | join_lines)
 server_properties "$COMPONENT" "$POD_INDEX" "$rack" "$external" >/etc/raudal/server.properties
-write_client_properties "$RELEASE-$POD_INDEX.$NODES_DOMAIN:9094,$RELEASE-0.$NODES_DOMAIN:9094"
+write_client_properties "$RELEASE-$POD_INDEX.$NODES_DOMAIN:$(port 9094),$RELEASE-0.$NODES_DOMAIN:$(port 9094)"

@@ -26,14 +26,12 @@ wait_for_rollout() { # STATEFUL_SET
   wait_for "the pods of StatefulSet $1. If a pod with the previous values stays unready, delete it" is_rolled_out "$1"
 }
 
-# Completes the removals that pre-change.sh has begun, and cancels those that the current values no longer ask for.
+# Completes the removals that pre-change.sh has begun.
 finish_decommissioning() {
   local id leaving
   leaving=$(read_state leaving)
   for id in $leaving; do
-    if ((id < REPLICAS)); then
-      kcli broker resume "$id"
-    else
+    if ((id >= REPLICAS)); then
       kcli broker decommission "$id" --if-exists --yes --timeout "${TIMEOUT_SECONDS}s"
       say "broker $id is unregistered and has no replicas. Its claim is kept;" \
         "to delete it: kubectl delete pvc --namespace $NAMESPACE data-$RELEASE-$id"
@@ -51,54 +49,13 @@ record_bucket() {
   write_state '{"tieredStorage.url": env.BUCKET}'
 }
 
-can_authenticate() { # NAME MECHANISM PASSWORD
-  local module=org.apache.kafka.common.security.scram.ScramLoginModule
-  KCLI_COMMAND_CONFIG=$mounts/chart/client.properties KCLI_SASL_MECHANISM=$2 \
-    KCLI_SASL_JAAS_CONFIG="$module required username=\"$1\" password=$(jq -R . <<<"$3");" \
-    kcli cluster id --bootstrap-server "${BROKERS//:9094/:9092}" &>/dev/null
-}
-
-# A password that still works is left alone, because replacing it would end the user's console sessions.
-create_users() {
-  local name mechanism password
-  scram_users | while read -r name mechanism; do
-    password=$(user_password "$name")
-    can_authenticate "$name" "$mechanism" "$password" ||
-      kcli user create "$name" --mechanism "$mechanism" --replace --password-stdin --yes <<<"$password"
-  done
-}
-
-# A rollback cannot take partitions away, and must not delete records by restoring a shorter retention.
-resources_to_apply() {
-  if [ "$action" = upgrade ]; then
-    cat "$mounts/chart/resources.json"
-    return
-  fi
-  say "a rollback keeps the current partition counts, retention, cleanup policy, compaction and tiering"
-  kcli topic list -o json | jq --slurpfile resources "$mounts/chart/resources.json" '
-    def harmless: . // {} | with_entries(select(.key | test("retention|cleanup|compaction|^remote") | not));
-    map(.name) as $existing | $resources[0]
-    | .brokerConfigs |= harmless
-    | .topics |= map(if .name | IN($existing[]) then {name, configs: (.configs | harmless)} else . end)'
-}
-
-# A pod with a full disk is unready until a shorter retention applies, so that must not wait for the pod.
-apply_early_if_no_pod_changes() {
-  local recorded
-  recorded=$(read_state replicas)
-  [[ $action == upgrade && $recorded == "$REPLICAS" ]] || return 0
-  stateful_set "$RELEASE" | jq -e '.status.observedGeneration == .metadata.generation
-    and .status.updatedReplicas == .spec.replicas and .status.readyReplicas != .spec.replicas' >/dev/null || return 0
-  apply_resources "$mounts/chart/resources.json" --yes --timeout 15s || say "this is repeated when all pods are ready"
-}
-
 write_client_properties "$BROKERS"
-apply_early_if_no_pod_changes
 record_cluster
 if ((COMBINED_NODES == 0)); then wait_for_rollout "$RELEASE-controller"; fi
 wait_for_rollout "$RELEASE"
+cancel_decommissioning
 finish_decommissioning
 record_bucket
 create_users
-resources_to_apply >/tmp/resources.json
+resources_to_apply "$action" >/tmp/resources.json
 apply_resources /tmp/resources.json --yes

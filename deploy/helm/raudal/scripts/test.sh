@@ -5,7 +5,7 @@ source "${0%/*}/properties.sh"
 
 write_client_properties "$BROKERS"
 kcli cluster health --wait 2m --min-brokers "$REPLICAS"
-nc -z -w 10 "$RELEASE" 9092 || fail "Service $RELEASE accepts no connection on port 9092"
+nc -z -w 10 "$RELEASE" "$(port 9092)" || fail "Service $RELEASE accepts no connection on port $(port 9092)"
 
 topic=helm-test-$SRANDOM
 kcli topic create "$topic" --partitions 1

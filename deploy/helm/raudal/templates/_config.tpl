@@ -4,9 +4,10 @@
 {{ $component }}.properties: |
   {{- include "raudal.serverProperties" (list $ $component) | trim | nindent 2 }}
 {{- end }}
+{{- $active := include "raudal.listenerSets" $ | fromJsonArray | first }}
 client.properties: |
-  security.protocol={{ include "raudal.securityProtocol" . }}
-  {{- if .Values.tls.enabled }}
+  security.protocol={{ $active.protocol }}
+  {{- if hasSuffix "SSL" $active.protocol }}
   ssl.truststore.type=PEM
   ssl.truststore.location=/run/raudal/tls/ca.crt
   {{- end }}
@@ -25,7 +26,15 @@ client.properties: |
     {{- $_ := set $keys $key $value }}
   {{- end }}
 {{- end }}
-{{- range $key, $value := $keys }}
+{{- /* The keys of a listener apply to it in each set. */}}
+{{- $expanded := dict }}
+{{- range $set := include "raudal.listenerSets" $ | fromJsonArray }}
+  {{- range $key, $value := $keys }}
+    {{- $key = regexReplaceAll `^(listener\.name\.(client|internal|controller|external))\.` $key (print "${1}" (lower $set.suffix) ".") }}
+    {{- $_ := set $expanded $key $value }}
+  {{- end }}
+{{- end }}
+{{- range $key, $value := $expanded }}
 {{ $key }}={{ include "raudal.propertyValue" $value }}
 {{- end }}
 {{- end }}
@@ -37,12 +46,20 @@ client.properties: |
 
 {{- define "raudal.chartKeys" -}}
 {{- $ := first . }}
-{{- $protocol := include "raudal.securityProtocol" $ }}
+{{- $sets := include "raudal.listenerSets" $ | fromJsonArray }}
+{{- $controllerNames := list }}
+{{- $protocols := list }}
+{{- range $set := $sets }}
+  {{- $controllerNames = append $controllerNames (print "CONTROLLER" $set.suffix) }}
+  {{- range list "CLIENT" "INTERNAL" "CONTROLLER" "EXTERNAL" }}
+    {{- $protocols = append $protocols (print . $set.suffix ":" $set.protocol) }}
+  {{- end }}
+{{- end }}
 {{- $scheme := include "raudal.httpScheme" $ }}
 log.dirs: /var/lib/raudal/data
 controller.quorum.voters: {{ include "raudal.voters" $ }}
-controller.listener.names: CONTROLLER
-listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }},EXTERNAL:{{ $protocol }}
+controller.listener.names: {{ join "," $controllerNames }}
+listener.security.protocol.map: {{ join "," $protocols }}
 http.listeners: {{ $scheme }}://:9644
 default.replication.factor: {{ min 3 $.Values.controllers.replicas }}
 raudal.balance.mode: auto
@@ -50,7 +67,7 @@ raudal.quorum.auto.replace.enable: true
 raudal.safe.shutdown.timeout.ms: {{ mul $.Values.safeShutdownSeconds 1000 }}
 
 {{- if eq (last .) "broker" }}
-inter.broker.listener.name: INTERNAL
+inter.broker.listener.name: INTERNAL{{ (first $sets).suffix }}
 # A broker waits for the quorum instead of exiting, because Kubernetes delays each further restart.
 initial.broker.registration.timeout.ms: 86400000
 http.allowed.hosts: {{ include "raudal.serviceHosts" $ }}
@@ -70,7 +87,7 @@ ssl.truststore.location: /run/raudal/tls/ca.crt
 
 {{- if $.Values.auth.enabled }}
 authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users: User:raudal-node{{ range $.Values.auth.superUsers }};User:{{ . }}{{ end }}
+super.users: User:raudal-node;User:raudal-node-a;User:raudal-node-b{{ range $.Values.auth.superUsers }};User:{{ . }}{{ end }}
 sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 sasl.mechanism.controller.protocol: PLAIN
 sasl.mechanism.inter.broker.protocol: PLAIN
@@ -81,11 +98,12 @@ http.metrics.public: {{ $.Values.monitoring.podMonitor.enabled }}
 {{- end }}
 
 {{- define "raudal.voters" -}}
+{{- $active := include "raudal.listenerSets" $ | fromJsonArray | first }}
 {{- $dedicated := .Values.controllers.dedicated }}
-{{- $set := print .Release.Name (ternary "-controller" "" $dedicated) }}
+{{- $set := print (include "raudal.name" $) (ternary "-controller" "" $dedicated) }}
 {{- range $index := until (int .Values.controllers.replicas) }}
   {{- if $index }},{{ end }}
-  {{- add $index (ternary 1000 0 $dedicated) }}@{{ $set }}-{{ $index }}.{{ include "raudal.nodesDomain" $ }}:9093
+  {{- add $index (ternary 1000 0 $dedicated) }}@{{ $set }}-{{ $index }}.{{ include "raudal.nodesDomain" $ }}:{{ add 9093 $active.offset }}
 {{- end }}
 {{- end }}
 
@@ -95,9 +113,8 @@ http.metrics.public: {{ $.Values.monitoring.podMonitor.enabled }}
 clusterDomain: {{ quote .clusterDomain }}
 controllers.replicas: {{ quote .controllers.replicas }}
 controllers.dedicated: {{ quote .controllers.dedicated }}
-tls.enabled: {{ quote .tls.enabled }}
 auth.enabled: {{ quote .auth.enabled }}
-auth.nodeSecret: {{ quote .auth.nodeSecret }}
+{{ include "raudal.stagedValues" $ }}
 storage.size: {{ quote .storage.size }}
 storage.className: {{ quote .storage.className }}
 {{- if .controllers.dedicated }}
@@ -108,4 +125,12 @@ controllers.storage.className: {{ quote .controllers.storage.className }}
 {{- range list "offsets.topic" "transaction.state.log" "share.coordinator.state.topic" }}
 config.{{ . }}.num.partitions: {{ get $.Values.config (print . ".num.partitions") | default 50 | quote }}
 {{- end }}
+{{- end }}
+
+{{/* The fixed values that can change in steps. Each pod has them in an annotation, for scripts/steps.jq. */}}
+{{- define "raudal.stagedValues" -}}
+tls.enabled: {{ quote .Values.tls.enabled }}
+tls.migration: {{ .Values.tls.migration | default "" | quote }}
+auth.nodeSecret: {{ quote .Values.auth.nodeSecret }}
+auth.otherNodeSecret: {{ .Values.auth.otherNodeSecret | default "" | quote }}
 {{- end }}

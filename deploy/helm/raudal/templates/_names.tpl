@@ -1,14 +1,23 @@
 {{/* Names and labels. Templates that differ between brokers and controllers take (list $ COMPONENT). */}}
 
+{{- define "raudal.name" -}}
+{{ .Values.fullnameOverride | default .Release.Name }}
+{{- end }}
+
+{{/* The ConfigMap that records the name. .Chart.Name is the alias of a subchart, of which a release can have several. */}}
+{{- define "raudal.nameRecord" -}}
+{{ .Release.Name }}-{{ lower .Chart.Name | replace "_" "-" }}-name
+{{- end }}
+
 {{- define "raudal.selector" -}}
 app.kubernetes.io/name: raudal
-app.kubernetes.io/instance: {{ quote .Release.Name }}
+app.kubernetes.io/instance: {{ include "raudal.name" $ | quote }}
 {{- end }}
 
 {{/* Takes (list $ NAME_SUFFIX). It ends with the labels, so that the caller can add some. */}}
 {{- define "raudal.metadata" -}}
 {{- $ := first . -}}
-name: {{ print $.Release.Name (last .) | quote }}
+name: {{ print (include "raudal.name" $) (last .) | quote }}
 namespace: {{ quote $.Release.Namespace }}
 labels:
   {{- include "raudal.selector" $ | nindent 2 }}
@@ -35,7 +44,7 @@ controller: -controller
 {{- define "raudal.serviceHosts" -}}
 {{- $hosts := list }}
 {{- range list "" "-console" "-registry" "-rest" }}
-  {{- $name := print $.Release.Name . }}
+  {{- $name := print (include "raudal.name" $) . }}
   {{- $qualified := print $name "." $.Release.Namespace }}
   {{- $hosts = concat $hosts (list $name $qualified (print $qualified ".svc") (print $qualified ".svc." $.Values.clusterDomain)) }}
 {{- end }}
@@ -43,15 +52,25 @@ controller: -controller
 {{- end }}
 
 {{- define "raudal.nodesDomain" -}}
-{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "raudal.name" $ }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{- define "raudal.tlsSecret" -}}
-{{ .Values.tls.secretName | default (print .Release.Name "-tls") | quote }}
+{{ .Values.tls.secretName | default (print (include "raudal.name" $) "-tls") | quote }}
 {{- end }}
 
-{{- define "raudal.securityProtocol" -}}
-{{ if .Values.auth.enabled }}SASL_{{ end }}{{ ternary "SSL" "PLAINTEXT" .Values.tls.enabled }}
+{{/*
+The sets of Kafka listeners as JSON, beginning with the one that the nodes use. A port cannot change its protocol while
+the cluster runs, so tls.migration adds a second set with its own names and ports, and finally removes the first.
+*/}}
+{{- define "raudal.listenerSets" -}}
+{{- $sasl := ternary "SASL_" "" .Values.auth.enabled }}
+{{- $step := .Values.tls.migration | default "" }}
+{{- $transport := and .Values.tls.enabled (not $step) | ternary "SSL" "PLAINTEXT" }}
+{{- $standard := dict "suffix" "" "portSuffix" "" "offset" 0 "protocol" (print $sasl $transport) }}
+{{- $added := dict "suffix" "_TLS" "portSuffix" "-tls" "offset" 100 "protocol" (print $sasl "SSL") }}
+{{- $sets := dict "" (list $standard) "prepare" (list $standard $added) "switch" (list $added $standard) "complete" (list $added) }}
+{{- get $sets $step | toJson }}
 {{- end }}
 
 {{- define "raudal.httpScheme" -}}

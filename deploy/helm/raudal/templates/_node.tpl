@@ -10,10 +10,11 @@ metadata:
   annotations:
     kubectl.kubernetes.io/default-container: raudal
     checksum/config: {{ include "raudal.nodeFiles" $ | sha256sum | quote }}
+    raudal/staged-values: {{ include "raudal.stagedValues" $ | fromYaml | toJson | quote }}
     {{- with $.Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   {{- include "raudal.podDefaults" $ | nindent 2 }}
-  serviceAccountName: {{ quote $.Release.Name }}
+  serviceAccountName: {{ include "raudal.name" $ | quote }}
   # The extra minute is for the controlled shutdown.
   terminationGracePeriodSeconds: {{ add $.Values.safeShutdownSeconds 60 }}
   {{- include "raudal.scheduling" $values | nindent 2 }}
@@ -71,13 +72,15 @@ spec:
       ports:
         - {name: http, containerPort: 9644}
         {{- if $isBroker }}
-        - {name: tcp-client, containerPort: 9092}
+        {{- range include "raudal.listenerSets" $ | fromJsonArray }}
+        - {name: tcp-client{{ .portSuffix }}, containerPort: {{ add 9092 .offset }}}
+        {{- end }}
         {{- end }}
       env:
         - {name: KCLI_COMMAND_CONFIG, value: /etc/raudal/client.properties}
         # A hook writes this ConfigMap after the first start.
         - name: KAFKA_RAUDAL_AUTO_CREATE_CLUSTER_ENABLE
-          valueFrom: {configMapKeyRef: {name: {{ $.Release.Name }}-cluster-id, key: autoCreateCluster, optional: true}}
+          valueFrom: {configMapKeyRef: {name: {{ include "raudal.name" $ }}-cluster-id, key: autoCreateCluster, optional: true}}
         {{- if kindIs "invalid" (index $.Values.config "raudal.request.threads") }}
         - name: KAFKA_RAUDAL_REQUEST_THREADS
           valueFrom: {resourceFieldRef: {resource: requests.cpu, divisor: "1"}}

@@ -4,7 +4,11 @@
 # For a release named kafka, service links would set variables such as KAFKA_PORT, which the server reads as keys.
 enableServiceLinks: false
 automountServiceAccountToken: false
-securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- $context := .Values.podSecurityContext | default dict }}
+{{- if .Values.openShift }}
+  {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}
+{{- end }}
+securityContext: {{- toYaml $context | nindent 2 }}
 {{- with .Values.priorityClassName }}
 priorityClassName: {{ quote . }}
 {{- end }}
@@ -50,10 +54,11 @@ securityContext:
 {{- end }}
 
 {{- define "raudal.scriptEnv" -}}
-- {name: RELEASE, value: {{ quote .Release.Name }}}
+- {name: RELEASE, value: {{ include "raudal.name" $ | quote }}}
 - {name: NAMESPACE, value: {{ quote .Release.Namespace }}}
 - {name: NODES_DOMAIN, value: {{ include "raudal.nodesDomain" . }}}
 - {name: COMBINED_NODES, value: {{ ternary 0 .Values.controllers.replicas .Values.controllers.dedicated | quote }}}
+- {name: LISTENER_SETS, value: "{{ range include "raudal.listenerSets" $ | fromJsonArray }}{{ .suffix }}:{{ .offset }} {{ end }}"}
 - {name: AUTH, value: {{ quote .Values.auth.enabled }}}
 - {name: KCLI_COMMAND_CONFIG, value: /etc/raudal/client.properties}
 {{- end }}
@@ -72,9 +77,10 @@ securityContext:
 
 {{/* For pods that connect to the brokers. */}}
 {{- define "raudal.clientEnv" -}}
+{{- $active := include "raudal.listenerSets" $ | fromJsonArray | first }}
 {{- $brokers := list }}
 {{- range until (min 3 .Values.replicas | int) }}
-  {{- $brokers = append $brokers (printf "%s-%d.%s:9094" $.Release.Name . (include "raudal.nodesDomain" $)) }}
+  {{- $brokers = append $brokers (printf "%s-%d.%s:%d" (include "raudal.name" $) . (include "raudal.nodesDomain" $) (add 9094 $active.offset)) }}
 {{- end -}}
 - {name: BROKERS, value: {{ join "," $brokers | quote }}}
 - {name: REPLICAS, value: {{ quote .Values.replicas }}}
@@ -83,7 +89,7 @@ securityContext:
 {{/* The other name keeps these pods out of the nodes' Services. */}}
 {{- define "raudal.hookSelector" -}}
 app.kubernetes.io/name: raudal-hook
-app.kubernetes.io/instance: {{ quote .Release.Name }}
+app.kubernetes.io/instance: {{ include "raudal.name" $ | quote }}
 {{- end }}
 
 {{/* Whole volumes, because Kubernetes does not update a subPath when its Secret changes. */}}
@@ -104,12 +110,20 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- $ := first . -}}
 - {name: config, emptyDir: {medium: Memory}}
 - {name: tmp, emptyDir: {}}
-- {name: chart, configMap: {name: {{ $.Release.Name }}{{ index . 1 }}}}
+- {name: chart, configMap: {name: {{ include "raudal.name" $ }}{{ index . 1 }}}}
 {{- if $.Values.tls.enabled }}
 - {name: tls, secret: {secretName: {{ include "raudal.tlsSecret" $ }}, optional: {{ last . }}}}
 {{- end }}
 {{- if $.Values.auth.enabled }}
-- {name: auth, secret: {secretName: {{ quote $.Values.auth.nodeSecret }}, optional: {{ last . }}}}
+- name: auth
+  projected:
+    sources:
+      {{- $isOptional := last . }}
+      {{- range $file, $secret := dict "password" $.Values.auth.nodeSecret "otherPassword" $.Values.auth.otherNodeSecret }}
+      {{- if $secret }}
+      - secret: {name: {{ quote $secret }}, items: [{key: password, path: {{ $file }}}], optional: {{ $isOptional }}}
+      {{- end }}
+      {{- end }}
 {{- end }}
 {{- end }}
 

@@ -6,7 +6,7 @@ metadata:
 spec:
   secretName: {{ include "raudal.tlsSecret" . }}
   issuerRef: {{ toJson .Values.tls.certManager.issuerRef }}
-  commonName: {{ quote .Release.Name }}
+  commonName: {{ include "raudal.name" $ | quote }}
   privateKey: {algorithm: ECDSA, encoding: PKCS8, rotationPolicy: Always}
   usages: [digital signature, server auth, client auth]
   {{- $names := concat (include "raudal.serviceHosts" . | splitList ",") .Values.tls.certManager.extraDnsNames }}

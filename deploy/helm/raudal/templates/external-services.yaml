@@ -19,12 +19,14 @@ spec:
   publishNotReadyAddresses: true
   {{- end }}
   ports:
-    - name: tcp-external
-      port: {{ $external.port }}
-      targetPort: 9095
+    {{- range $set := include "raudal.listenerSets" $ | fromJsonArray }}
+    - name: tcp-external{{ $set.portSuffix }}
+      port: {{ add $external.port $set.offset }}
+      targetPort: {{ add 9095 $set.offset }}
       {{- with $external.firstNodePort }}
-      nodePort: {{ add . $position }}
+      nodePort: {{ add . $position $set.offset }}
       {{- end }}
+    {{- end }}
   {{- with $external.loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}

@@ -16,13 +16,13 @@ spec:
       interval: {{ $monitoring.podMonitor.interval }}
       relabelings:
         # The rules and dashboards expect one job for each cluster, with a name that begins with "raudal".
-        - {action: replace, targetLabel: job, replacement: raudal/{{ .Release.Namespace }}/{{ .Release.Name }}}
+        - {action: replace, targetLabel: job, replacement: raudal/{{ .Release.Namespace }}/{{ include "raudal.name" $ }}}
         # Unlike its address, a pod's name survives a restart.
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
       {{- if .Values.tls.enabled }}
       scheme: https
       tlsConfig:
-        serverName: {{ .Release.Name }}-0.{{ include "raudal.nodesDomain" . }}
+        serverName: {{ include "raudal.name" $ }}-0.{{ include "raudal.nodesDomain" . }}
         ca: {secret: {name: {{ include "raudal.tlsSecret" . }}, key: ca.crt}}
       {{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
 {{- $policy := .Values.networkPolicy }}
+{{- $sets := include "raudal.listenerSets" $ | fromJsonArray }}
 {{- if $policy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -14,7 +15,7 @@ spec:
             matchLabels: {{- include "raudal.selector" $ | nindent 14 }}
         - podSelector:
             matchLabels: {{- include "raudal.hookSelector" $ | nindent 14 }}
-    - ports: [{port: 9092}, {port: 8081}, {port: 8082}]
+    - ports: [{{ range $sets }}{port: {{ add 9092 .offset }}}, {{ end }}{port: 8081}, {port: 8082}]
       {{- with $policy.clients }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -23,6 +24,6 @@ spec:
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- if .Values.external.enabled }}
-    - ports: [{port: 9095}]
+    - ports: [{{ range $sets }}{port: {{ add 9095 .offset }}}, {{ end }}]
     {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- $name := include "raudal.name" $ }}
 {{- $external := .Values.external }}
 {{- $hasNodePorts := and $external.enabled (eq $external.type "NodePort") }}
 {{- $readsServices := or $hasNodePorts (and $external.enabled (not $external.host)) }}
@@ -21,26 +22,26 @@ rules:
     verbs: [get]
     resourceNames:
       {{- range until (int .Values.replicas) }}
-      - {{ $.Release.Name }}-{{ . }}-external
+      - {{ $name }}-{{ . }}-external
       {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   {{- include "raudal.metadata" (list $ "") | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote .Release.Name }}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ quote .Release.Name }}, namespace: {{ quote .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ quote $name }}, namespace: {{ quote .Release.Namespace }}}
 {{- end }}
 
 {{- if $readsNodes }}
-{{- $name := printf "raudal:%s:%s" .Release.Namespace .Release.Name | quote }}
+{{- $clusterRole := printf "raudal:%s:%s" .Release.Namespace $name | quote }}
 ---
 # The init container reads the zone and the address of its Kubernetes node.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ $name }}
+  name: {{ $clusterRole }}
   labels: {{- include "raudal.selector" $ | nindent 4 }}
 rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get]}
@@ -48,9 +49,9 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ $name }}
+  name: {{ $clusterRole }}
   labels: {{- include "raudal.selector" $ | nindent 4 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $clusterRole }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ quote .Release.Name }}, namespace: {{ quote .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ quote $name }}, namespace: {{ quote .Release.Namespace }}}
 {{- end }}

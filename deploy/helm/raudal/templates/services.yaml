@@ -10,9 +10,11 @@ spec:
     {{- include "raudal.selector" $ | nindent 4 }}
   # The prefix tcp- keeps a service mesh from treating replication as HTTP/2.
   ports:
-    - {name: tcp-client, port: 9092}
-    - {name: tcp-controller, port: 9093}
-    - {name: tcp-internal, port: 9094}
+    {{- range include "raudal.listenerSets" $ | fromJsonArray }}
+    - {name: tcp-client{{ .portSuffix }}, port: {{ add 9092 .offset }}}
+    - {name: tcp-controller{{ .portSuffix }}, port: {{ add 9093 .offset }}}
+    - {name: tcp-internal{{ .portSuffix }}, port: {{ add 9094 .offset }}}
+    {{- end }}
 ---
 # Clients bootstrap here, and then connect to the pods' own names.
 apiVersion: v1
@@ -24,7 +26,9 @@ spec:
     {{- include "raudal.selector" $ | nindent 4 }}
     app.kubernetes.io/component: broker
   ports:
-    - {name: tcp-client, port: 9092}
+    {{- range include "raudal.listenerSets" $ | fromJsonArray }}
+    - {name: tcp-client{{ .portSuffix }}, port: {{ add 9092 .offset }}}
+    {{- end }}
 
 {{- range $name, $port := include "raudal.httpServices" . | fromYaml }}
 ---

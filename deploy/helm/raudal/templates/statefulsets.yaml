@@ -13,7 +13,7 @@ metadata:
     raudal/fixed-values: {{ include "raudal.fixedValues" $ | fromYaml | toJson | quote }}
 spec:
   replicas: {{ $values.replicas }}
-  serviceName: {{ $.Release.Name }}-nodes
+  serviceName: {{ include "raudal.name" $ }}-nodes
   # If pods started in order, the first would wait for a quorum, and the others for the first.
   podManagementPolicy: Parallel
   updateStrategy: {type: {{ $.Values.updateStrategy }}}

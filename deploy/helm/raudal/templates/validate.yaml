@@ -5,7 +5,7 @@
 '(node|broker)\.id|process\.roles|controller\.quorum\.(voters|bootstrap\.servers|auto\.join\.enable)': use replicas and controllers
 '(advertised\.)?(listeners|host\.name|port)|listener\.security\.protocol\.map': use tls, auth and external
 'controller\.listener\.names|.*inter\.broker\.(listener\.name|protocol)|sasl\.mechanism\.controller\.protocol': use tls and auth
-'listener\.name\.(internal|controller)\.(.*\.)?(ssl|sasl)\..*': use tls and auth
+'listener\.name\.(internal|controller)(_tls)?\.(.*\.)?(ssl|sasl)\..*': use tls and auth
 'ssl\.(key|keystore|truststore|client)\..*': use tls, or add the prefix listener.name.client. or listener.name.external.
 'listener\.name\.https\.ssl\.client\.auth': the probes have no client certificate
 'authorizer\.class\.name|super\.users': use auth
@@ -20,8 +20,8 @@
 'min\.insync\.replicas': set it in brokerConfigs, because only a new cluster reads it from server.properties
 {{- end }}
 
-{{- if not (regexMatch "^[a-z][-a-z0-9]{0,39}$" .Release.Name) }}
-  {{- fail "the release name must begin with a letter, and have at most 40 letters, digits and dashes" }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,39}$" (include "raudal.name" $)) }}
+  {{- fail "fullnameOverride, or else the release name, must begin with a letter, and have at most 40 letters, digits and dashes" }}
 {{- end }}
 
 {{- with .Values }}
@@ -72,19 +72,19 @@
   {{- end }}
 {{- end }}
 
-{{- if and (not .tls.enabled) (or .tls.secretName .tls.certManager.issuerRef) }}
-  {{- fail "tls.secretName and tls.certManager need tls.enabled" }}
+{{- if and (not .tls.enabled) (or .tls.migration .tls.secretName .tls.certManager.issuerRef) }}
+  {{- fail "tls.migration, tls.secretName and tls.certManager need tls.enabled" }}
 {{- end }}
 {{- if and .tls.certManager.extraDnsNames (not .tls.certManager.issuerRef) }}
   {{- fail "tls.certManager.extraDnsNames needs tls.certManager.issuerRef" }}
 {{- end }}
-{{- if and (not .auth.enabled) (or .auth.nodeSecret .auth.users .auth.superUsers .acls (has "acls" .prune)) }}
-  {{- fail "auth.nodeSecret, auth.users, auth.superUsers and acls need auth.enabled" }}
+{{- if and (not .auth.enabled) (or .auth.nodeSecret .auth.otherNodeSecret .auth.users .auth.superUsers .acls (has "acls" .prune)) }}
+  {{- fail "auth.nodeSecret, auth.otherNodeSecret, auth.users, auth.superUsers and acls need auth.enabled" }}
 {{- end }}
 {{- if and .auth.enabled (not .auth.nodeSecret) }}
   {{- fail "auth.enabled needs auth.nodeSecret, the name of a Secret with the key \"password\"" }}
 {{- end }}
-{{- $names := list "raudal-node" }}
+{{- $names := list "raudal-node" "raudal-node-a" "raudal-node-b" }}
 {{- range .auth.users }}
   {{- if has .name $names }}
     {{- fail (printf "auth.users: %s is listed twice, or is reserved for the nodes" .name) }}

@@ -25,7 +25,7 @@ spec:
     spec:
       {{- include "raudal.podDefaults" $ | nindent 6 }}
       {{- include "raudal.scheduling" $.Values | nindent 6 }}
-      serviceAccountName: {{ $.Release.Name }}-{{ $phase }}-change
+      serviceAccountName: {{ include "raudal.name" $ }}-{{ $phase }}-change
       restartPolicy: Never
       containers:
         - name: hook
@@ -36,6 +36,9 @@ spec:
             {{- include "raudal.scriptEnv" $ | nindent 12 }}
             {{- include "raudal.clientEnv" $ | nindent 12 }}
             {{- include "raudal.externalEnv" $ | nindent 12 }}
+            - {name: HELM_RELEASE, value: {{ quote $.Release.Name }}}
+            - {name: NAME_RECORD, value: {{ include "raudal.nameRecord" $ }}}
+            - {name: UPDATE_STRATEGY, value: {{ $.Values.updateStrategy }}}
             - {name: TLS, value: {{ quote $.Values.tls.enabled }}}
             - {name: CERT_MANAGER, value: {{ empty $.Values.tls.certManager.issuerRef | not | quote }}}
             - {name: BUCKET, value: {{ quote $.Values.tieredStorage.url }}}

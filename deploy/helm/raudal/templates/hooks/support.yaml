@@ -12,7 +12,7 @@ annotations:
 {{- end }}
 {{- end }}
 
-{{- $name := .Release.Name }}
+{{- $name := include "raudal.name" $ }}
 {{- $resources := pick .Values "brokerConfigs" "topics" "quotas" (ternary "acls" "" .Values.auth.enabled) }}
 {{- $pods := list }}
 {{- $rollouts := list }}
@@ -21,7 +21,7 @@ annotations:
   {{- range until $replicas }}
     {{- $pods = append $pods (print $name $suffix "-" .) }}
   {{- end }}
-  {{- if and (eq $.Values.updateStrategy "RollingUpdate") (not $.Values.diagnosticMode) }}
+  {{- if not $.Values.diagnosticMode }}
     {{- $checksum := include "raudal.nodePod" (list $ $component) | sha256sum }}
     {{- $rollouts = append $rollouts (dict "name" (print $name $suffix) "replicas" $replicas "checksum" $checksum) }}
   {{- end }}
@@ -40,7 +40,7 @@ data:
   resources.json: {{ toPrettyJson $resources | quote }}
   rollouts.json: {{ toJson $rollouts | quote }}
   {{- include "raudal.nodeFiles" $ | trim | nindent 2 }}
-  {{- (printf "scripts/{release,%s-change}.sh" $phase | $.Files.Glob).AsConfig | nindent 2 }}
+  {{- (printf "scripts/{release.sh,steps.jq,%s-change.sh}" $phase | $.Files.Glob).AsConfig | nindent 2 }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -56,9 +56,13 @@ rules:
     verbs: [get, create, patch]
   - apiGroups: [apps]
     resources: [statefulsets]
-    resourceNames: [{{ quote $name }}, {{ $name }}-controller]
+    resourceNames: {{ list $name (print $name "-controller") $.Release.Name | uniq | toJson }}
     verbs: [get]
   {{- if eq $phase "pre" }}
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ include "raudal.nameRecord" $ }}]
+    verbs: [get]
   - apiGroups: [""]
     resources: [pods]
     resourceNames: {{ toJson $pods }}

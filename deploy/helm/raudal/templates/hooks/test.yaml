@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: Pod
 metadata:
-  name: {{ .Release.Name }}-test
+  name: {{ include "raudal.name" $ }}-test
   namespace: {{ quote .Release.Namespace }}
   labels: {{- merge (include "raudal.hookSelector" . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
   annotations:
