@@ -3,7 +3,8 @@
 //! The live brokers form a ring in which neighbours are in different racks as far as possible. Leaders are taken from
 //! the ring one after the other, from a random start. The followers of a partition are taken from the brokers after
 //! its leader, always from the rack that has the fewest replicas of the partition. The distance to the first follower
-//! changes with each round, so that the followers of one leader are on many brokers. Then followers are moved from
+//! starts at random and changes with each round, so that many brokers take over from a failed leader, also if each
+//! topic has one partition. Then followers are moved from
 //! brokers with many replicas of the topic to brokers with few, unless that would crowd a rack. Partitions that the topic
 //! already has count for both leaders and replicas. Draining and leaving brokers get replicas only if the others are
 //! too few, and brokers whose log directories are all cordoned get none.
@@ -20,10 +21,6 @@ use rand::RngExt;
 use types::{DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::fields::id_bytes;
-
-/// Without racks, a topic with up to this many partitions is placed by the rotation alone. The random start evens such
-/// topics out among each other, and the seeds with which the simulator finds its mutants depend on their placement.
-const ROTATED_PARTITIONS_MAX: usize = 4;
 
 /// Why replicas cannot be placed, or why an assignment is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -139,11 +136,8 @@ pub(super) fn place_replicas(
         let wanted = replication_factor;
         return Err(ReplicaAssignmentError::NoLiveBroker { wanted });
     }
-    let start = random.random_range(0..live.len());
-    let has_racks = live.iter().any(|broker| !broker.rack.is_empty());
-    let total = count + topic.map_or(0, TopicImage::partition_count);
-    let is_balanced = has_racks || total > ROTATED_PARTITIONS_MAX;
-    let topic = topic.filter(|_| is_balanced);
+    // Selects both the first leader and the distance to its first follower.
+    let start = random.random_range(0..live.len() * (live.len() - 1).max(1));
     let mut load = TopicLoad::default();
     for (_, partition) in topic.into_iter().flat_map(TopicImage::partitions) {
         load.add(partition.replicas.iter().copied());
@@ -158,9 +152,7 @@ pub(super) fn place_replicas(
         load.add(chosen.iter().map(|broker| broker.id));
         partitions.push(chosen);
     }
-    if is_balanced {
-        even_out(&mut partitions, &live, &mut load);
-    }
+    even_out(&mut partitions, &live, &mut load);
     let ids = |chosen: &Vec<RingBroker<'_>>| chosen.iter().map(|broker| broker.id).collect();
     Ok(partitions.iter().map(ids).collect())
 }

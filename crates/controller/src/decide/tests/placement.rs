@@ -199,6 +199,25 @@ fn many_topics_of_one_partition_do_not_all_land_on_one_broker() {
 }
 
 #[test]
+fn small_topics_spread_the_successors_of_a_leader() {
+    for sizes in [&[3][..], &[5], &[1, 1, 1], &[2, 2, 2]] {
+        let (cluster, rack_of) = racks(sizes);
+        let mut random = StdRng::from_seed([5; 32]);
+        let partitions: Vec<_> = (0..2000)
+            .flat_map(|_| place_replicas(&cluster.image, None, 1, 3, &mut random).expect("enough"))
+            .collect();
+        for (leader, rack) in &rack_of {
+            let others = rack_of
+                .keys()
+                .filter(|id| *id != leader && (sizes.len() == 1 || rack_of[*id] != *rack));
+            let led = partitions.iter().filter(|replicas| replicas[0] == *leader);
+            let (highest, lowest) = load(others, led.map(|replicas| &replicas[1]));
+            assert!(highest < lowest * 3, "{sizes:?}: {lowest} to {highest}");
+        }
+    }
+}
+
+#[test]
 fn brokers_that_are_being_emptied_get_replicas_only_if_the_others_are_too_few() {
     let (mut cluster, _) = racks(&[2, 2]);
     let drain = metadata::v1::Config {
