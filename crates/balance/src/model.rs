@@ -92,6 +92,10 @@ pub struct PartitionModel {
     pub leader: Option<NodeId>,
     /// The local size of a complete replica, which is what a move copies.
     pub bytes: u64,
+    /// How far `bytes` is below its recent peak. Retention and compaction free such space only for a while.
+    pub regrowth_bytes: u64,
+    /// The effective `min.insync.replicas`.
+    pub min_isr: usize,
     /// The produce rate, which every replica receives.
     pub bytes_in: u64,
     /// The rate that consumers fetch from the leader.
@@ -129,6 +133,8 @@ pub struct ReplicaModel {
     pub is_in_sync: bool,
     /// Whether the replica is in the ELR, which has members only while the partition is under min ISR.
     pub is_eligible: bool,
+    /// Whether the replica must be recreated on another broker, because its log directory has failed.
+    pub is_lost: bool,
     /// Whether the ongoing reassignment adds the replica.
     pub is_adding: bool,
     /// Whether the ongoing reassignment removes the replica.

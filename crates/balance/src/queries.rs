@@ -153,7 +153,7 @@ pub struct StepDescription {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HealRequest {
-    /// The brokers, each of which must be down.
+    /// The brokers, each of which must be down or have replicas in a failed log directory.
     pub brokers: Vec<i32>,
 }
 

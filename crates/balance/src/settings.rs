@@ -184,6 +184,11 @@ impl BalanceSettings {
         self.interval.saturating_mul(90)
     }
 
+    /// The least time for which the peak size of a partition is remembered: one day by default.
+    pub(crate) const fn peak_period(&self) -> Duration {
+        self.interval.saturating_mul(8640)
+    }
+
     /// How long a changed partition is exempt from load balancing: one hour by default.
     pub(crate) const fn cooldown(&self) -> Duration {
         self.interval.saturating_mul(360)

@@ -107,6 +107,19 @@ pub struct BalancePlan {
     pub unmet: Vec<UnmetGoal>,
     /// The imbalances before these steps, with ongoing moves counted as done.
     pub imbalances: Vec<MeasuredImbalance>,
+    /// The fullest disk that receives a replica, if the size of any is known.
+    pub fullest_target: Option<TargetDiskUsage>,
+}
+
+/// The usage of a disk if all moves complete before anything is deleted. The disk limit applies to this value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TargetDiskUsage {
+    /// The used share, rounded up.
+    pub percent: u8,
+    /// The disk's broker.
+    pub broker: NodeId,
+    /// A log directory on the disk.
+    pub path: String,
 }
 
 /// One change of one partition.
@@ -159,4 +172,14 @@ pub struct UnmetGoal {
     pub broker: Option<i32>,
     /// What prevents it, with an example of the affected partitions.
     pub reason: String,
+}
+
+impl UnmetGoal {
+    pub(crate) const NO_ROOM: &str = "no room on any suitable broker";
+
+    /// Whether only more disk space or less data can remove the obstacle.
+    #[must_use]
+    pub fn lacks_room(&self) -> bool {
+        self.reason.contains(Self::NO_ROOM)
+    }
 }

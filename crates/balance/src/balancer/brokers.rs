@@ -13,7 +13,7 @@ use crate::steps::{BalanceGoal, UnmetGoal};
 /// Why the replicas of a broker are not recreated on request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HealRequestError {
-    /// The broker is live.
+    /// The broker is live, and none of its replicas is in a failed log directory.
     #[error("broker {0} is running; use `kcli broker decommission {0}` to move its replicas")]
     Running(NodeId),
     /// The broker is neither registered nor assigned any replica.

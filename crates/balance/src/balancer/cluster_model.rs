@@ -73,7 +73,8 @@ impl ModelBuilder<'_> {
             partitions: topic
                 .partitions()
                 .map(|(index, partition)| {
-                    self.partition((topic.id(), index), partition, is_disabled)
+                    let min_isr = image.min_insync_replicas(name, partition.replication_factor());
+                    self.partition((topic.id(), index), partition, min_isr, is_disabled)
                 })
                 .collect(),
         }
@@ -83,6 +84,7 @@ impl ModelBuilder<'_> {
         &mut self,
         key: LoadKey,
         partition: &PartitionRegistration,
+        min_isr: usize,
         is_disabled: bool,
     ) -> PartitionModel {
         let reported = |id| {
@@ -122,6 +124,8 @@ impl ModelBuilder<'_> {
                 .collect(),
             leader: partition.leader,
             bytes,
+            regrowth_bytes: self.balancer.peak_sizes.get(key).saturating_sub(bytes),
+            min_isr,
             bytes_in: in_sync.clone().map(|load| load.bytes_in).max().unwrap_or(0),
             // After a leader change, the rate decays on the former leader as it rises on the new one.
             bytes_out: in_sync
@@ -174,6 +178,10 @@ impl ModelBuilder<'_> {
             bytes,
             is_in_sync: partition.isr.contains(&id),
             is_eligible: partition.elr.contains(&id),
+            is_lost: self
+                .balancer
+                .failed_disks
+                .is_lost(input, id, partition.directory_of(id)),
             is_adding,
             is_removing: partition.removing_replicas.contains(&id),
         }

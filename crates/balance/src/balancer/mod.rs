@@ -7,7 +7,9 @@
 
 mod brokers;
 mod cluster_model;
+mod failed_disks;
 mod ongoing;
+mod peak_sizes;
 mod status;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +22,8 @@ use types::{DirectoryId, NodeId, PartitionEpoch};
 pub use self::brokers::HealRequestError;
 pub(crate) use self::brokers::wide_outage;
 use self::brokers::{BrokerAssessment, BrokerHistory};
+use self::failed_disks::FailedDisks;
+use self::peak_sizes::PeakSizes;
 pub use self::status::describe_plan;
 use crate::load::{DirectoryMoveOrder, LoadKey, LoadReportResponse, LoadTable};
 use crate::model::{ClusterModel, PlacementRole};
@@ -108,6 +112,8 @@ struct RoundBasis {
 #[derive(Clone, Debug, Default)]
 pub struct Balancer {
     brokers: BrokerHistory,
+    failed_disks: FailedDisks,
+    peak_sizes: PeakSizes,
     /// When each imbalance passed its start threshold.
     imbalanced_since: BTreeMap<ImbalanceKey, Duration>,
     recent: BTreeMap<LoadKey, RecentChange>,
@@ -135,6 +141,8 @@ impl Balancer {
         }
         let has_changed = *last != basis;
         let has_timers = !self.recent.is_empty()
+            || self.peak_sizes.is_period_over(input)
+            || !self.failed_disks.brokers().is_empty()
             || self
                 .imbalanced_since
                 .values()
@@ -169,11 +177,14 @@ impl Balancer {
             ..BalanceRound::default()
         };
         self.is_busy = moving_count > 0 || assessment.has_evacuation;
+        self.peak_sizes.expire(input);
         if acts || previews {
+            self.failed_disks.observe(input);
             let mut model = self.model_of(input, assessment);
             for broker in &model.brokers {
                 self.brokers.observe_one(input, broker.id);
             }
+            self.peak_sizes.observe(input, &model);
             self.watch_moves(input, &model, &mut round);
             if previews {
                 let preview = self.preview(input, &model, assessment);
@@ -228,16 +239,23 @@ impl Balancer {
     }
 
     /// Treats these brokers as dead until they return, whatever the mode and however many others are down.
+    /// For a running broker, this applies to its failed log directories.
     ///
     /// # Errors
-    /// One of them is running or unknown. Nothing changes.
+    /// One of them is unknown, or running with all its replicas. Nothing changes.
     pub fn heal(
         &mut self,
         input: &BalancerInput<'_>,
         brokers: &[NodeId],
     ) -> Result<(), HealRequestError> {
         self.brokers.observe(input);
-        self.brokers.request_healing(input, brokers)?;
+        self.failed_disks.observe(input);
+        let damaged = self.failed_disks.brokers();
+        let (running, others): (Vec<NodeId>, Vec<NodeId>) = brokers
+            .iter()
+            .partition(|id| damaged.contains(id) && input.image.is_live(**id));
+        self.brokers.request_healing(input, &others)?;
+        self.failed_disks.request_healing(running);
         self.last_basis = None;
         Ok(())
     }
@@ -245,12 +263,26 @@ impl Balancer {
     /// The cluster as the planner sees it.
     #[must_use]
     pub fn model(&self, input: &BalancerInput<'_>) -> ClusterModel {
-        self.model_of(input, &self.brokers.assess(input))
+        self.model_of(input, &self.assess(input))
     }
 
-    /// Treats the dead brokers that the mode does not heal as away.
+    fn assess(&self, input: &BalancerInput<'_>) -> BrokerAssessment {
+        let mut assessment = self.brokers.assess(input);
+        let mut ids = assessment.roles.keys();
+        assessment.has_evacuation |= ids.any(|id| self.failed_disks.is_healing_requested(*id));
+        assessment
+    }
+
+    /// Treats the dead brokers and failed disks that the mode does not heal as away.
     fn apply_mode(&self, input: &BalancerInput<'_>, model: &mut ClusterModel) {
         if input.settings.mode < BalanceMode::Heal {
+            let partitions = model
+                .topics
+                .iter_mut()
+                .flat_map(|topic| &mut topic.partitions);
+            for replica in partitions.flat_map(|partition| &mut partition.replicas) {
+                replica.is_lost &= self.failed_disks.is_healing_requested(replica.broker);
+            }
             for broker in &mut model.brokers {
                 if broker.role == PlacementRole::Dead
                     && !self.brokers.is_healing_requested(broker.id)
@@ -271,7 +303,7 @@ impl Balancer {
         RoundBasis {
             offset: input.image.offset(),
             load_version: input.loads.version,
-            assessment: self.brokers.assess(input),
+            assessment: self.assess(input),
             settings: *input.settings,
             above_limit: above_limit.map(|(id, _)| *id).collect(),
         }

@@ -67,8 +67,9 @@ impl Balancer {
                 });
         let (goal, topic, index, partition) = stalled.min_by_key(|(goal, ..)| *goal)?;
         let lagging = partition
-            .replicas
+            .adding_replicas
             .iter()
+            .chain(&partition.replicas)
             .find(|id| !partition.isr.contains(id))?;
         let reason = format!(
             "the reassignment of {topic}-{index} has made no progress for {period:?}; it waits for broker {lagging} to join the ISR"
@@ -117,7 +118,7 @@ fn evacuates(input: &BalancerInput<'_>, partition: &PartitionRegistration) -> bo
     partition
         .removing_replicas
         .iter()
-        .any(|id| input.image.is_leaving(*id) || !input.image.is_live(*id))
+        .any(|id| input.image.is_leaving(*id) || !input.image.is_replica_live(partition, *id))
 }
 
 fn cancellation(

@@ -20,7 +20,7 @@ impl Balancer {
     /// Computes the complete plan, and describes it with the ongoing moves. It visits all partitions.
     #[must_use]
     pub fn status(&self, input: &BalancerInput<'_>) -> BalanceStatus {
-        let assessment = self.brokers.assess(input);
+        let assessment = self.assess(input);
         let mut model = self.model_of(input, &assessment);
         let plan = self.preview(input, &model, &assessment);
         let mut status = describe_plan(&model, &plan, input.settings);
@@ -43,6 +43,7 @@ impl Balancer {
         status.unmet.extend(assessment.storm);
         status.unmet.extend(self.stalled_move(input));
         status.waiting.splice(0..0, assessment.waiting);
+        status.waiting.extend(self.failed_disks.waiting(input));
         let is_young = |key| {
             !is_active(
                 key,

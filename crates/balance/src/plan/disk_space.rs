@@ -1,13 +1,27 @@
 //! Goal 2: relieves disks that are above the limit.
+//!
+//! Each move relieves the disk that is fullest at that point, so that scarce room is shared among all full disks. As a
+//! last resort a partition gives up a rack, because a full disk would cost all of its partitions that rack.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::layout::Layout;
 use super::obstacles::Obstacle;
+use crate::model::PlacementRole;
 use crate::steps::BalanceGoal;
 
 const GOAL: BalanceGoal = BalanceGoal::DiskSpace;
+
+/// The progress of one disk.
+struct DiskRelief {
+    disk: usize,
+    reason: String,
+    keeps_racks: bool,
+    /// The partitions that have not been tried, each preceded by its size.
+    candidates: BTreeSet<(i128, usize)>,
+    blocked: Vec<(usize, Obstacle)>,
+}
 
 pub(super) fn relieve(layout: &mut Layout<'_>) {
     let is_due = |disk: &usize| {
@@ -15,96 +29,139 @@ pub(super) fn relieve(layout: &mut Layout<'_>) {
         let broker = &layout.brokers[disk.broker];
         disk.needs_relief && disk.used > disk.relieved && (broker.is_open() || broker.is_full())
     };
-    let mut disks: Vec<usize> = (0..layout.disks.len()).filter(is_due).collect();
+    let disks: Vec<usize> = (0..layout.disks.len()).filter(is_due).collect();
     if disks.is_empty() {
         return;
     }
-    disks.sort_by_key(|disk| Reverse(layout.disks[*disk].share_with(0)));
     let partitions = layout.partitions_by(layout.disks.len(), |site| layout.disk_of(site));
-    for disk in disks {
-        relieve_disk(layout, disk, &partitions[disk]);
-    }
-}
-
-fn relieve_disk(layout: &mut Layout<'_>, disk: usize, partitions: &[usize]) {
-    let broker = layout.disks[disk].broker;
-    let reason = layout.describe_disk(disk);
-    let present = partitions
-        .iter()
-        .filter(|partition| layout.partitions[**partition].is_on(broker));
-    let sized = present.map(|partition| (layout.size_on(*partition, broker), *partition));
-    let mut candidates: BTreeSet<_> = sized.filter(|(size, _)| *size > 0).collect();
-    // Saves a search of all brokers for each replica when the whole cluster is full.
-    let has_target = layout.open.iter().any(|other| {
-        let disks = &layout.brokers[*other].disks;
-        disks.is_empty()
-            || disks
-                .iter()
-                .any(|disk| layout.disks[*disk].used < layout.disks[*disk].limit)
-    });
-    let mut blocked = Vec::new();
-    loop {
-        let excess = layout.disks[disk].used - layout.disks[disk].relieved;
-        // The smallest replica that is enough, or else the largest.
-        let next = candidates
-            .range((excess, 0)..)
-            .next()
-            .or_else(|| candidates.last());
-        let Some(&(size, partition)) = next.filter(|_| excess > 0) else {
-            break;
-        };
-        candidates.remove(&(size, partition));
-        if layout.move_to_directory(partition, disk, |_| true, GOAL, &reason) {
-            continue;
-        }
-        let result = if has_target {
-            move_away(layout, partition, broker)
-        } else {
-            Err(Obstacle::NoRoom)
-        };
-        match result {
-            Ok(()) => layout.record(partition, GOAL, reason.clone()),
-            Err(obstacle) => blocked.push((partition, obstacle)),
-        }
-    }
-    if layout.disks[disk].used > layout.disks[disk].limit {
-        layout.report_all(GOAL, broker, blocked, Obstacle::OtherFiles);
-    }
-}
-
-/// Moves a replica to another broker, together with those that cannot catch up because their brokers are full too.
-fn move_away(layout: &mut Layout<'_>, partition: usize, broker: usize) -> Result<(), Obstacle> {
-    let planned = &layout.partitions[partition];
-    if planned.model.is_reassigning() && !layout.can_complete(partition) {
-        return Err(Obstacle::Reassigning);
-    }
-    layout.check_editable(partition, GOAL)?;
-    let sources: Vec<usize> = planned
-        .brokers()
-        .filter(|other| *other == broker || !layout.will_be_in_sync(partition, *other))
+    let mut reliefs: Vec<_> = disks
+        .into_iter()
+        .map(|disk| DiskRelief::new(layout, disk, &partitions[disk]))
         .collect();
-    if sources
-        .iter()
-        .any(|other| *other != broker && !layout.brokers[*other].is_full())
+    relieve_fullest(layout, &mut reliefs);
+    for relief in &mut reliefs {
+        relief.give_up_racks(layout);
+    }
+    relieve_fullest(layout, &mut reliefs);
+    for relief in reliefs {
+        let disk = &layout.disks[relief.disk];
+        if disk.used > disk.limit {
+            layout.report_all(GOAL, disk.broker, relief.blocked, Obstacle::OtherFiles);
+        }
+    }
+}
+
+fn relieve_fullest(layout: &mut Layout<'_>, reliefs: &mut [DiskRelief]) {
+    while let Some(relief) = reliefs
+        .iter_mut()
+        .filter(|relief| relief.next_candidate(layout).is_some())
+        .min_by_key(|relief| Reverse(layout.disks[relief.disk].share_with(0)))
     {
-        return Err(Obstacle::OutOfSync);
+        relief.move_one(layout);
     }
-    let previous = planned.sites.clone();
-    for from in sources {
-        match layout.best_target(partition, Some(from), GOAL, |to| {
-            layout.keeps_racks(partition, from, to)
-        }) {
-            Ok(site) => layout.relocate(partition, from, site),
-            Err(obstacle) => {
-                layout.assign(partition, previous);
-                let has_no_spare = matches!(obstacle, Obstacle::TooFewBrokers { .. });
-                return Err(if has_no_spare {
-                    Obstacle::NoRoom
-                } else {
-                    obstacle
-                });
+}
+
+impl DiskRelief {
+    fn new(layout: &Layout<'_>, disk: usize, partitions: &[usize]) -> Self {
+        let broker = layout.disks[disk].broker;
+        let sized = partitions
+            .iter()
+            .map(|partition| (layout.size_on(*partition, broker), *partition));
+        Self {
+            disk,
+            reason: layout.describe_disk(disk),
+            keeps_racks: true,
+            candidates: sized.filter(|(size, _)| *size > 0).collect(),
+            blocked: Vec::new(),
+        }
+    }
+
+    /// The smallest replica that is enough, or else the largest. Racks are given up only down to the limit.
+    fn next_candidate(&self, layout: &Layout<'_>) -> Option<(i128, usize)> {
+        let disk = &layout.disks[self.disk];
+        let excess = disk.used
+            - if self.keeps_racks {
+                disk.relieved
+            } else {
+                disk.limit
+            };
+        let enough = self.candidates.range((excess, 0)..).next();
+        enough
+            .or_else(|| self.candidates.last())
+            .copied()
+            .filter(|_| excess > 0)
+    }
+
+    /// Tries candidates until one has moved.
+    fn move_one(&mut self, layout: &mut Layout<'_>) {
+        // Saves a search of all brokers for each replica when the whole cluster is full.
+        let has_target = layout.open.iter().any(|other| {
+            let disks = &layout.brokers[*other].disks;
+            disks.is_empty()
+                || disks
+                    .iter()
+                    .any(|disk| layout.disks[*disk].used < layout.disks[*disk].limit)
+        });
+        while let Some((size, partition)) = self.next_candidate(layout) {
+            self.candidates.remove(&(size, partition));
+            if layout.move_to_directory(partition, self.disk, |_| true, GOAL, &self.reason) {
+                return;
             }
-        };
+            let result = if has_target {
+                self.move_away(layout, partition)
+            } else {
+                Err(Obstacle::NoRoom)
+            };
+            match result {
+                Ok(()) => return,
+                Err(obstacle) => self
+                    .blocked
+                    .push((partition, obstacle.without_broker_count())),
+            }
+        }
     }
-    Ok(())
+
+    fn move_away(&self, layout: &mut Layout<'_>, partition: usize) -> Result<(), Obstacle> {
+        if layout.partitions[partition].model.is_reassigning() && !layout.can_complete(partition) {
+            return Err(Obstacle::Reassigning);
+        }
+        layout.check_editable(partition, GOAL)?;
+        let from = layout.disks[self.disk].broker;
+        let keeps_racks = |to| layout.keeps_racks(partition, from, to);
+        let site = layout.best_target(partition, Some(from), GOAL, |to| {
+            !self.keeps_racks || keeps_racks(to)
+        })?;
+        let suffix = if keeps_racks(site.broker) {
+            ""
+        } else {
+            "; the replicas will be in fewer racks"
+        };
+        let previous = layout.relocate(partition, from, site);
+        if !layout.can_complete(partition) {
+            layout.assign(partition, previous);
+            return Err(Obstacle::OutOfSync);
+        }
+        layout.record(partition, GOAL, format!("{}{suffix}", self.reason));
+        Ok(())
+    }
+
+    /// Makes the blocked partitions candidates for any rack, unless the disk can wait for room in a suitable one.
+    fn give_up_racks(&mut self, layout: &Layout<'_>) {
+        let disk = &layout.disks[self.disk];
+        let rack = layout.brokers[disk.broker].rack;
+        let expects_broker = layout
+            .brokers
+            .iter()
+            .any(|other| other.rack == rack && other.model.role == PlacementRole::Away);
+        let expects_space = self.blocked.iter().any(|(_, obstacle)| {
+            matches!(obstacle, Obstacle::SpaceNotReleased | Obstacle::Regrowth)
+        });
+        if disk.is_critical() || !(expects_broker || expects_space) {
+            self.keeps_racks = false;
+            for (partition, _) in self.blocked.drain(..) {
+                self.candidates
+                    .insert((layout.size_on(partition, disk.broker), partition));
+            }
+        }
+    }
 }

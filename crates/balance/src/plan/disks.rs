@@ -1,4 +1,13 @@
 //! The space of file systems. Sums are `i128`, so that no reported size can overflow them.
+//!
+//! ```text
+//! 70 % relieved   relief stops, and goals 3 to 7 add no data
+//! 80 % limit      relief starts, and no goal adds data
+//! 90 % critical   relief takes any room that it can get
+//! ```
+//!
+//! A target must also stay within the limit if its partitions return to their recent peak sizes. Otherwise each trough
+//! would bring back the replicas that each peak drives away. Only evacuation and critical relief are exempt.
 
 use crate::model::{DirectoryModel, PartitionModel};
 use crate::steps::PlanRules;
@@ -17,6 +26,8 @@ pub(super) struct PlannedDisk<'a> {
     pub capacity: i128,
     /// The usage after all moves have completed and their sources are deleted.
     pub used: i128,
+    /// What `used` gains if all partitions return to their recent peak sizes.
+    pub regrowth: i128,
     /// The usage if all moves complete before anything is deleted.
     pub peak: i128,
     /// The usage that no move may exceed, and above which relief starts.
@@ -42,14 +53,10 @@ impl<'a> PlannedDisk<'a> {
             model,
             capacity,
             used: model.used_bytes.into(),
+            regrowth: 0,
             peak: i128::from(model.used_bytes) + i128::from(model.deleted_bytes),
             limit: share(percent),
-            // No disk exceeds a limit of 100 %, so that limit needs no margin.
-            relieved: share(if percent == 100 {
-                percent
-            } else {
-                percent - RELIEF_PERCENT.min(percent / 2)
-            }),
+            relieved: share(relieved_percent(percent)),
             needs_relief: false,
         }
     }
@@ -60,9 +67,30 @@ impl<'a> PlannedDisk<'a> {
         self.peak = self.peak.max(other.peak);
     }
 
+    /// Whether the usage is closer to the capacity than to the limit.
+    pub(super) const fn is_critical(&self) -> bool {
+        self.used - self.limit > self.capacity - self.used
+    }
+
+    /// `peak` as a share of the capacity, rounded up.
+    pub(super) fn peak_percent(&self) -> Option<u8> {
+        let percent = (self.peak * 100 + self.capacity - 1).checked_div(self.capacity)?;
+        Some(percent.try_into().unwrap_or(u8::MAX))
+    }
+
     /// The used share in millionths after `bytes` were added. Disks of unknown size compare by their bytes.
     pub(super) fn share_with(&self, bytes: u64) -> i128 {
         (self.used + i128::from(bytes)) * 1_000_000 / self.capacity.max(1)
+    }
+}
+
+/// The usage at which relief stops. No disk exceeds a limit of 100 %, so that limit needs no margin.
+#[must_use]
+pub fn relieved_percent(limit: u8) -> u8 {
+    if limit == 100 {
+        limit
+    } else {
+        limit - RELIEF_PERCENT.min(limit / 2)
     }
 }
 

@@ -1,7 +1,7 @@
-//! Goal 1: replaces the replicas of leaving and dead brokers, and repairs the balancer's moves whose targets failed.
+//! Goal 1: replaces the replicas of leaving brokers, dead brokers and failed disks, and repairs the balancer's blocked moves.
 //!
-//! A move may remove an ELR member, because the removal takes effect only when all targets are in sync, which empties
-//! the ELR. A cancellation or a new target drops an added replica at once, so that must be in neither the ISR nor the ELR.
+//! A move may remove a member of the ISR or ELR, because the controller waits until enough others hold its records. A
+//! cancellation or a new target drops an added replica at once, so that must be in neither the ISR nor the ELR.
 
 use std::cmp::Reverse;
 
@@ -38,6 +38,7 @@ fn describe(broker: &PlannedBroker<'_>) -> String {
         PlacementRole::Leaving => "is leaving",
         PlacementRole::Dead => "is dead",
         PlacementRole::Full => "has a full disk",
+        _ if !broker.model.is_down => "has a failed log directory",
         PlacementRole::Open | PlacementRole::Away => "is down",
     };
     format!("broker {} {state}", broker.id)
@@ -87,7 +88,11 @@ pub(super) fn evacuate(layout: &mut Layout<'_>) {
             layout.relocate(partition, *from, site);
             Ok(())
         });
-        if !layout.can_complete(partition) {
+        // The replacement of a lagging replica adds redundancy even while the move cannot complete.
+        if layout.will_be_in_sync(partition, evacuation.sources[0])
+            && !layout.can_complete(partition)
+        {
+            evacuation.result = Err(Obstacle::OutOfSync);
             layout.assign(partition, evacuation.previous.clone());
         }
     }
@@ -113,33 +118,48 @@ fn prepare(layout: &mut Layout<'_>, partition: usize) -> Option<PartitionEvacuat
     let planned = &layout.partitions[partition];
     let model = planned.model;
     let is_reassigning = planned.is_busy && model.is_reassigning();
+    let is_lagging = |broker: &usize| !layout.will_be_in_sync(partition, *broker);
+    // A replica on a full broker cannot catch up, so it goes too if the move depends on it.
+    let is_blocking = |broker: &usize| {
+        let isr = model.replicas.iter().filter(|replica| replica.is_in_sync);
+        layout.brokers[*broker].is_full()
+            && is_lagging(broker)
+            && if is_reassigning {
+                !layout.can_complete(partition)
+            } else {
+                isr.count() < model.min_isr
+            }
+    };
     let affected: Vec<usize> = if is_reassigning {
-        let replicas = model.replicas.iter().filter(|replica| {
-            let broker = layout.broker(replica.broker);
-            broker.must_be_emptied()
-                || (model.is_moved_by_balancer && replica.is_adding && is_unusable(broker))
+        let brokers = model.replicas.iter().filter_map(|replica| {
+            let broker = layout.broker_positions[&replica.broker];
+            let is_stuck =
+                is_blocking(&broker) || (replica.is_adding && is_unusable(&layout.brokers[broker]));
+            (layout.must_be_replaced(partition, broker) || (model.is_moved_by_balancer && is_stuck))
+                .then_some(broker)
         });
-        replicas
-            .map(|replica| layout.broker_positions[&replica.broker])
-            .collect()
+        brokers.collect()
     } else {
         planned
             .brokers()
-            .filter(|broker| layout.brokers[*broker].must_be_emptied())
+            .filter(|broker| layout.must_be_replaced(partition, *broker))
             .collect()
     };
     if affected.is_empty() || (planned.is_busy && planned.cause.is_some()) {
         return None;
     }
-    let is_lagging = |broker: &usize| !layout.will_be_in_sync(partition, *broker);
     let must_go = |broker: &usize| match layout.existing(partition, *broker) {
         Some(replica) if replica.is_adding => affected.contains(broker) && is_droppable(replica),
-        // A replica on a full broker cannot catch up, and would block the move.
-        _ if is_lagging(broker) => affected.contains(broker) || layout.brokers[*broker].is_full(),
+        _ if is_lagging(broker) => affected.contains(broker) || is_blocking(broker),
         _ => affected.contains(broker) && !is_reassigning,
     };
     let mut sources: Vec<usize> = planned.brokers().filter(must_go).collect();
-    sources.sort_by_key(|broker| !is_lagging(broker));
+    sources.sort_by_key(|broker| {
+        (
+            !is_lagging(broker),
+            !layout.must_be_replaced(partition, *broker),
+        )
+    });
     let is_foreign = is_reassigning && !model.is_moved_by_balancer;
     let obstacle = if model.leader.is_none() {
         Obstacle::NoLeader
@@ -147,11 +167,7 @@ fn prepare(layout: &mut Layout<'_>, partition: usize) -> Option<PartitionEvacuat
         && (!sources.is_empty() || affected.iter().any(|broker| planned.is_on(*broker)))
     {
         Obstacle::Reassigning
-    } else if planned
-        .brokers()
-        .filter(is_lagging)
-        .any(|broker| !sources.contains(&broker))
-    {
+    } else if sources.is_empty() && !layout.can_complete(partition) {
         Obstacle::OutOfSync
     } else {
         let previous = planned.sites.clone();
@@ -171,8 +187,15 @@ fn report(layout: &mut Layout<'_>, partition: usize, sources: &[usize], obstacle
     for replica in &layout.partitions[partition].model.replicas {
         let broker = layout.broker_positions[&replica.broker];
         let stays = replica.is_removing || layout.partitions[partition].is_on(broker);
-        if stays && (sources.contains(&broker) || layout.brokers[broker].must_be_emptied()) {
+        if stays && layout.brokers[broker].must_be_emptied() {
             layout.report(GOAL, Some(broker), Some(partition), obstacle);
+        } else if stays && (sources.contains(&broker) || replica.is_lost) {
+            layout.report(
+                GOAL,
+                Some(broker),
+                Some(partition),
+                obstacle.without_broker_count(),
+            );
         }
     }
 }

@@ -10,19 +10,48 @@ use crate::steps::BalanceGoal;
 const MOVABLE_NAME_BYTES_MAX: usize = 215;
 
 impl Layout<'_> {
-    /// Whether the broker's replica is in sync, or is new and will be. A reassignment completes only when all its targets
-    /// are in sync.
+    /// Whether the broker's replica is in sync, or is new and will be.
     pub(super) fn will_be_in_sync(&self, partition: usize, broker: usize) -> bool {
         !self.brokers[broker].model.is_down
             && self
                 .existing(partition, broker)
-                .is_none_or(|replica| replica.is_in_sync || replica.is_adding)
+                .is_none_or(|replica| replica.is_in_sync || (replica.is_adding && !replica.is_lost))
     }
 
+    /// Whether the controller will complete the reassignment even if no lagging replica returns. All added replicas must
+    /// catch up, and a member of the ISR or ELR is removed only if `min.insync.replicas` others remain.
     pub(super) fn can_complete(&self, partition: usize) -> bool {
-        self.partitions[partition]
-            .brokers()
-            .all(|broker| self.will_be_in_sync(partition, broker))
+        let planned = &self.partitions[partition];
+        let (mut lagging, mut eligible) = (0, 0);
+        let (mut removed_in_sync, mut removes_eligible) = (0, false);
+        for replica in &planned.model.replicas {
+            let broker = self.broker_positions[&replica.broker];
+            if !planned.is_on(broker) {
+                removed_in_sync += usize::from(replica.is_in_sync);
+                removes_eligible |= replica.is_eligible;
+            } else if !self.will_be_in_sync(partition, broker) {
+                if replica.is_adding {
+                    return false;
+                }
+                lagging += 1;
+                eligible += usize::from(replica.is_eligible);
+            }
+        }
+        let in_sync = planned.sites.len() - lagging;
+        let min_isr = planned.model.min_isr.min(planned.sites.len());
+        // An ISR that reaches the minimum empties the ELR.
+        if in_sync + removed_in_sync >= min_isr {
+            return in_sync >= min_isr;
+        }
+        in_sync + eligible >= min_isr || (removed_in_sync == 0 && !removes_eligible)
+    }
+
+    /// Whether the replica has to be recreated on another broker.
+    pub(super) fn must_be_replaced(&self, partition: usize, broker: usize) -> bool {
+        self.brokers[broker].must_be_emptied()
+            || self
+                .existing(partition, broker)
+                .is_some_and(|replica| replica.is_lost)
     }
 
     /// Checks that a goal other than evacuation may edit the partition.
@@ -54,7 +83,9 @@ impl Layout<'_> {
         goal: BalanceGoal,
     ) -> Result<(), Obstacle> {
         self.check_editable(partition, goal)?;
-        self.can_complete(partition)
+        self.partitions[partition]
+            .brokers()
+            .all(|broker| self.will_be_in_sync(partition, broker))
             .then_some(())
             .ok_or(Obstacle::Busy)
     }
@@ -70,8 +101,8 @@ impl Layout<'_> {
             .brokers()
             .filter(|other| Some(*other) != ignored);
         others
-            .map(|other| &self.brokers[other])
-            .any(|other| other.rack == self.brokers[broker].rack && !other.must_be_emptied())
+            .filter(|other| self.brokers[*other].rack == self.brokers[broker].rack)
+            .any(|other| !self.must_be_replaced(partition, other))
     }
 
     /// Whether the partition is in at least as many racks after a move.
@@ -151,20 +182,31 @@ impl Layout<'_> {
         let (disk, model) = (&self.disks[disk], self.partitions[partition].model);
         // Without this margin, later goals would refill a disk as soon as it is relieved.
         let keeps_margin = (disk.needs_relief && goal > BalanceGoal::Evacuation)
-            || (goal > BalanceGoal::LeaderRacks && !is_empty(model));
+            || (goal > BalanceGoal::DiskSpace && !is_empty(model));
         let limit = if keeps_margin {
             disk.relieved
         } else {
             disk.limit
         };
         let needed = needed_bytes(model, self.rules);
+        let regrown = disk.used + disk.regrowth + self.regrown_size_on(partition, site.broker);
         if disk.used + needed.max(self.size_on(partition, site.broker)) > limit {
             Err(Obstacle::NoRoom)
+        } else if regrown > disk.limit && !self.is_urgent(partition, goal) {
+            Err(Obstacle::Regrowth)
         } else if disk.peak + needed > disk.limit && self.is_new(partition, site) {
             Err(Obstacle::SpaceNotReleased)
         } else {
             Ok(())
         }
+    }
+
+    /// Whether a move may use room that other partitions are likely to need again.
+    fn is_urgent(&self, partition: usize, goal: BalanceGoal) -> bool {
+        let sites = self.partitions[partition].sites.iter();
+        let mut disks = sites.filter_map(|site| self.disk_of(*site));
+        goal == BalanceGoal::Evacuation
+            || (goal == BalanceGoal::DiskSpace && disks.any(|disk| self.disks[disk].is_critical()))
     }
 
     /// One site for each log directory, or a single one if the directories are unknown.

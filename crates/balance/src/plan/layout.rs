@@ -354,6 +354,12 @@ impl<'a> Layout<'a> {
         })
     }
 
+    /// The size of the broker's replica at the partition's recent peak.
+    pub(super) fn regrown_size_on(&self, partition: usize, broker: usize) -> i128 {
+        self.size_on(partition, broker)
+            + i128::from(self.partitions[partition].model.regrowth_bytes)
+    }
+
     /// Adds a partition to the totals, or subtracts it if `sign` is -1.
     fn count(&mut self, partition: usize, sign: i32) {
         let planned = &self.partitions[partition];
@@ -361,6 +367,7 @@ impl<'a> Layout<'a> {
         for (position, site) in planned.sites.iter().enumerate() {
             if let Some(disk) = self.disk_of(*site) {
                 self.disks[disk].used += factor * self.size_on(partition, site.broker);
+                self.disks[disk].regrowth += factor * i128::from(planned.model.regrowth_bytes);
                 if self.is_new(partition, *site) {
                     self.disks[disk].peak += factor * needed_bytes(planned.model, self.rules);
                 }

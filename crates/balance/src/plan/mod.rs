@@ -5,6 +5,7 @@
 //! partition, and keeps the steps that have a free move slot.
 //!
 //! An edit improves its goal, and `guards` rejects it if it makes an earlier goal worse, so goals cannot undo each other.
+//! `disks` describes how that also holds while sizes rise and fall.
 
 mod disk_space;
 mod disks;
@@ -25,6 +26,7 @@ use std::num::NonZeroUsize;
 
 use types::TopicPartition;
 
+pub use self::disks::relieved_percent;
 use self::layout::Layout;
 use crate::model::ClusterModel;
 use crate::steps::{BalanceGoal, BalancePlan, PlanRules};
@@ -53,6 +55,7 @@ pub fn plan(model: &ClusterModel, rules: &PlanRules) -> BalancePlan {
     BalancePlan {
         steps: schedule::steps(&layout),
         unmet: obstacles::unmet_goals(&layout),
+        fullest_target: schedule::fullest_target(&layout),
         imbalances,
     }
 }
@@ -104,6 +107,7 @@ pub fn resize(
     BalancePlan {
         steps: schedule::steps(&layout),
         unmet: obstacles::unmet_goals(&layout),
+        fullest_target: schedule::fullest_target(&layout),
         imbalances: Vec::new(),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::disks::relieved_percent;
 use super::layout::Layout;
 use crate::steps::{BalanceGoal, UnmetGoal};
 
@@ -15,17 +16,29 @@ pub(super) enum Obstacle {
         brokers: usize,
     },
     EarlierGoal,
+    NoSpareBroker,
     RackSpread,
     NoBrokerInRacks,
     TooHot,
     Cordoned,
     NoRoom,
+    Regrowth,
     SpaceNotReleased,
     OtherFiles,
     NoLeader,
     OutOfSync,
     Reassigning,
     Pinned,
+}
+
+impl Obstacle {
+    /// The obstacle for a replica that leaves a disk whose broker stays, and therefore counts as available.
+    pub(super) const fn without_broker_count(self) -> Self {
+        match self {
+            Self::TooFewBrokers { .. } => Self::NoSpareBroker,
+            other => other,
+        }
+    }
 }
 
 /// The first affected partition and the number of further ones, by goal, broker and obstacle.
@@ -78,13 +91,13 @@ pub(super) fn unmet_goals(layout: &Layout<'_>) -> Vec<UnmetGoal> {
             UnmetGoal {
                 goal,
                 broker: broker.map(|broker| layout.brokers[broker].id.0),
-                reason: explain(obstacle, &subject, layout.rules.disk_percent),
+                reason: explain(goal, obstacle, &subject, layout.rules.disk_percent),
             }
         });
     entries.collect()
 }
 
-fn explain(obstacle: Obstacle, subject: &str, disk_percent: u8) -> String {
+fn explain(goal: BalanceGoal, obstacle: Obstacle, subject: &str, disk_percent: u8) -> String {
     let cause = match obstacle {
         Obstacle::TooFewBrokers { replicas, brokers } => {
             return format!(
@@ -100,13 +113,25 @@ fn explain(obstacle: Obstacle, subject: &str, disk_percent: u8) -> String {
         Obstacle::NoBrokerInRacks => "no broker is available in raudal.leader.racks",
         Obstacle::TooHot => "the partition alone exceeds a broker's share of the load",
         Obstacle::Cordoned => "the log directories of all suitable brokers are cordoned",
-        Obstacle::NoRoom => {
-            &format!("no room on any suitable broker (the disk limit is {disk_percent} %)")
+        Obstacle::NoSpareBroker => {
+            "every available broker already has a replica; add a broker, or replace or enlarge the disk"
+        }
+        Obstacle::NoRoom if goal > BalanceGoal::DiskSpace => &format!(
+            "{} (this goal fills disks only to {} %)",
+            UnmetGoal::NO_ROOM,
+            relieved_percent(disk_percent)
+        ),
+        Obstacle::NoRoom => &format!(
+            "{} (the disk limit is {disk_percent} %)",
+            UnmetGoal::NO_ROOM
+        ),
+        Obstacle::Regrowth => {
+            "the target would pass the disk limit if its partitions returned to their recent peak sizes"
         }
         Obstacle::SpaceNotReleased => "other moves or deletions must release disk space first",
         Obstacle::NoLeader => "the partition has no leader",
         Obstacle::OutOfSync => {
-            "a remaining replica is out of sync, so the reassignment could not complete; if its broker is lost, run `kcli balance heal`"
+            "the reassignment cannot complete while other replicas are out of sync; if their brokers or disks are lost, run `kcli balance heal`"
         }
         Obstacle::Pinned => {
             "pinned by a manual assignment (see kcli partition unpin) or by raudal.balance.enable=false"

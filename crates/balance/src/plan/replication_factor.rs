@@ -28,7 +28,7 @@ pub(super) fn resize(layout: &mut Layout<'_>, partition: usize, factor: usize) {
     layout.report(GOAL, None, Some(partition), obstacle);
 }
 
-/// Removes the least useful replicas. Those outside the ISR go before those in it, because a reassignment completes only
+/// Removes the least useful replicas. Those outside the ISR go before those in it, because a decrease completes only
 /// when all remaining replicas are in sync.
 fn shrink(layout: &mut Layout<'_>, partition: usize, factor: usize) {
     let leader = layout.partitions[partition].preferred_leader();

@@ -7,7 +7,7 @@ use types::NodeId;
 use super::disks::is_empty;
 use super::layout::{EditCause, Layout};
 use crate::model::{PartitionModel, ReplicaModel};
-use crate::steps::{BalanceGoal, PlannedStep, StepAction};
+use crate::steps::{BalanceGoal, PlannedStep, StepAction, TargetDiskUsage};
 
 pub(super) fn steps(layout: &Layout<'_>) -> Vec<PlannedStep> {
     let partitions = layout.partitions.iter().enumerate();
@@ -57,6 +57,23 @@ pub(super) fn steps(layout: &Layout<'_>) -> Vec<PlannedStep> {
         }
     }
     steps
+}
+
+pub(super) fn fullest_target(layout: &Layout<'_>) -> Option<TargetDiskUsage> {
+    let partitions = layout.partitions.iter().enumerate();
+    let disk = partitions
+        .filter(|(_, planned)| planned.cause.is_some())
+        .flat_map(|(partition, planned)| {
+            let sites = planned.sites.iter();
+            sites.filter(move |site| layout.is_new(partition, **site))
+        })
+        .filter_map(|site| Some(&layout.disks[layout.disk_of(*site)?]))
+        .max_by_key(|disk| disk.peak_percent())?;
+    Some(TargetDiskUsage {
+        percent: disk.peak_percent()?,
+        broker: layout.brokers[disk.broker].id,
+        path: disk.model.path.clone(),
+    })
 }
 
 fn brokers(model: &PartitionModel, is_selected: impl Fn(&ReplicaModel) -> bool) -> Vec<NodeId> {

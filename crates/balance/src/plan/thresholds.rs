@@ -44,7 +44,7 @@ impl LoadKind {
     fn load(self, layout: &Layout<'_>, holder: usize) -> i128 {
         match self {
             Self::LeaderTraffic => layout.brokers[holder].totals.traffic,
-            Self::DiskUsage => layout.disks[holder].used,
+            Self::DiskUsage => layout.disks[holder].used + layout.disks[holder].regrowth,
             Self::BytesIn => layout.brokers[holder].totals.bytes_in,
         }
     }
@@ -136,7 +136,8 @@ impl LoadGauge {
 fn racks_fix_shares(layout: &Layout<'_>) -> bool {
     let racks = open_racks(layout).len();
     let votes = layout.partitions.iter().map(|planned| {
-        let bytes = i128::from(planned.model.bytes.max(1));
+        let bytes =
+            i128::from(planned.model.bytes.max(1)) + i128::from(planned.model.regrowth_bytes);
         if planned.sites.len() >= racks {
             bytes
         } else {

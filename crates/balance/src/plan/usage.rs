@@ -2,6 +2,7 @@
 //!
 //! The cheapest remedy is a move to another disk of the broker. A move to another broker must keep the replica counts
 //! even, so it is usually a swap of a heavy replica for a light one.
+//! Partitions count with their recent peak sizes, so that retention and compaction cause no moves.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -116,7 +117,7 @@ fn weighted(
         .filter(|partition| holds(layout, gauge, *partition));
     present.map(|partition| {
         if gauge.kind == LoadKind::DiskUsage {
-            (layout.size_on(partition, gauge.broker), partition)
+            (layout.regrown_size_on(partition, gauge.broker), partition)
         } else {
             (
                 layout.partitions[partition].model.bytes_in.into(),

@@ -92,7 +92,7 @@ fn complete_plan(
             };
             let step = steps.get(&(&*current.name, partition.index)).copied();
             let mut targets = complete_step(&mut model.brokers, partition, step);
-            // The planner leaves the replicas of a failed disk where they are, to be copied to its replacement.
+            // The replicas of a failed disk that no other broker can take are copied to its replacement.
             let state = registered.and_then(|topic| topic.partition(partition.index));
             if let Some((scope, state)) = failure.zip(state) {
                 let brokers = partition.replicas.iter().map(|replica| replica.broker);

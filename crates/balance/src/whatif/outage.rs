@@ -181,7 +181,7 @@ fn model_after(model: &ClusterModel, outcome: &FailureOutcome) -> ClusterModel {
                 replica.is_in_sync = state.isr.contains(&replica.broker);
                 replica.is_eligible = state.elr.contains(&replica.broker);
                 if scope.destroys(state, replica.broker) {
-                    (replica.directory, replica.bytes) = (None, 0);
+                    (replica.directory, replica.bytes, replica.is_lost) = (None, 0, true);
                 }
             }
         }
@@ -201,13 +201,17 @@ fn healing(
         .keys()
         .filter(|id| !scope.nodes.contains(id))
     {
-        scenario.notes.push(format!("the replicas on the failed disk of broker {broker} are copied only after you replace the disk or reassign them"));
+        scenario.notes.push(format!("replicas on the failed disk of broker {broker} that no other broker can take are copied only after you replace the disk"));
     }
     let has_moves = scenario
         .moves
         .as_ref()
         .is_some_and(|moves| moves.replicas > 0);
-    if has_moves && !scope.nodes.is_empty() {
+    let has_target = scenario
+        .brokers
+        .iter()
+        .any(|broker| broker.settled.replicas > broker.after.replicas);
+    if has_moves && (has_target || !scope.nodes.is_empty()) {
         scenario.notes.push(healing_trigger(input, outcome));
     }
     scenario

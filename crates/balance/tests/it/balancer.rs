@@ -107,6 +107,18 @@ impl Cluster {
         });
     }
 
+    /// Puts the replica of broker 2 into a directory that is offline.
+    fn fail_disk(&mut self) {
+        let directories = [9, 9, 8].map(|byte| vec![byte; 16].into()).to_vec();
+        self.commit(v1::PartitionChange {
+            topic_id: vec![7; 16].into(),
+            partition_epoch: 1,
+            isr: Some(v1::NodeList { nodes: vec![0, 1] }),
+            directories: Some(v1::DirectoryList { directories }),
+            ..Default::default()
+        });
+    }
+
     fn input(&self) -> BalancerInput<'_> {
         BalancerInput {
             image: &self.image,
@@ -302,4 +314,43 @@ fn a_move_is_reported_when_it_stalls_and_cancelled_when_the_mode_is_lowered() {
     );
     cluster.settings.mode = BalanceMode::Advise;
     assert_eq!(cluster.proposed(balancer, 1), Some(None));
+}
+
+#[test]
+fn a_failed_disk_is_healed_after_the_limit_or_on_request() {
+    let healed = Some(Some([0, 1, 3].map(NodeId).to_vec()));
+    let (mut cluster, balancer) = (Cluster::new(BalanceMode::Heal), &mut Balancer::default());
+    cluster.fail_disk();
+    assert_eq!(cluster.proposed(balancer, 29), None);
+    assert_eq!(cluster.proposed(balancer, 3), healed);
+    for mode in [BalanceMode::Advise, BalanceMode::Off] {
+        let balancer = &mut Balancer::default();
+        cluster.settings.mode = mode;
+        assert_eq!(cluster.proposed(balancer, 60), None);
+        balancer.heal(&cluster.input(), &[NodeId(2)]).unwrap();
+        assert_eq!(cluster.proposed(balancer, 1), healed);
+    }
+}
+
+#[test]
+fn a_peak_size_is_remembered_for_at_least_a_day() {
+    let (mut cluster, balancer) = (Cluster::new(BalanceMode::Auto), &mut Balancer::default());
+    let peak = ReplicaSample {
+        bytes: Some(9 * MIB),
+        ..sample(0)
+    };
+    for request in cluster.report(0, &[peak]) {
+        assert!(
+            !cluster
+                .loads
+                .on_report(&cluster.image, request, cluster.now)
+                .wants_full
+        );
+    }
+    balancer.round(&cluster.input());
+    for regrowth_bytes in [8 * MIB, 0] {
+        cluster.run(balancer, 25 * 60);
+        let model = balancer.model(&cluster.input());
+        assert_eq!(model.topics[0].partitions[0].regrowth_bytes, regrowth_bytes);
+    }
 }

@@ -250,6 +250,8 @@ impl ControllerEngine {
             self.upkeep.report_offline(batch.image());
             let relieved = decide::relieve_draining(batch.image());
             record(batch, relieved, "relieving a draining broker");
+            let completed = decide::complete_reassignments(batch.image());
+            record(batch, completed, "completing a reassignment");
             let grown = decide::grow_internal_topics(batch.image(), &mut self.random);
             record(batch, grown, "growing an internal topic");
             let reports = self.recovery.reports();

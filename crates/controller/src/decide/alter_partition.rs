@@ -15,7 +15,7 @@ use types::{BrokerEpoch, NodeId};
 use super::ControllerResult;
 use super::liveness::{BrokerHeartbeatError, registered_as};
 use super::partition_change::{change_by, ends_leader_epoch};
-use super::reassignments::{completed, settle_elr};
+use super::reassignments::completed;
 
 /// The broker that sent a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,8 +70,7 @@ fn alter(
         };
         accepted = given_up;
     }
-    let mut next = completed(image, accepted.clone());
-    settle_elr(image, topic.name(), &mut next);
+    let mut next = completed(image, topic.name(), accepted.clone());
     let record = change_by(update.topic_id, update.index, partition, &accepted, &next);
     if record.is_some() {
         next.partition_epoch = partition.partition_epoch.next();

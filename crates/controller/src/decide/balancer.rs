@@ -11,7 +11,7 @@ use types::{DirectoryId, NodeId};
 
 use super::elect_leaders::preferred;
 use super::partition_change::change;
-use super::reassignments::{completed, original_replicas, settle_elr, start, with_replicas};
+use super::reassignments::{completed, original_replicas, start, with_replicas};
 
 /// Why a [`BalanceProposal`] is dropped. The next round plans the partition again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -73,7 +73,7 @@ pub fn balance_partition(
             let mut next = start(image, partition, &original, targets);
             next.is_moved_by_balancer = next.is_reassigning();
             place_new_replicas(image, partition, &proposal.directories, &mut next)?;
-            with_staying_leader(image, completed(image, next))
+            next
         }
     };
     if next.isr.len() < partition.isr.len().min(original.len())
@@ -81,7 +81,10 @@ pub fn balance_partition(
     {
         return Err(BalanceProposalError::RemovesCompleteReplica);
     }
-    settle_elr(image, topic.name(), &mut next);
+    next = completed(image, topic.name(), next);
+    if proposal.replicas.is_some() {
+        next = with_staying_leader(image, next);
+    }
     change(topic_id, index, partition, &next).ok_or(BalanceProposalError::Invalid)
 }
 

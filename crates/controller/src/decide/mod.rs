@@ -95,8 +95,8 @@ pub use tokens::{
 pub use topic_name::{TopicNameError, check_topic_name};
 pub use unpin::unpin;
 pub use upkeep::{
-    OfflinePartitions, balance_leaders, elect_unclean, grow_internal_topics, offline,
-    relieve_draining,
+    OfflinePartitions, balance_leaders, complete_reassignments, elect_unclean,
+    grow_internal_topics, offline, relieve_draining,
 };
 
 /// The records and the response of a decision, like Kafka's `ControllerResult`.

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! replicas 1 2 3  ──asked for 2 4 5──▶  2 4 5 1 3   adding 4 5   removing 1 3
-//!                                           │ isr ⊇ 2 4 5
+//!                                           │ isr ⊇ 4 5
 //!                                           ▼
 //!                                       2 4 5       leader moves to a target if it was 1 or 3
 //! ```
@@ -131,9 +131,8 @@ fn reassign(
         }
         with_replicas(image, partition, &original)
     };
-    let mut next = completed(image, next);
+    let mut next = completed(image, name, next);
     next.is_pinned = RaudalVersion::of(image).has_balancer();
-    settle_elr(image, name, &mut next);
     let had_any = !partition.isr.is_empty() || !partition.elr.is_empty();
     let loses_isr = next.isr.is_empty() && !partition.isr.is_empty();
     // If no replica is in sync, only those in the ELR are known to be complete.
@@ -220,22 +219,41 @@ pub(super) fn with_replicas(
     }
 }
 
-/// The partition after its reassignment if all its new replicas are in sync; otherwise unchanged.
+/// The partition with a settled ELR, and without its reassignment if that can complete.
 pub(super) fn completed(
     image: &MetadataImage,
-    partition: PartitionRegistration,
+    topic: &str,
+    mut partition: PartitionRegistration,
 ) -> PartitionRegistration {
+    settle_elr(image, topic, &mut partition);
     let targets = without(&partition.replicas, &partition.removing_replicas);
-    let are_in_sync = targets.iter().all(|target| partition.isr.contains(target));
-    if partition.is_reassigning() && are_in_sync {
-        let next = with_replicas(image, &partition, &targets);
-        // The balancer has planned with the preferred leader, and the periodic election may be minutes away.
-        if partition.is_moved_by_balancer {
-            return preferred(image, &next).unwrap_or(next);
-        }
-        return next;
+    let min_isr = || image.min_insync_replicas(topic, targets.len());
+    if !partition.is_reassigning() || !can_complete(&partition, &targets, min_isr()) {
+        return partition;
     }
-    partition
+    let next = with_replicas(image, &partition, &targets);
+    // The balancer has planned with the preferred leader, and the periodic election may be minutes away.
+    if partition.is_moved_by_balancer {
+        return preferred(image, &next).unwrap_or(next);
+    }
+    next
+}
+
+/// As in Kafka, the added replicas must be in sync, and all `targets` if the replication factor decreases.
+///
+/// In addition, the completion must not be the reason why fewer than `min_isr` replicas hold all acknowledged records.
+/// The planner predicts this rule in `balance::plan`.
+fn can_complete(partition: &PartitionRegistration, targets: &[NodeId], min_isr: usize) -> bool {
+    let (adding, removing) = (&partition.adding_replicas, &partition.removing_replicas);
+    let is_in_sync = |id: &NodeId| partition.isr.contains(id);
+    if adding.len() < removing.len() {
+        return targets.iter().all(is_in_sync);
+    }
+    let is_complete = |id: &NodeId| is_in_sync(id) || partition.elr.contains(id);
+    let keeps_min_isr = targets.iter().filter(|id| is_complete(id)).count() >= min_isr;
+    // A higher replication factor can raise the minimum.
+    let is_harmless = adding.len() == removing.len() && !removing.iter().any(is_complete);
+    adding.iter().all(is_in_sync) && (keeps_min_isr || is_harmless)
 }
 
 /// Clears the ELR if the ISR is large enough. How large it must be depends on the number of replicas, which a

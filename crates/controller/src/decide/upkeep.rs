@@ -15,7 +15,7 @@ use types::{
 use super::elect_leaders::{preferred, unclean};
 use super::partition_change::{change, unclean_change};
 use super::placement;
-use super::reassignments::{grown, settle_elr, with_replicas};
+use super::reassignments::{completed, grown, settle_elr, with_replicas};
 use super::topic_name::INTERNAL_REPLICATION_FACTOR;
 use super::{ControllerSettings, LogReports};
 
@@ -51,6 +51,20 @@ pub fn balance_leaders(image: &MetadataImage) -> (Vec<MetadataRecord>, bool) {
     });
     let has_more = records.len() >= ROUND_MAX;
     (records, has_more)
+}
+
+/// Completes the reassignments that became ready without a change of their ISR, such as by a lower `min.insync.replicas`.
+#[must_use]
+pub fn complete_reassignments(image: &MetadataImage) -> Vec<MetadataRecord> {
+    image
+        .reassigning_partitions()
+        .filter(|(_, _, partition)| partition.is_online())
+        .filter_map(|(topic, index, partition)| {
+            let next = completed(image, topic.name(), PartitionRegistration::clone(partition));
+            change(topic.id(), index, partition, &next)
+        })
+        .take(ROUND_MAX)
+        .collect()
 }
 
 /// Adds replicas to partitions of internal topics, and of the schema registry's, that were created when there were fewer brokers.

@@ -216,6 +216,8 @@ impl BrokerInventory {
         let replicas: Vec<_> = replicas.collect();
         PartitionModel {
             index: partition.index,
+            // The strictest value, so that no plan relies on a move that would wait for a lagging replica.
+            min_isr: replicas.len(),
             leader: partition.has_leader().then_some(NodeId(partition.leader)),
             bytes: replicas
                 .iter()

@@ -7,11 +7,10 @@ use std::sync::Arc;
 
 use balance::model::{BrokerModel, ClusterModel, DirectoryModel, PartitionModel, PlacementRole};
 use balance::settings::BalanceSettings;
-use balance::steps::{BalanceGoal, BalancePlan, PlanRules, PlannedStep, UnmetGoal};
+use balance::steps::{
+    BalanceGoal, BalancePlan, PlanRules, PlannedStep, TargetDiskUsage, UnmetGoal,
+};
 use types::{NodeId, TopicPartition};
-
-/// Moves that only even out the load stay this many percentage points below the disk limit.
-const LEVELLING_MARGIN: u8 = 10;
 
 /// A partition and its replicas, preferred leader first.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,6 +86,7 @@ pub struct LocalPlan {
     pub ignored_disk_percent: Option<u8>,
     /// The number of under-replicated partitions, which are not moved to even out the load.
     skipped_count: usize,
+    fullest_target: Option<TargetDiskUsage>,
 }
 
 impl LocalPlan {
@@ -180,7 +180,7 @@ impl LocalPlan {
         let strict = Self::from(planner(&rules));
         let is_levelling = rules.last_goal >= BalanceGoal::ReplicaCounts;
         let ceiling = if is_levelling {
-            limit.saturating_sub(LEVELLING_MARGIN)
+            balance::plan::relieved_percent(limit)
         } else {
             limit
         };
@@ -245,6 +245,27 @@ impl LocalPlan {
         of_brokers.chain(of_limit).chain(of_partitions).collect()
     }
 
+    /// Why the requested change does not fit below the disk limit, if it does not.
+    #[must_use]
+    pub fn disk_limit_violation(&self, settings: &BalanceSettings) -> Option<String> {
+        let limit = settings.disk_percent;
+        if let Some(TargetDiskUsage {
+            percent,
+            broker,
+            path,
+        }) = &self.fullest_target
+            && *percent > limit
+        {
+            return Some(format!(
+                "the plan fills {path} of broker {broker} to {percent} %, above the disk limit of {limit} %"
+            ));
+        }
+        let mut unmet = self.unmet.iter();
+        let stranded =
+            unmet.find(|unmet| unmet.goal == BalanceGoal::Evacuation && unmet.lacks_room());
+        stranded.map(|unmet| unmet.reason.clone())
+    }
+
     /// Why a replica stays on a leaving broker, if one does.
     #[must_use]
     pub fn evacuation_obstacle(&self) -> Option<&str> {
@@ -273,6 +294,7 @@ impl From<BalancePlan> for LocalPlan {
             changes: changes.collect(),
             steps,
             unmet: plan.unmet,
+            fullest_target: plan.fullest_target,
             ..Self::default()
         }
     }

@@ -186,3 +186,19 @@ fn a_plan_for_topics_does_not_relieve_a_disk_that_other_topics_fill() {
     let plan = LocalPlan::for_topics(&inventory.model(&now, |_| true), &inventory.settings);
     assert_eq!(plan.changes, []);
 }
+
+#[test]
+fn each_kind_of_plan_reports_a_violation_of_the_disk_limit() {
+    for (used, is_violated) in [(78, false), (79, true), (99, true)] {
+        let fixture = Fixture::new([90, 10, used], &[&[1, 2]], &[], &[2]);
+        let Fixture { now, inventory } = &fixture;
+        let plans = [
+            fixture.plan(BalanceGoal::Evacuation),
+            LocalPlan::for_topics(&inventory.model(now, |_| true), &inventory.settings),
+        ];
+        for plan in plans.into_iter().chain(fixture.resize(2)) {
+            let violation = plan.disk_limit_violation(&inventory.settings);
+            assert_eq!(violation.is_some(), is_violated, "{used}: {violation:?}");
+        }
+    }
+}

@@ -131,11 +131,14 @@ impl SimWorld {
             + removing
                 .filter(|id| open.contains(id) && partition.isr.contains(id))
                 .count();
-        // A reassignment cannot complete while one of its targets is down.
+        let topic = image.topic_by_id(key.0).expect("the partition exists");
+        let min_isr = image.min_insync_replicas(topic.name(), partition.replication_factor());
+        let (down, up): (Vec<_>, Vec<_>) = staying.into_iter().partition(is_absent);
+        // A reassignment waits for its new replicas, and for enough others to keep min ISR.
+        let is_blocked =
+            down.iter().any(|id| adding.contains(id)) || up.len() + going.len() < min_isr;
         require(
-            !partition.replicas.iter().any(must_go)
-                || candidates < going.len()
-                || staying.iter().any(is_absent),
+            !partition.replicas.iter().any(must_go) || candidates < going.len() || is_blocked,
             "a replica stays on a dead or leaving broker",
         )
     }

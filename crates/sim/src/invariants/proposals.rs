@@ -181,7 +181,7 @@ impl RoundCheck<'_> {
         } else {
             require(!partition.is_pinned, "the partition is pinned")?;
             require(
-                rack_count(image, to) >= rack_count(image, &from),
+                goal == BalanceGoal::DiskSpace || rack_count(image, to) >= rack_count(image, &from),
                 "the replicas span fewer racks",
             )?;
         }

@@ -118,8 +118,8 @@ impl GroundTruth {
             .iter()
             .any(|id| old.isr.contains(id) || old.elr.contains(id));
         require(
-            !loses_candidate || new.isr.len() >= min_isr,
-            "a complete replica is removed under min ISR",
+            !loses_candidate || new.isr.len() + new.elr.len() >= min_isr,
+            "a removal leaves fewer complete replicas than min ISR",
         )
     }
 }

@@ -109,6 +109,7 @@ impl TestCluster {
             index: partitions.len().try_into().expect("few partitions"),
             replicas: replicas.collect(),
             leader: Some(NodeId(brokers[0])),
+            min_isr: brokers.len().div_ceil(2),
             bytes,
             ..PartitionModel::default()
         });
@@ -130,6 +131,35 @@ impl TestCluster {
             elect(partition);
         }
         self.role(id, role)
+    }
+
+    /// Fails the first disk of a broker, which keeps running.
+    pub(crate) fn lose_disk(mut self, id: i32) -> Self {
+        if let Some(directory) = self.broker(id).directories.first_mut() {
+            directory.is_cordoned = true;
+        }
+        for partition in self.partitions_mut() {
+            for replica in &mut partition.replicas {
+                if replica.broker.0 == id && replica.directory.unwrap_or(0) == 0 {
+                    (replica.is_lost, replica.is_in_sync) = (true, false);
+                    (replica.directory, replica.future_directory) = (None, None);
+                }
+            }
+            elect(partition);
+        }
+        self
+    }
+
+    /// Sets the size of each partition to a share of its peak.
+    pub(crate) fn scale(&mut self, percents: &[u64]) {
+        for (partition, percent) in self.partitions_mut().zip(percents.iter().cycle()) {
+            let peak = partition.bytes + partition.regrowth_bytes;
+            partition.bytes = peak * percent / 100;
+            partition.regrowth_bytes = peak - partition.bytes;
+            for replica in &mut partition.replicas {
+                replica.bytes = partition.bytes;
+            }
+        }
     }
 
     /// Starts a reassignment of the balancer in the first topic.
@@ -231,15 +261,20 @@ impl TestCluster {
             .filter(|broker| broker.is_down)
             .map(|broker| broker.id)
             .collect();
+        let catches_up = |replica: &ReplicaModel| {
+            replica.is_adding && !replica.is_lost && !down.contains(&replica.broker)
+        };
         let can_complete = |partition: &PartitionModel| {
-            let is_ready = |replica: &ReplicaModel| {
-                replica.is_removing
-                    || replica.is_in_sync
-                    || (replica.is_adding && !down.contains(&replica.broker))
-            };
+            let replicas = || partition.replicas.iter();
+            let is_ready = |replica: &&ReplicaModel| replica.is_in_sync || catches_up(replica);
+            let has_elr = replicas().filter(is_ready).count() < partition.min_isr;
+            let (removed, kept): (Vec<&ReplicaModel>, Vec<_>) = replicas()
+                .filter(|replica| is_ready(replica) || (has_elr && replica.is_eligible))
+                .partition(|replica| replica.is_removing);
             partition.is_reassigning()
                 && partition.leader.is_some()
-                && partition.replicas.iter().all(is_ready)
+                && replicas().all(|replica| !replica.is_adding || is_ready(&replica))
+                && (kept.len() >= partition.min_isr || removed.is_empty())
         };
         let ongoing = self.partitions_mut().filter(|partition| {
             can_complete(partition)
@@ -265,7 +300,7 @@ impl TestCluster {
             .filter(|partition| partition.leader.is_some() && !can_complete(partition))
         {
             for replica in &mut partition.replicas {
-                if replica.is_adding && !replica.is_in_sync && !down.contains(&replica.broker) {
+                if catches_up(replica) && !replica.is_in_sync {
                     replica.is_in_sync = true;
                     count += 1;
                 }

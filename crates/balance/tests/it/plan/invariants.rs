@@ -45,7 +45,7 @@ pub(crate) fn check_step(model: &ClusterModel, partition: &PartitionModel, step:
         return;
     }
     assert!(partition.leader.is_some(), "{step:?}");
-    if step.goal != BalanceGoal::Evacuation {
+    if step.goal > BalanceGoal::DiskSpace {
         assert!(
             rack_count(model, &step.to) >= rack_count(model, &step.from),
             "{step:?}"
@@ -58,7 +58,7 @@ pub(crate) fn check_step(model: &ClusterModel, partition: &PartitionModel, step:
     {
         if replica.is_adding {
             assert!(!replica.is_in_sync && !replica.is_eligible, "{step:?}");
-        } else if !replica.is_removing {
+        } else if !replica.is_removing && !replica.is_lost {
             let source = model
                 .brokers
                 .iter()
@@ -80,6 +80,7 @@ pub(crate) fn check_step(model: &ClusterModel, partition: &PartitionModel, step:
             .iter()
             .find(|replica| replica.broker == *id)
         {
+            Some(_) if step.goal <= BalanceGoal::DiskSpace => {}
             Some(replica) => assert!(replica.is_in_sync || replica.is_adding, "{step:?}"),
             None => assert_eq!(broker(model, *id).role, PlacementRole::Open, "{step:?}"),
         }

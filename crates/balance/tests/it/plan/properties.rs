@@ -54,42 +54,55 @@ fn troubled_clusters() -> impl Strategy<Value = TestCluster> {
         vec(0..16, 40),
         faults,
         0..3_usize,
+        proptest::option::of(1..=4),
     )
-        .prop_map(|(cluster, second_disks, dice, faults, slots)| {
-            let mut cluster = cluster.disks(&second_disks);
-            cluster.0.topics[0].is_internal = dice[0] < 6;
-            for (broker, die) in cluster.0.brokers.iter_mut().zip(dice.iter().rev()) {
-                match die {
-                    0 => broker.directories[0].is_cordoned = true,
-                    1 => broker.directories[0].deleted_bytes = 100 * MB,
-                    2..5 => {
-                        broker.directories[0].file_system = Some(1);
-                        broker.directories.push(broker.directories[0].clone());
+        .prop_map(
+            |(cluster, second_disks, dice, faults, slots, failed_disk)| {
+                let mut cluster = cluster.disks(&second_disks);
+                cluster.0.topics[0].is_internal = dice[0] < 6;
+                for (broker, die) in cluster.0.brokers.iter_mut().zip(dice.iter().rev()) {
+                    match die {
+                        0 => broker.directories[0].is_cordoned = true,
+                        1 => broker.directories[0].deleted_bytes = 100 * MB,
+                        2..5 => {
+                            broker.directories[0].file_system = Some(1);
+                            broker.directories.push(broker.directories[0].clone());
+                        }
+                        _ => {}
                     }
-                    _ => {}
                 }
-            }
-            cluster.start(&rules(DiskUsage, Some(slots)));
-            for (partition, die) in cluster.partitions_mut().zip(dice) {
-                match (die, partition.replicas.get_mut(1)) {
-                    (0, _) => partition.mobility = PartitionMobility::Pinned,
-                    (1, _) => partition.mobility = PartitionMobility::CoolingDown,
-                    (2, _) => partition.is_moved_by_balancer = false,
-                    (3 | 4, Some(replica)) => {
-                        (replica.is_in_sync, replica.is_eligible) = (false, die == 4);
+                cluster.start(&rules(DiskUsage, Some(slots)));
+                for (partition, die) in cluster.partitions_mut().zip(dice) {
+                    match (die, partition.replicas.get_mut(1)) {
+                        (0, _) => partition.mobility = PartitionMobility::Pinned,
+                        (1, _) => partition.mobility = PartitionMobility::CoolingDown,
+                        (2, _) => partition.is_moved_by_balancer = false,
+                        (5 | 6, _) => {
+                            partition.min_isr = partition
+                                .replicas
+                                .iter()
+                                .filter(|replica| !replica.is_adding)
+                                .count()
+                        }
+                        (3 | 4, Some(replica)) => {
+                            (replica.is_in_sync, replica.is_eligible) = (false, die == 4);
+                        }
+                        _ => {}
                     }
-                    _ => {}
                 }
-            }
-            for (id, role, is_down) in faults {
-                cluster = if is_down || role == PlacementRole::Dead {
-                    cluster.down(id, role)
-                } else {
-                    cluster.role(id, role)
-                };
-            }
-            cluster
-        })
+                if let Some(id) = failed_disk {
+                    cluster = cluster.lose_disk(id);
+                }
+                for (id, role, is_down) in faults {
+                    cluster = if is_down || role == PlacementRole::Dead {
+                        cluster.down(id, role)
+                    } else {
+                        cluster.role(id, role)
+                    };
+                }
+                cluster
+            },
+        )
 }
 
 /// Tries every assignment of the replicas of broker 4 to the free space of the other three.
@@ -121,6 +134,54 @@ proptest! {
                 prop_assert_eq!(replicas > 0, is_reported);
             }
         }
+    }
+
+    #[test]
+    fn plan_heals_each_online_partition_despite_a_second_fault(
+        partitions in vec(assignment(5), 1..20),
+        second in select(&[None, Some(PlacementRole::Away), Some(PlacementRole::Dead)][..]),
+        slots in proptest::option::of(1..4_usize),
+    ) {
+        let mut cluster = TestCluster::new("aabbc").disks(&[1000; 5]);
+        for replicas in partitions {
+            cluster.add(0, MB, &replicas);
+        }
+        let cluster = cluster.down(1, PlacementRole::Dead);
+        let mut cluster = match second {
+            Some(role) => cluster.down(2, role),
+            None => cluster.lose_disk(2),
+        };
+        cluster.settle(&rules(Evacuation, slots));
+        let online = cluster.partitions().filter(|partition| partition.leader.is_some());
+        for replica in online.flat_map(|partition| &partition.replicas) {
+            let may_return = replica.broker.0 == 2 && second == Some(PlacementRole::Away);
+            prop_assert!(replica.is_in_sync || may_return);
+        }
+    }
+
+    #[test]
+    fn plan_comes_to_rest_while_sizes_rise_and_fall(
+        mut cluster in clusters(250),
+        phases in vec(vec(30..=100_u64, 1..5), 2..5),
+        slots in proptest::option::of(1..4_usize),
+    ) {
+        let is_at_rest = (0..20).any(|_| {
+            let (mut copied, mut is_critical) = (0, false);
+            for percents in &phases {
+                cluster.scale(percents);
+                let mut disks = cluster.model().brokers.into_iter().flat_map(|broker| broker.directories);
+                is_critical |= disks.any(|disk| disk.used_bytes * 10 > disk.capacity_bytes * 9);
+                copied += cluster.settle(&rules(DiskUsage, slots));
+            }
+            // A disk that is about to fill takes any room, so such a cluster is too small to rest.
+            if is_critical && copied > 0 {
+                for broker in &mut cluster.0.brokers {
+                    broker.directories[0].capacity_bytes += 30 * MB;
+                }
+            }
+            copied == 0
+        });
+        prop_assert!(is_at_rest);
     }
 
     #[test]

@@ -64,18 +64,15 @@ fn evacuation_replaces_all_dead_replicas_at_once_and_starts_with_the_smallest_is
 }
 
 #[test]
-fn evacuation_starts_no_move_that_cannot_complete() {
+fn evacuation_replaces_a_dead_replica_while_another_is_absent() {
     let cluster = TestCluster::new("----")
         .with(1, &[&[1, 2, 3]])
         .down(2, Dead);
-    assert_blocked(
-        &cluster.clone().down(3, Away).plan(Evacuation),
-        "out of sync",
-    );
-    assert_blocked(
-        &cluster.clone().down(3, Dead).plan(Evacuation),
-        "cannot have 3 replicas",
-    );
+    for role in [Away, Dead] {
+        let plan = cluster.clone().down(3, role).plan(Evacuation);
+        assert_eq!(targets(&plan), [[1, 4, 3]]);
+        assert_eq!(plan.unmet.len(), usize::from(role == Dead));
+    }
     assert_blocked(
         &cluster.clone().down(1, Away).down(3, Away).plan(Evacuation),
         "no leader",
@@ -84,6 +81,28 @@ fn evacuation_starts_no_move_that_cannot_complete() {
         targets(&cluster.role(1, Leaving).plan(Evacuation)),
         [[1, 4, 3]]
     );
+}
+
+#[test]
+fn evacuation_removes_an_in_sync_replica_only_if_min_isr_remains() {
+    let cluster = TestCluster::new("----")
+        .with(1, &[&[1, 2, 3]])
+        .role(1, Leaving)
+        .down(2, Away);
+    assert_eq!(targets(&cluster.plan(Evacuation)), [[4, 2, 3]]);
+    assert_blocked(&cluster.down(3, Away).plan(Evacuation), "out of sync");
+}
+
+#[test]
+fn evacuation_recreates_the_replica_of_a_failed_disk_in_its_rack() {
+    let plan = |racks| {
+        TestCluster::new(racks)
+            .with(1, &[&[1, 2]])
+            .lose_disk(2)
+            .plan(Evacuation)
+    };
+    assert_eq!(targets(&plan("abab")), [[1, 4]]);
+    assert_blocked(&plan("ab"), "already has a replica");
 }
 
 #[test]
@@ -238,20 +257,63 @@ fn disk_relief_prefers_another_file_system_of_the_same_broker() {
 }
 
 #[test]
-fn disk_relief_reaches_fenced_brokers_but_gives_up_no_rack() {
-    let cluster = TestCluster::new("-----")
-        .disks(&[100, 100, 900, 900, 900])
-        .with(99, &[&[1, 2, 3]])
-        .down(1, Full);
+fn one_new_broker_relieves_all_full_ones() {
+    for racks in ["----", "abca"] {
+        let mut cluster = TestCluster::new(racks)
+            .disks(&[100; 4])
+            .with(5, &[&[1, 2, 3][..]; 20])
+            .role(1, Full)
+            .down(2, Full)
+            .down(3, Full);
+        cluster.settle(&rules(DiskSpace, Some(2)));
+        let used = cluster.sums(|partition, _| partition.bytes / MB);
+        assert!(used[1..].iter().all(|used| *used <= 80), "{used:?}");
+        assert!(
+            !cluster
+                .partitions()
+                .any(|partition| partition.is_reassigning())
+        );
+    }
+}
+
+#[test]
+fn disk_relief_shares_scarce_room() {
+    let mut cluster = TestCluster::new("-----").disks(&[100; 5]);
+    for id in 1..=4 {
+        cluster = cluster.with(5, &[&[id][..]; 20]).role(id, Full);
+    }
+    cluster.settle(&rules(DiskSpace, None));
+    assert_eq!(cluster.sums(|partition, _| partition.bytes / MB), [80; 5]);
+}
+
+#[test]
+fn disk_relief_gives_up_a_rack_only_as_a_last_resort() {
+    let cluster = |racks| {
+        TestCluster::new(racks)
+            .disks(&[100, 900, 900, 900])
+            .with(5, &[&[1, 2][..]; 17])
+    };
+    assert_eq!(targets(&cluster("abba").plan(DiskSpace)), [[4, 2]; 3]);
     assert_blocked(
-        &cluster.clone().down(2, Away).plan(DiskSpace),
-        "out of sync",
+        &cluster("abba").down(4, Away).plan(DiskSpace),
+        "fewer racks",
     );
-    assert_eq!(targets(&cluster.down(2, Full).plan(DiskSpace)), [[4, 5, 3]]);
-    let cluster = TestCluster::new("abb")
-        .disks(&[100, 900, 900])
-        .with(99, &[&[1, 2]]);
-    assert_blocked(&cluster.plan(DiskUsage), "fewer racks");
+    let plan = cluster("abb").plan(RackSpread);
+    assert_eq!(targets(&plan), [[3, 2]]);
+    assert!(plan.steps[0].reason.ends_with("fewer racks"));
+}
+
+#[test]
+fn rack_repair_leaves_room_for_growth_and_for_recent_peaks() {
+    for (percent, replicas, obstacle) in [(100, 7, "only to 70 %"), (50, 8, "recent peak")] {
+        let mut cluster = TestCluster::new("aab")
+            .disks(&[900, 900, 100])
+            .with(10, &[&[1, 2][..]; 10]);
+        cluster.scale(&[percent]);
+        cluster.settle(&rules(RackSpread, None));
+        assert_eq!(cluster.sums(|_, _| 1)[2], replicas);
+        assert_blocked(&cluster.plan(RackSpread), obstacle);
+    }
 }
 
 #[test]

@@ -13,7 +13,7 @@ use types::NodeId;
 
 use super::{Answer, OK, answer};
 use crate::decide::testing::{Cluster, min_isr};
-use crate::decide::{ProposingBroker, alter_partition};
+use crate::decide::{ProposingBroker, alter_partition, complete_reassignments};
 use rpc::{IsrMember, PartitionUpdate};
 
 /// Five brokers; partition 0 of topic `t` is on 1, 2 and 3.
@@ -106,7 +106,7 @@ fn alter_isr(cluster: &mut Cluster, isr: &[i32]) {
 }
 
 #[test]
-fn replicas_move_once_all_targets_are_in_sync() {
+fn replicas_move_once_all_added_ones_are_in_sync() {
     let mut cluster = cluster();
     let targets = request("t", &[(0, Some(&[2, 4, 5]))]);
     assert_eq!(tell(&mut cluster, &targets), [OK]);
@@ -125,6 +125,48 @@ fn replicas_move_once_all_targets_are_in_sync() {
     assert_eq!(moved.leader, Some(NodeId(2)));
     assert_eq!(moved.directories.len(), 3);
     assert_eq!(moved.leader_epoch.0, moving.leader_epoch.0 + 1);
+}
+
+/// Reassigns a partition whose ISR has shrunk to broker 1, and lets the replicas in `isr` catch up.
+fn degraded_move(minimum: &str, targets: &[i32], isr: &[i32]) -> Cluster {
+    let mut cluster = cluster();
+    cluster.commit(&[min_isr("t", minimum)]);
+    alter_isr(&mut cluster, &[1]);
+    assert_eq!(
+        tell(&mut cluster, &request("t", &[(0, Some(targets))])),
+        [OK]
+    );
+    alter_isr(&mut cluster, isr);
+    cluster
+}
+
+#[test]
+fn a_move_completes_without_a_lagging_replica_that_stays() {
+    for (minimum, elr) in [("1", &[][..]), ("2", &[]), ("3", &[2])] {
+        let moved = partition(&degraded_move(minimum, &[1, 2, 4], &[1, 4]));
+        assert_eq!(moved.replicas, nodes(&[1, 2, 4]));
+        assert_eq!((moved.isr, moved.elr), (nodes(&[1, 4]), nodes(elr)));
+    }
+}
+
+#[test]
+fn a_decrease_waits_for_all_targets_and_an_increase_for_the_new_min_isr() {
+    assert!(partition(&degraded_move("1", &[2, 4], &[1, 4])).is_reassigning());
+    assert!(partition(&degraded_move("4", &[1, 2, 3, 4], &[1, 2, 4])).is_reassigning());
+    assert!(!partition(&degraded_move("2", &[1, 2, 3, 4], &[1, 4])).is_reassigning());
+}
+
+#[test]
+fn a_move_keeps_a_complete_replica_for_as_long_as_min_isr_needs_it() {
+    let mut cluster = degraded_move("2", &[4, 2, 3], &[1, 4]);
+    assert_eq!(partition(&cluster).isr, nodes(&[4, 1]));
+    cluster.fence(1);
+    assert_eq!(partition(&cluster).elr, nodes(&[1]));
+    assert_eq!(complete_reassignments(&cluster.image), []);
+    cluster.commit(&[min_isr("t", "1")]);
+    let records = complete_reassignments(&cluster.image);
+    cluster.commit(&records);
+    assert_eq!(partition(&cluster).replicas, nodes(&[4, 2, 3]));
 }
 
 #[test]

@@ -162,7 +162,7 @@ fn the_balancer_redirects_and_cancels_its_own_move() {
 fn the_balancer_does_not_abandon_a_needed_member_of_the_isr_or_elr() {
     let mut cluster = cluster();
     cluster.set_min_isr("t", "2");
-    propose(&mut cluster, Some(&[1, 2, 4])).unwrap();
+    propose(&mut cluster, Some(&[1, 5, 4])).unwrap();
     cluster.set_isr("t", 0, &[1, 4]);
     assert_eq!(
         propose(&mut cluster, None),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use balance::queries::HealRequest;
+use balance::queries::{BrokerBalance, HealRequest};
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use inspect::brokers::named;
@@ -14,16 +14,17 @@ use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli balance heal                 all brokers that are down
+  kcli balance heal                 all brokers that are down, and all failed disks
   kcli balance heal 4 5 --dry-run   only count their replicas
 
-The request holds until the broker returns or another controller becomes active. To remove a broker
+For a running broker, only the replicas in its failed log directories are recreated. The request
+holds until the broker or disk returns, or another controller becomes active. To remove a broker
 permanently, use `kcli broker decommission`.";
 
-/// Recreate the replicas of brokers that are down.
+/// Recreate the replicas of failed brokers and disks.
 #[derive(Debug, Args)]
 pub(crate) struct BalanceHealArgs {
-    /// The broker IDs [default: all brokers that are down and have replicas]
+    /// The broker IDs [default: all brokers with offline replicas]
     #[arg(value_name = "ID", value_parser = crate::notation::node_id, add = ArgValueCompleter::new(complete::brokers))]
     ids: Vec<i32>,
 }
@@ -40,9 +41,21 @@ pub(super) async fn run(args: BalanceHealArgs, context: &CommandContext) -> Resu
             .iter()
             .any(|found| found.broker.id == id && found.is_fenced != Some(true))
     };
+    let metadata = admin.client().all_topics().await?;
+    let offline_count = |broker: &BrokerBalance| {
+        if !is_live(broker.id) {
+            return broker.replicas;
+        }
+        let partitions = metadata.topics.values().flat_map(|topic| &topic.partitions);
+        partitions
+            .filter(|partition| partition.offline_replicas.contains(&broker.id))
+            .count()
+    };
+    let affected = known.iter().filter(|broker| offline_count(broker) > 0);
+    let affected: BTreeSet<_> = affected.map(|broker| broker.id).collect();
     let mut ids = BTreeSet::from_iter(args.ids);
     for &id in &ids {
-        if is_live(id) {
+        if is_live(id) && !affected.contains(&id) {
             return Err(
                 CommandFailure::failed(format!("broker {id} is running")).hint(format!(
                     "to move its replicas, run `kcli broker decommission {id}`"
@@ -54,19 +67,14 @@ pub(super) async fn run(args: BalanceHealArgs, context: &CommandContext) -> Resu
         }
     }
     if ids.is_empty() {
-        ids.extend(
-            known
-                .iter()
-                .filter(|broker| broker.replicas > 0 && !is_live(broker.id))
-                .map(|broker| broker.id),
-        );
+        ids = affected;
     }
     if ids.is_empty() {
         context.remark("no broker with replicas is down");
     } else if !context.is_dry_run {
         context
             .confirm(&format!(
-                "recreate the replicas of {} on other brokers",
+                "recreate the replicas of {} on other brokers, if they are offline",
                 named(&ids)
             ))
             .await?;
@@ -83,7 +91,7 @@ pub(super) async fn run(args: BalanceHealArgs, context: &CommandContext) -> Resu
     };
     let chosen = known.iter().filter(|broker| ids.contains(&broker.id));
     let items = chosen.map(|broker| {
-        ItemResult::done(broker.id.to_string(), result).with("REPLICAS", broker.replicas)
+        ItemResult::done(broker.id.to_string(), result).with("REPLICAS", offline_count(broker))
     });
     items::finish(context, "BROKER", &items.collect::<Vec<_>>())
 }

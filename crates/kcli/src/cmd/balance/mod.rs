@@ -19,7 +19,7 @@ pub(crate) enum Command {
     Status,
     /// Show the steps that would balance the cluster, with their reasons; also works with Apache Kafka
     Plan,
-    /// Recreate the replicas of brokers that are down on other brokers, now and in any mode
+    /// Recreate the replicas of failed brokers and disks on other brokers, now and in any mode
     #[command(after_help = heal::EXAMPLES)]
     Heal(heal::BalanceHealArgs),
 }

@@ -58,7 +58,7 @@ async fn plan_locally(admin: &Admin) -> Result<BalanceStatus> {
     let mut plan = BalancePlan {
         steps: local.steps.into_values().collect(),
         unmet: local.unmet,
-        imbalances: Vec::new(),
+        ..BalancePlan::default()
     };
     plan.steps.sort_by_key(|step| step.goal);
     Ok(BalanceStatus {

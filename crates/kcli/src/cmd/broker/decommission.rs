@@ -58,6 +58,8 @@ pub(crate) struct BrokerDecommissionArgs {
     /// Unregister the broker while it is running; its process then exits with an error
     #[arg(long, conflicts_with = "keep_registered")]
     while_running: bool,
+    #[command(flatten)]
+    disk_limit: rebalance::DiskLimitArgs,
 }
 
 /// Shows the plan and asks, drains the broker, moves its replicas until none is left, waits for the process to end,
@@ -77,7 +79,7 @@ pub(super) async fn run(command: &BrokerDecommissionArgs, context: &CommandConte
     }
     let ids: Vec<i32> = brokers.iter().map(|listed| listed.broker.id).collect();
     let has_balancer = inspect::balancer::is_supported(&admin).await?;
-    let planned = plan(&ids, has_balancer, &admin, context).await?;
+    let planned = plan(command, &ids, has_balancer, &admin, context).await?;
     if context.is_dry_run {
         return context
             .output
@@ -204,7 +206,7 @@ async fn reassign(
         }
         // Partitions may have been created on the broker while the question was open, and a broker that cannot drain
         // still gets new ones.
-        planned = plan(ids, false, admin, context).await?;
+        planned = plan(command, ids, false, admin, context).await?;
         if planned.changes.is_empty() {
             if let Some(obstacle) = planned.evacuation_obstacle() {
                 return Err(CommandFailure::failed(format!(
@@ -248,6 +250,7 @@ async fn ask(ids: &[i32], planned: &LocalPlan, context: &CommandContext) -> Resu
 
 /// The moves after which the broker has no replicas. A balancer also handles partitions that are being reassigned.
 async fn plan(
+    command: &BrokerDecommissionArgs,
     ids: &[i32],
     has_balancer: bool,
     admin: &Admin,
@@ -275,16 +278,20 @@ async fn plan(
         let inventory = rebalance::brokers(admin, &cluster, ids).await;
         // Other partitions count towards the load, unless the planner would also move them off an unlisted broker.
         let is_listed = |id: &i32| cluster.brokers.iter().any(|listed| listed.broker.id == *id);
-        let mut model = inventory.model(&now, |name| {
+        let model = inventory.model(&now, |name| {
             now.replicas(name).is_some_and(|replicas| {
                 replicas.iter().any(|id| ids.contains(id)) || replicas.iter().all(is_listed)
             })
         });
-        if !has_balancer {
-            plan::assume_recovery(&mut model);
-        }
+        // Replicas that cannot move yet need room too, because the controller moves them as soon as it can.
+        let mut recovered = model.clone();
+        plan::assume_recovery(&mut recovered);
         plan::check_broker_count(&model).map_err(|too_few| rebalance::explain(&too_few))?;
-        planned = LocalPlan::new(&model, &inventory.settings, BalanceGoal::Evacuation);
+        planned = LocalPlan::new(&recovered, &inventory.settings, BalanceGoal::Evacuation);
+        command.disk_limit.check(&planned, &inventory)?;
+        if has_balancer && recovered != model {
+            planned = LocalPlan::new(&model, &inventory.settings, BalanceGoal::Evacuation);
+        }
         rebalance::print_notes(context, &planned, &inventory);
     }
     planned.changes.extend(held.leaving);

@@ -48,6 +48,34 @@ pub(crate) struct PartitionRebalanceArgs {
     /// Return as soon as the reassignments have started
     #[arg(long)]
     no_wait: bool,
+    #[command(flatten)]
+    disk_limit: DiskLimitArgs,
+}
+
+/// What a command does with a plan that passes the disk limit.
+#[derive(Debug, Default, Args)]
+pub(crate) struct DiskLimitArgs {
+    /// Fail instead of warning if the replicas do not fit below raudal.balance.disk.percent
+    #[arg(long)]
+    enforce_disk_limit: bool,
+}
+
+impl DiskLimitArgs {
+    /// Warns about such a plan, also with `--quiet`, or rejects it.
+    pub(crate) fn check(&self, plan: &LocalPlan, inventory: &BrokerInventory) -> Result {
+        let Some(violation) = plan.disk_limit_violation(&inventory.settings) else {
+            return Ok(());
+        };
+        if self.enforce_disk_limit {
+            return Err(CommandFailure::failed(violation).hint(
+                "add disk space, reduce the retention, or raise raudal.balance.disk.percent",
+            ));
+        }
+        note(&format!(
+            "warning: {violation}; --enforce-disk-limit rejects such a plan"
+        ));
+        Ok(())
+    }
 }
 
 /// Plans the moves, shows them, asks, carries them out, and elects the preferred leaders.
@@ -74,6 +102,7 @@ pub(crate) async fn run(rebalance: PartitionRebalanceArgs, context: &CommandCont
     } else {
         LocalPlan::for_topics(&model, &inventory.settings)
     };
+    rebalance.disk_limit.check(&plan, &inventory)?;
     print_notes(context, &plan, &inventory);
     let changes = &plan.changes;
     let is_only_plan = rebalance.plan || context.is_dry_run;

@@ -38,6 +38,8 @@ pub(crate) struct SetReplicationFactorArgs {
     /// Return as soon as the reassignments have started
     #[arg(long)]
     no_wait: bool,
+    #[command(flatten)]
+    disk_limit: rebalance::DiskLimitArgs,
 }
 
 /// Plans the reassignments and carries them out.
@@ -50,6 +52,7 @@ pub(crate) async fn run(set: SetReplicationFactorArgs, context: &CommandContext)
     let plan = now
         .resize(&partitions, &brokers, set.to)
         .map_err(CommandFailure::failed)?;
+    set.disk_limit.check(&plan, &brokers)?;
     rebalance::print_notes(context, &plan, &brokers);
     let changes = &plan.changes;
     if changes.is_empty() {
