@@ -1,5 +1,6 @@
 //! Plans partition reassignments, starts them and measures their progress.
 
+mod adding;
 mod model;
 mod pins;
 pub mod placement;
@@ -11,6 +12,7 @@ mod progress;
 use client::{Admin, Result};
 use types::TopicPartition;
 
+pub use self::adding::{regular_replicas, without_adding};
 pub use self::model::{BrokerInventory, brokers};
 pub use self::pins::{start_planned, unpin};
 use self::plan::PlannedReassignment;

@@ -70,7 +70,8 @@ pub(super) async fn cluster(
     user: RequestUser,
 ) -> Result<Json<ClusterView>> {
     let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
-    let counts = ClusterCounts::new(&snapshot.topics);
+    let regular = inspect::reassignments::without_adding(&snapshot.topics, &snapshot.adding);
+    let counts = ClusterCounts::new(&regular);
     let quorum = snapshot.quorum.as_ref().and_then(|it| it.as_ref().ok());
     Ok(Json(ClusterView {
         cluster_id: snapshot.cluster.cluster_id.clone(),

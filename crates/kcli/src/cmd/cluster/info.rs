@@ -26,7 +26,8 @@ pub(crate) async fn run(context: &CommandContext) -> Result {
             (None, silent.brokers)
         }
     };
-    let counts = ClusterCounts::new(&topics);
+    let counts =
+        ClusterCounts::new(&inspect::reassignments::regular_replicas(&admin, &topics).await);
     let broker_status = &list::BrokerStatus { drains, silent };
     let brokers = list::json(&description, &topics, broker_status);
     let worry = |n: usize, tone| fact(n).toned(if n == 0 { ColorTone::Plain } else { tone });

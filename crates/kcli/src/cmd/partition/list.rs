@@ -5,6 +5,7 @@ use clap_complete::ArgValueCompleter;
 use client::metadata::Partition;
 use inspect::PartitionHealth;
 use inspect::min_isr;
+use inspect::reassignments::placement;
 use types::TopicPartition;
 
 use super::names;
@@ -51,6 +52,7 @@ pub(crate) async fn run(list: PartitionListArgs, context: &CommandContext) -> Re
     topics.dedup();
     let min_isrs = min_isr::of_topics(&admin, &topics).await;
     let cluster = controllers::as_they_are(&admin, cluster).await;
+    let regular = inspect::reassignments::regular_replicas(&admin, &cluster).await;
     let mut shown = Vec::new();
     for name in &wanted {
         let topic = cluster.topics.get(&name.topic);
@@ -58,12 +60,13 @@ pub(crate) async fn run(list: PartitionListArgs, context: &CommandContext) -> Re
             continue;
         };
         let min = min_isrs.get(&*name.topic).copied();
-        let min = min.map(|min| min.min(partition.replicas.len()));
+        let expected = placement::replicas(&regular, name).unwrap_or(&partition.replicas);
+        let min = min.map(|min| min.min(expected.len()));
         let listed = Listed {
             name,
             partition,
             min_isr: min,
-            state: PartitionHealth::of(partition.leader, &partition.replicas, &partition.isr, min),
+            state: PartitionHealth::of(partition.leader, expected, &partition.isr, min),
         };
         if list.shows(&listed) {
             shown.push(listed);

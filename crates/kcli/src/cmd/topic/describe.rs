@@ -272,7 +272,7 @@ impl Described {
         self.topic
             .partitions
             .iter()
-            .map(|p| p.replicas.len())
+            .map(|p| self.expected(p).len())
             .max()
             .unwrap_or(0)
     }

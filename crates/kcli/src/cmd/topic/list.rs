@@ -76,6 +76,7 @@ pub(crate) async fn run(list: TopicListArgs, context: &CommandContext) -> Result
     let admin = context.admin().await?;
     let shown = admin.client().all_topics().await?;
     let cluster = controllers::as_they_are(&admin, shown).await;
+    let cluster = inspect::reassignments::regular_replicas(&admin, &cluster).await;
     let is_wanted = |topic: &&Topic| {
         let matches = list
             .regex

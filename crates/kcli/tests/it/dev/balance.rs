@@ -95,6 +95,12 @@ pub(crate) fn decommissioning_outlives_the_command(binary: &Path) {
         command.wait().expect("kcli ends");
     };
     interrupt();
+    until(&cluster, "partition list t", |list| {
+        list[0]["replicas"] == json!([1, 2, 3]) && list[0]["state"] == "ok"
+    });
+    let topics = cluster.kcli("topic list -o json").json();
+    assert_eq!(topics[0]["replicationFactor"], 2);
+    assert_eq!(topics[0]["underReplicated"], 0);
     assert_eq!(
         cluster.kcli("partition unthrottle -o json").json(),
         json!([])

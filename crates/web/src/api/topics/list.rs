@@ -7,6 +7,7 @@ use axum::extract::{Query, State};
 use client::admin::ConfigEntry;
 use client::metadata::{Partition, Topic};
 use futures_util::future::join3;
+use inspect::reassignments::regular_replicas;
 use inspect::remote_partitions::{RemotePartitionReports, TieringSummary};
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use inspect::topics::{TopicLogReports, leaderless, replication_factor, under_replicated};
@@ -84,7 +85,8 @@ pub(super) async fn topics(
     Query(params): Query<TopicListParams>,
 ) -> Result<Json<TopicListView>> {
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
-    let all = survey.cluster().topics.values().map(AsRef::as_ref);
+    let cluster = Box::pin(regular_replicas(user.admin(), survey.cluster())).await;
+    let all = cluster.topics.values().map(AsRef::as_ref);
     let mut all: Vec<&Topic> = all.collect();
     all.retain(|topic| params.internal == Some(true) || !topic.is_internal);
     all.sort_by(|a, b| a.name.cmp(&b.name));
