@@ -102,23 +102,19 @@ impl TopicConfigSources {
             ResourceKind::Group => return sources,
         };
         for (key, operation) in operations {
-            // Controllers append to the built-in default of a list that is not set, not to the inherited value.
-            let own = values.remove(key);
-            let list = own
-                .as_deref()
-                .or_else(|| config::key(scope, key)?.default_text());
-            let mut list: Vec<&str> = config::items(list.unwrap_or_default()).collect();
-            match operation {
+            // Raudal edits the inherited list and Kafka the built-in default, so this assumes the items of both.
+            let list = values.remove(key).unwrap_or_else(|| {
+                let default = config::key(scope, key).and_then(|key| key.default_text());
+                let inherited = self.value(key.strip_prefix("log.").unwrap_or(key));
+                config::list::append(&inherited.unwrap_or_default(), default.unwrap_or_default())
+            });
+            let value = match operation {
                 AlterOp::Delete => continue,
-                AlterOp::Set(value) => list = vec![value],
-                AlterOp::Append(value) | AlterOp::Subtract(value) => {
-                    list.retain(|item| config::items(value).all(|other| other != *item));
-                    if matches!(operation, AlterOp::Append(_)) {
-                        list.push(value);
-                    }
-                }
-            }
-            values.insert(key.clone(), list.join(","));
+                AlterOp::Set(value) => value.clone(),
+                AlterOp::Append(value) => config::list::append(&list, value),
+                AlterOp::Subtract(value) => config::list::subtract(&list, value),
+            };
+            values.insert(key.clone(), value);
         }
         sources
     }

@@ -3,7 +3,9 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::AclFilter;
-use inspect::access::acls::{AclDraft, AclPreset, ResourceOperations, parse_host};
+use inspect::access::acls::{
+    AclDraft, AclPreset, ResourceOperations, parse_host, why_never_matches,
+};
 use security::Principal;
 use security::acl::{ANY, Acl, Host, PatternKind, Permission, ResourceKind};
 
@@ -83,6 +85,9 @@ pub(crate) struct AclCreateArgs {
 /// Creates the ACLs.
 pub(crate) async fn run(create: AclCreateArgs, context: &CommandContext) -> Result {
     let acls = create.acls()?;
+    acls.iter()
+        .filter_map(never_matches_warning)
+        .for_each(|warning| context.remark(&warning));
     let admin = context.admin().await?;
     let filter = AclFilter {
         resource: create.kind,
@@ -107,6 +112,15 @@ pub(crate) async fn run(create: AclCreateArgs, context: &CommandContext) -> Resu
         }));
     }
     items::finish(context, "RULE", &items)
+}
+
+/// The warning for an ACL that brokers store, but that does not match what it was written for.
+pub(crate) fn never_matches_warning(acl: &Acl) -> Option<String> {
+    let reason = why_never_matches(acl)?;
+    Some(format!(
+        "warning: the ACL \"{acl}\" will not match: {}; {}",
+        reason.message, reason.hint
+    ))
 }
 
 impl AclCreateArgs {

@@ -19,6 +19,8 @@ use crate::failure::Result;
 
 pub(crate) use parse::check;
 
+pub(crate) use create::never_matches_warning;
+
 /// The subcommands of `kcli acl`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {

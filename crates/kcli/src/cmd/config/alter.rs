@@ -9,7 +9,7 @@ use client::admin::{AlterOp, ConfigEntry};
 use inspect::config_values::{is_applied, is_set};
 use tokio::time::Instant;
 
-use super::ConfigTarget;
+use super::{ConfigTarget, warnings};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::Result;
@@ -113,10 +113,17 @@ pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) 
     let admin = target.admin(context).await?;
     // A user may be authorized to alter configs but not to describe them.
     let before = target.describe(&admin, true).await.ok();
+    let warnings = match &target {
+        ConfigTarget::Resource(resource) => {
+            Box::pin(warnings::of_change(&admin, resource, &ops, context)).await
+        }
+        ConfigTarget::Loggers(_) => Vec::new(),
+    };
     if let Err(error) = target.alter(&admin, &ops, context.is_dry_run).await {
         let keys = ops.iter().map(|(key, _)| key.as_str());
         return Err(target.explain(&admin, keys, error).await);
     }
+    warnings.iter().for_each(|warning| context.remark(warning));
     let is_idle = |key: &str, op: &AlterOp| match (&target, &before) {
         (ConfigTarget::Resource(resource), Some(before)) => {
             *op == AlterOp::Delete && !is_set(before, key, resource)

@@ -5,6 +5,7 @@ mod describe;
 mod get;
 mod resource;
 mod target;
+pub(super) mod warnings;
 
 use clap::Subcommand;
 

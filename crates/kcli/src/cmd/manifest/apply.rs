@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use clap::Args;
 use client::Admin;
+use inspect::topic_config_sources::TopicConfigSources;
 use tokio::time::Instant;
 
 use super::change::{self, ChangeStatus, ResourceChange, ValueChange};
 use super::file::ClusterManifest;
 use super::plan::{ManifestPlan, PruneScope};
 use super::state::ClusterResources;
+use super::warnings;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
@@ -18,6 +20,7 @@ use crate::output::{
     ColorTone, OutputFormat, OutputOptions, RowFields, TableCell, fact, note, note_hints,
 };
 use crate::progress::ProgressLine;
+use crate::quantity;
 
 /// How long brokers may take to show the changes that the controller has made.
 const VISIBLE_WITHIN: Duration = Duration::from_secs(5);
@@ -31,7 +34,8 @@ Examples:
   kcli apply -f cluster.yaml --check              exit with 13 if the cluster differs from the file
   kcli apply -f cluster.yaml --prune acls,quotas  also delete the ACLs and quotas that the file lacks
 
-`kcli export` prints a file to start from. Nothing is deleted without --prune. If any change is \
+`kcli export` prints a file to start from. No resource is deleted without --prune, and \
+a warning names the records that new configs would delete. If any change is \
 refused, such as a lower partition count, nothing is changed.";
 
 /// Create and change topics, configs, ACLs and quotas to match a YAML file.
@@ -56,11 +60,25 @@ pub(crate) async fn apply(args: ManifestApplyArgs, context: &CommandContext) -> 
     let manifest = tokio::task::spawn_blocking(move || ClusterManifest::read(&file)).await;
     let manifest = manifest.map_err(|error| CommandFailure::failed(error.to_string()))??;
     PruneScope::require_sections(&args.prune, &manifest)?;
+    if let Some(reason) = &manifest.incomplete
+        && !args.prune.is_empty()
+        && !args.check
+    {
+        return Err(CommandFailure::usage(format!("--prune: the file is marked as incomplete: {reason}"))
+            .hint("export it with Describe on the cluster and on all topics, or review the file and remove the key `incomplete`"));
+    }
     let admin = context.admin().await?;
+    // Managing topics must not require a permission on the cluster.
+    let defaults = TopicConfigSources::of_broker(&admin, None)
+        .await
+        .unwrap_or_default();
+    let mut plan = plan(&admin, &manifest, &args.prune, defaults).await?;
+    Box::pin(warnings::add(&mut plan, &manifest, &admin, context)).await;
     let ManifestPlan {
         mut changes,
         remarks,
-    } = plan(&admin, &manifest, &args.prune).await?;
+        ..
+    } = plan;
     remarks.iter().for_each(|remark| context.remark(remark));
     if !args.check {
         let progress = progress("validated", changes.len(), context);
@@ -130,6 +148,7 @@ async fn plan(
     admin: &Admin,
     manifest: &ClusterManifest,
     prune: &[PruneScope],
+    defaults: TopicConfigSources,
 ) -> Result<ManifestPlan> {
     let is_listed = |name: &str| {
         manifest
@@ -137,7 +156,14 @@ async fn plan(
             .as_ref()
             .is_some_and(|topics| topics.contains_key(name))
     };
-    let cluster = ClusterResources::read(admin, &manifest.sections(), is_listed).await?;
+    let cluster = ClusterResources::read(
+        admin,
+        &manifest.sections(),
+        &manifest.scope,
+        defaults,
+        is_listed,
+    )
+    .await?;
     Ok(ManifestPlan::new(manifest, &cluster, prune))
 }
 
@@ -187,7 +213,14 @@ fn note_failures(changes: &[ResourceChange]) -> Option<ExitReason> {
 
 fn question(changes: &[ResourceChange]) -> String {
     let is_loss = |change: &&ResourceChange| (change.action, change.kind) == ("delete", "topic");
-    let all = counted(changes.len(), "change");
+    let mut all = counted(changes.len(), "change");
+    if changes
+        .iter()
+        .flat_map(|change| &change.values)
+        .any(|value| value.deletes_records)
+    {
+        all.push_str(", including configs that delete records");
+    }
     match changes.iter().filter(is_loss).count() {
         0 => format!("apply {all}"),
         count => format!(
@@ -205,7 +238,7 @@ fn counted(count: usize, noun: &str) -> String {
 async fn wait_until_visible(admin: &Admin, manifest: &ClusterManifest, prune: &[PruneScope]) {
     let deadline = Instant::now() + VISIBLE_WITHIN;
     loop {
-        let reason = match plan(admin, manifest, prune).await {
+        let reason = match plan(admin, manifest, prune, TopicConfigSources::default()).await {
             Ok(plan) => match plan.changes.first() {
                 Some(change) => format!("{} {} still differs", change.kind, change.name),
                 None => return,
@@ -228,6 +261,26 @@ struct PlanRow<'a> {
     value: Option<&'a ValueChange>,
 }
 
+/// The sides of a change.
+const BEFORE: usize = 0;
+const AFTER: usize = 1;
+
+impl PlanRow<'_> {
+    fn own(&self, side: usize) -> Option<&str> {
+        let value = self.value?;
+        [&value.before, &value.after][side].as_deref()
+    }
+
+    fn effective(&self, side: usize) -> Option<&str> {
+        self.own(side).or(self.value?.effective[side].as_deref())
+    }
+
+    fn deletes_records(&self) -> bool {
+        (self.change.action, self.change.kind) == ("delete", "topic")
+            || self.value.is_some_and(|value| value.deletes_records)
+    }
+}
+
 fn rows(changes: &[ResourceChange]) -> Vec<PlanRow<'_>> {
     let mut rows = Vec::new();
     for change in changes {
@@ -246,10 +299,16 @@ fn rows(changes: &[ResourceChange]) -> Vec<PlanRow<'_>> {
 }
 
 fn fields<'a>() -> RowFields<'a, PlanRow<'a>> {
-    let value = |row: &PlanRow<'_>, side: fn(&ValueChange) -> Option<&str>| {
-        let text = row.value.and_then(side);
+    let value = |row: &PlanRow<'_>, side: usize| {
         let key = row.value.map_or("", |value| value.key.as_str());
-        fact(text).shown(TableCell::config(key, text))
+        let cell = match (row.own(side), row.effective(side)) {
+            (None, Some(text)) => {
+                let text = quantity::exact(key, text).unwrap_or_else(|| text.to_owned());
+                TableCell::from(format!("inherited:{text}"))
+            }
+            (own, _) => TableCell::config(key, own),
+        };
+        fact(row.own(side)).shown(cell)
     };
     RowFields::new(|row: &PlanRow<'_>| row.change.name.clone())
         .text("ACTION", "action", |row| {
@@ -257,18 +316,18 @@ fn fields<'a>() -> RowFields<'a, PlanRow<'a>> {
             match (&row.change.status, row.change.action) {
                 (ChangeStatus::Refused(_), _) => action.shown("refused").toned(ColorTone::Bad),
                 (_, "delete") => action.toned(ColorTone::Warn),
+                _ if row.deletes_records() => action.toned(ColorTone::Warn),
                 _ => action,
             }
         })
         .text("KIND", "kind", |row| fact(row.change.kind))
         .text("NAME", "name", |row| fact(&row.change.name))
         .text("KEY", "key", |row| fact(row.value.map(|value| &value.key)))
-        .text("BEFORE", "before", move |row| {
-            value(row, |value| value.before.as_deref())
-        })
-        .text("AFTER", "after", move |row| {
-            value(row, |value| value.after.as_deref())
-        })
+        .text("BEFORE", "before", move |row| value(row, BEFORE))
+        .text("AFTER", "after", move |row| value(row, AFTER))
+        .json_only("effectiveBefore", |row| fact(row.effective(BEFORE)))
+        .json_only("effectiveAfter", |row| fact(row.effective(AFTER)))
+        .json_only("deletesRecords", |row| fact(row.deletes_records()))
         .json_only("result", |row| {
             fact(match row.change.status {
                 ChangeStatus::Planned(_) => "planned",

@@ -38,6 +38,19 @@ pub(super) struct ValueChange {
     pub(super) key: String,
     pub(super) before: Option<String>,
     pub(super) after: Option<String>,
+    /// The effective values before and after the whole run, where they are known.
+    pub(super) effective: [Option<String>; 2],
+    pub(super) deletes_records: bool,
+}
+
+impl ValueChange {
+    /// The change as an operation on a config.
+    pub(super) fn operation(&self) -> (String, AlterOp) {
+        (
+            self.key.clone(),
+            self.after.clone().map_or(AlterOp::Delete, AlterOp::Set),
+        )
+    }
 }
 
 /// A change of one resource.
@@ -50,6 +63,10 @@ pub(super) struct ResourceChange {
     pub(super) name: String,
     pub(super) values: Vec<ValueChange>,
     pub(super) status: ChangeStatus,
+    /// Whether it is made before the brokers' defaults change.
+    pub(super) precedes_defaults: bool,
+    /// The request to validate instead, if the real one depends on earlier changes of the plan.
+    pub(super) validation: Option<ChangeRequest>,
 }
 
 impl ResourceChange {
@@ -60,7 +77,7 @@ impl ResourceChange {
         }
     }
 
-    fn request(&self) -> Option<&ChangeRequest> {
+    pub(super) fn request(&self) -> Option<&ChangeRequest> {
         match &self.status {
             ChangeStatus::Planned(request) => Some(request),
             _ => None,
@@ -83,7 +100,7 @@ pub(super) async fn validate(
         let Some(request) = change.request() else {
             continue;
         };
-        match send(admin, request, true).await {
+        match send(admin, change.validation.as_ref().unwrap_or(request), true).await {
             Ok(()) => {}
             Err(error @ client::Error::Refused(_)) => {
                 change.status = ChangeStatus::Refused(CommandFailure::from(error));

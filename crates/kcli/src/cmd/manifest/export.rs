@@ -3,13 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Args, ValueEnum as _};
+use inspect::access::hidden_topics;
 use inspect::access::quotas::format_limit;
+use inspect::topic_config_sources::TopicConfigSources;
 use security::acl::{ANY, Acl, CLUSTER, PatternKind, Permission, ResourceKind};
 use security::quota::{Clients, Kind, Limit};
 use serde_json::{Map, Value, json};
 
 use super::file::{DEFAULT_ENTITY, DEFAULT_ENTITY_ALIASES};
-use super::state::{ClusterResources, ConfigOverrides, ExistingTopic, ManifestSection};
+use super::scope::{self, ManifestScope};
+use super::state::{
+    ClusterResources, ConfigOverrides, ExistingTopic, ManifestSection, is_internal,
+};
 use crate::context::CommandContext;
 use crate::enum_names::word;
 use crate::failure::{CommandFailure, Result};
@@ -32,6 +37,12 @@ pub(crate) struct ManifestExportArgs {
     /// Export only these comma-separated sections
     #[arg(long, value_enum, value_name = "SECTIONS", value_delimiter = ',')]
     only: Vec<ManifestSection>,
+    /// Export only the topics, ACLs and quotas whose names have this prefix, and limit the file to them; may be repeated
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',', value_parser = scope::prefix)]
+    prefix: Vec<String>,
+    /// Exclude the names with this prefix from the export and from pruning; may be repeated
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',', value_parser = scope::prefix)]
+    exclude_prefix: Vec<String>,
 }
 
 /// Prints the manifest. Its order depends only on its contents, so that two exports can be compared.
@@ -45,10 +56,30 @@ pub(crate) async fn export(args: ManifestExportArgs, context: &CommandContext) -
     }
     let mut sections = ManifestSection::value_variants().to_vec();
     sections.retain(|section| args.only.is_empty() || args.only.contains(section));
+    let scope = ManifestScope {
+        prefixes: args.prefix,
+        exclude_prefixes: args.exclude_prefix,
+    };
+    if !scope.contains_cluster() {
+        if args.only.contains(&ManifestSection::BrokerConfigs) {
+            return Err(CommandFailure::usage(
+                "broker configs cannot be exported with --prefix",
+            ));
+        }
+        sections.retain(|section| *section != ManifestSection::BrokerConfigs);
+    }
     let admin = context.admin().await?;
-    let cluster = ClusterResources::read(&admin, &sections, |_name| true).await?;
+    let cluster = ClusterResources::read(
+        &admin,
+        &sections,
+        &scope,
+        TopicConfigSources::default(),
+        |_name| true,
+    )
+    .await?;
+    let omission = omission(&admin, &cluster, &sections, &scope).await?;
     let mut warnings = cluster.warnings.clone();
-    let document = document(&cluster, &sections, &mut warnings);
+    let document = document(&cluster, &sections, &scope, omission, &mut warnings);
     warnings
         .iter()
         .for_each(|warning| note(&format!("warning: {warning}")));
@@ -60,12 +91,50 @@ pub(crate) async fn export(args: ManifestExportArgs, context: &CommandContext) -
     write_stdout(text.as_bytes())
 }
 
+/// Why the export may lack resources that `--prune` would delete.
+async fn omission(
+    admin: &client::Admin,
+    cluster: &ClusterResources,
+    sections: &[ManifestSection],
+    scope: &ManifestScope,
+) -> Result<Option<&'static str>> {
+    let is_exported = |name: &str| scope.contains(name) && !is_internal(name);
+    if sections.contains(&ManifestSection::Topics)
+        && hidden_topics::may_exist(admin, &scope.prefixes, is_exported).await?
+    {
+        return Ok(Some(
+            "ACLs may hide topics from the principal that ran the export",
+        ));
+    }
+    let mut quotas = cluster.quotas.iter();
+    let is_omitted = !cluster.warnings.is_empty()
+        || quotas.any(|(entity, limits)| quota(entity, limits, &mut Vec::new()).is_none());
+    Ok(is_omitted.then_some("some ACLs or quotas cannot be represented in a file"))
+}
+
 fn document(
     cluster: &ClusterResources,
     sections: &[ManifestSection],
+    scope: &ManifestScope,
+    omission: Option<&str>,
     warnings: &mut Vec<String>,
 ) -> Value {
     let mut document = json!({});
+    // These come first, so that a truncated file has them too.
+    if let Some(reason) = omission {
+        document["incomplete"] = reason.into();
+        warnings.push(format!(
+            "the export may be incomplete, so it cannot be used with --prune: {reason}"
+        ));
+    }
+    for (key, prefixes) in [
+        ("prefixes", &scope.prefixes),
+        ("excludePrefixes", &scope.exclude_prefixes),
+    ] {
+        if !prefixes.is_empty() {
+            document[key] = json!(prefixes);
+        }
+    }
     for section in sections {
         match section {
             ManifestSection::BrokerConfigs => {

@@ -15,6 +15,7 @@ use security::quota::{Clients, Kind, Limit, Whom};
 use serde::{Deserialize, Deserializer};
 use serde_saphyr::Spanned;
 
+use super::scope::{self, ManifestScope};
 use super::state::{ManifestSection, QuotasByEntity, is_internal};
 use crate::enum_names::word;
 use crate::failure::{CommandFailure, Result};
@@ -25,6 +26,8 @@ const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// The limits on scalars, lists and mappings, and on the text of all scalars, after aliases are expanded.
 const NODES_MAX: usize = 2_000_000;
 const SCALAR_BYTES_MAX: usize = 64 * 1024 * 1024;
+const OUT_OF_SCOPE: &str =
+    "this entry is outside the scope that prefixes and excludePrefixes define";
 
 /// The name of the default quota entity, as Kafka's tools print it.
 pub(super) const DEFAULT_ENTITY: &str = "<default>";
@@ -37,6 +40,9 @@ pub(super) type ConfigValues = BTreeMap<String, String>;
 /// The desired state of a cluster. A section that the file lacks is `None`, and is not managed.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct ClusterManifest {
+    /// Why the export that wrote the file may have omitted resources.
+    pub(super) incomplete: Option<String>,
+    pub(super) scope: ManifestScope,
     pub(super) broker_configs: Option<ConfigValues>,
     pub(super) topics: Option<BTreeMap<String, DesiredTopic>>,
     pub(super) acls: Option<BTreeSet<Acl>>,
@@ -136,11 +142,18 @@ fn document(text: &str) -> Result<Document> {
     Ok(document.unwrap_or_default())
 }
 
+type PrefixEntries = Vec<Spanned<String>>;
 type ConfigEntries = BTreeMap<String, Spanned<String>>;
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct Document {
+    #[serde(default, deserialize_with = "not_null")]
+    incomplete: Option<String>,
+    #[serde(default, deserialize_with = "not_null")]
+    prefixes: Option<PrefixEntries>,
+    #[serde(default, deserialize_with = "not_null")]
+    exclude_prefixes: Option<PrefixEntries>,
     broker_configs: Option<ConfigEntries>,
     topics: Option<Vec<Spanned<TopicEntry>>>,
     acls: Option<Vec<Spanned<AclEntry>>>,
@@ -189,8 +202,10 @@ struct QuotaEntry {
 }
 
 /// For a key that may be omitted, but not left without a value.
-fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    String::deserialize(deserializer).map(Some)
+fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    T::deserialize(deserializer).map(Some)
 }
 
 /// Prefixes an error with the line of the entry that it is about.
@@ -200,13 +215,47 @@ fn at_line<T>(entry: &Spanned<T>, reason: impl Display) -> String {
 
 impl Document {
     fn into_manifest(self) -> Result<ClusterManifest, String> {
+        if self.prefixes.as_ref().is_some_and(Vec::is_empty) {
+            return Err("prefixes is empty; remove the key to manage all names".to_owned());
+        }
+        let scope = ManifestScope {
+            prefixes: prefixes(self.prefixes)?,
+            exclude_prefixes: prefixes(self.exclude_prefixes)?,
+        };
+        if self.broker_configs.is_some() && !scope.contains_cluster() {
+            return Err(
+                "a file with prefixes cannot have brokerConfigs, which affect all topics"
+                    .to_owned(),
+            );
+        }
         Ok(ClusterManifest {
+            incomplete: self.incomplete,
             broker_configs: self.broker_configs.as_ref().map(configs).transpose()?,
-            topics: self.topics.as_deref().map(topics).transpose()?,
-            acls: self.acls.as_deref().map(acls).transpose()?,
-            quotas: self.quotas.as_deref().map(quotas).transpose()?,
+            topics: self
+                .topics
+                .as_deref()
+                .map(|entries| topics(entries, &scope))
+                .transpose()?,
+            acls: self
+                .acls
+                .as_deref()
+                .map(|entries| acls(entries, &scope))
+                .transpose()?,
+            quotas: self
+                .quotas
+                .as_deref()
+                .map(|entries| quotas(entries, &scope))
+                .transpose()?,
+            scope,
         })
     }
+}
+
+fn prefixes(entries: Option<PrefixEntries>) -> Result<Vec<String>, String> {
+    let parse = |entry: Spanned<String>| {
+        scope::prefix(&entry.value).map_err(|reason| at_line(&entry, reason))
+    };
+    entries.into_iter().flatten().map(parse).collect()
 }
 
 fn configs(entries: &ConfigEntries) -> Result<ConfigValues, String> {
@@ -217,7 +266,10 @@ fn configs(entries: &ConfigEntries) -> Result<ConfigValues, String> {
     entries.iter().map(pair).collect()
 }
 
-fn topics(entries: &[Spanned<TopicEntry>]) -> Result<BTreeMap<String, DesiredTopic>, String> {
+fn topics(
+    entries: &[Spanned<TopicEntry>],
+    scope: &ManifestScope,
+) -> Result<BTreeMap<String, DesiredTopic>, String> {
     let mut topics = BTreeMap::new();
     for entry in entries {
         let name = &entry.value.name;
@@ -226,6 +278,9 @@ fn topics(entries: &[Spanned<TopicEntry>]) -> Result<BTreeMap<String, DesiredTop
             return Err(invalid(
                 "internal topics cannot be managed in a file".to_owned(),
             ));
+        }
+        if !scope.contains(name) {
+            return Err(invalid(OUT_OF_SCOPE.to_owned()));
         }
         let TopicEntry {
             partitions,
@@ -262,15 +317,17 @@ where
     text.map(parse).transpose()
 }
 
-fn acls(entries: &[Spanned<AclEntry>]) -> Result<BTreeSet<Acl>, String> {
+fn acls(entries: &[Spanned<AclEntry>], scope: &ManifestScope) -> Result<BTreeSet<Acl>, String> {
     let mut acls = BTreeSet::new();
     for entry in entries {
-        acls.extend(
-            entry
-                .value
-                .acls()
-                .map_err(|reason| at_line(entry, reason))?,
-        );
+        let of_entry = entry
+            .value
+            .acls()
+            .map_err(|reason| at_line(entry, reason))?;
+        if !of_entry.iter().all(|acl| scope.contains_acl(acl)) {
+            return Err(at_line(entry, OUT_OF_SCOPE));
+        }
+        acls.extend(of_entry);
     }
     Ok(acls)
 }
@@ -327,7 +384,10 @@ impl AclEntry {
     }
 }
 
-fn quotas(entries: &[Spanned<QuotaEntry>]) -> Result<QuotasByEntity, String> {
+fn quotas(
+    entries: &[Spanned<QuotaEntry>],
+    scope: &ManifestScope,
+) -> Result<QuotasByEntity, String> {
     let mut quotas = QuotasByEntity::new();
     for entry in entries {
         let entity = entry
@@ -338,6 +398,9 @@ fn quotas(entries: &[Spanned<QuotaEntry>]) -> Result<QuotasByEntity, String> {
             .value
             .limits()
             .map_err(|reason| at_line(entry, reason))?;
+        if !scope.contains_quota(&entity) {
+            return Err(at_line(entry, OUT_OF_SCOPE));
+        }
         if quotas.insert(entity, limits).is_some() {
             return Err(at_line(entry, "this quota entity is listed twice"));
         }
@@ -470,6 +533,12 @@ topics:
                 "quotas:\n- limits: {producer_byte_rate: 1MiB}\n",
                 ["no user", "line 2"],
             ),
+            ("prefixes: [a]\ntopics: [{name: b}]", ["scope", "line 2"]),
+            (
+                "topics: []\nexcludePrefixes: [a-*]",
+                ["wildcards", "line 2"],
+            ),
+            ("prefixes:\ntopics: []", ["prefixes", "empty"]),
             ("# nothing\n", ["has no", "topics"]),
         ] {
             let error = error(text);

@@ -10,8 +10,11 @@ mod apply;
 mod change;
 mod export;
 mod file;
+mod order;
 mod plan;
+mod scope;
 mod state;
+mod warnings;
 
 pub(crate) use apply::{ManifestApplyArgs, apply};
 pub(crate) use export::{ManifestExportArgs, export};

@@ -1,20 +1,22 @@
 //! Compares a manifest with a cluster.
 
+mod configs;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
-use client::admin::{AlterOp, NewTopic, Resource, ResourceKind};
-use config::{ConfigKey, ConfigKeyScope};
-use inspect::access::acls::{check_operation, parse_host};
-use inspect::config_values::{definition, is_same_value};
-use security::acl::{ANY, Acl, PatternKind};
+use client::admin::NewTopic;
+use inspect::access::acls::check_acl;
+use inspect::record_deletion::TopicsByDeletion;
+use inspect::topic_config_sources::TopicConfigSources;
+use security::acl::Acl;
 use security::quota::{Kind, Limit};
 
 use super::change::{ChangeRequest, ChangeStatus, ResourceChange, ValueChange};
-use super::file::{ClusterManifest, ConfigValues, DEFAULT_ENTITY, DesiredTopic};
-use super::state::{ClusterResources, ConfigOverrides, ExistingTopic, QuotasByEntity, all_brokers};
+use super::file::{ClusterManifest, DEFAULT_ENTITY, DesiredTopic};
+use super::order::BrokerDefaultChanges;
+use super::state::{ClusterResources, ExistingTopic, QuotasByEntity};
 use crate::failure::{CommandFailure, Result};
-use crate::nearest::did_you_mean;
 
 const PARTITIONS: &str = "partitions";
 const REPLICATION_FACTOR: &str = "replicationFactor";
@@ -61,13 +63,18 @@ impl PruneScope {
 }
 
 /// What it takes to make a cluster match a manifest.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ManifestPlan {
     /// In the order of execution. Deletions come last, and those of ACLs at the very end, because they can take away
     /// the caller's own permissions.
     pub(super) changes: Vec<ResourceChange>,
-    /// What the cluster has beyond the manifest, and keeps.
+    /// Warnings, and what the cluster has beyond the manifest and keeps.
     pub(super) remarks: Vec<String>,
+    pub(super) defaults: BrokerDefaultChanges,
+    /// The configs of the manifest's topics after the run.
+    pub(super) new_configs: BTreeMap<String, TopicConfigSources>,
+    /// The records that those configs delete, and the current ones keep.
+    pub(super) deletions: TopicsByDeletion,
 }
 
 impl ManifestPlan {
@@ -78,16 +85,17 @@ impl ManifestPlan {
     ) -> Self {
         let mut planner = Planner {
             prune,
-            changes: Vec::new(),
-            remarks: cluster
-                .warnings
-                .iter()
-                .map(|warning| format!("warning: {warning}"))
-                .collect(),
+            cluster,
+            plan: Self::default(),
             kept: BTreeMap::new(),
         };
+        let warnings = cluster
+            .warnings
+            .iter()
+            .map(|warning| format!("warning: {warning}"));
+        planner.plan.remarks.extend(warnings);
         if let Some(configs) = &manifest.broker_configs {
-            planner.configs(all_brokers(), configs, &cluster.broker_configs);
+            planner.broker_configs(configs);
         }
         if let Some(topics) = &manifest.topics {
             planner.topics(topics, &cluster.topics);
@@ -98,25 +106,27 @@ impl ManifestPlan {
         if let Some(acls) = &manifest.acls {
             planner.acls(acls, cluster.acls.as_ref());
         }
-        let Planner {
-            mut changes,
-            mut remarks,
-            kept,
-            ..
-        } = planner;
-        changes.sort_by_key(|change| (change.action == "delete", change.kind == "acl"));
-        remarks.extend(kept.iter().map(|(scope, count)| {
+        planner.validate_defaults_after_exemptions();
+        let Planner { mut plan, kept, .. } = planner;
+        plan.changes.sort_by_key(|change| {
+            (
+                !change.precedes_defaults,
+                change.action == "delete",
+                change.kind == "acl",
+            )
+        });
+        plan.remarks.extend(kept.iter().map(|(scope, count)| {
             let name = scope.name();
             format!("note: {name} that are not in the file: {count}; they are kept without --prune {name}")
         }));
-        Self { changes, remarks }
+        plan
     }
 }
 
 struct Planner<'a> {
     prune: &'a [PruneScope],
-    changes: Vec<ResourceChange>,
-    remarks: Vec<String>,
+    cluster: &'a ClusterResources,
+    plan: ManifestPlan,
     /// How many resources `--prune` would delete.
     kept: BTreeMap<PruneScope, usize>,
 }
@@ -128,14 +138,20 @@ impl Planner<'_> {
         (kind, name): (&'static str, &str),
         values: Vec<ValueChange>,
         request: Result<ChangeRequest>,
-    ) {
-        self.changes.push(ResourceChange {
+    ) -> &mut ResourceChange {
+        self.plan.changes.push(ResourceChange {
             action,
             kind,
             name: name.to_owned(),
             values,
             status: request.map_or_else(ChangeStatus::Refused, ChangeStatus::Planned),
+            precedes_defaults: false,
+            validation: None,
         });
+        self.plan
+            .changes
+            .last_mut()
+            .expect("a change was just added")
     }
 
     /// Whether a resource that is not in the file is deleted. If not, it is counted as kept.
@@ -147,71 +163,36 @@ impl Planner<'_> {
         is_pruned
     }
 
-    /// All changes of a resource's configs are one request, because brokers validate them together.
-    fn configs(&mut self, resource: Resource, desired: &ConfigValues, existing: &ConfigOverrides) {
-        let (scope, kind, name) = if resource.kind == ResourceKind::Topic {
-            (ConfigKeyScope::Topic, "topic", resource.name.clone())
-        } else {
-            (ConfigKeyScope::Broker, "broker", "default".to_owned())
-        };
-        let mut values = Vec::new();
-        for (key, value) in desired {
-            let before = existing.0.get(key);
-            if let Err(refusal) = require_comparable(scope, key, before) {
-                // The value may be a secret, so the plan does not show it.
-                let values = vec![value_change(key, None, None)];
-                self.add("alter", (kind, &name), values, Err(refusal));
-                continue;
-            }
-            let before = before.cloned().flatten();
-            if !before
-                .as_ref()
-                .is_some_and(|before| is_same_value(scope, key, before, value))
-            {
-                values.push(value_change(key, before, Some(value.clone())));
-            }
-        }
-        for (key, value) in existing
-            .manageable()
-            .filter(|(key, _)| !desired.contains_key(*key))
-        {
-            match value {
-                Ok(value) => {
-                    if self.prunes(PruneScope::Configs) {
-                        values.push(value_change(key, Some(value.to_owned()), None));
-                    }
-                }
-                Err(reason) => self
-                    .remarks
-                    .push(format!("note: {kind} {name}: {key} is kept: {reason}")),
-            }
-        }
-        if !values.is_empty() {
-            let operation = |value: &ValueChange| {
-                (
-                    value.key.clone(),
-                    value.after.clone().map_or(AlterOp::Delete, AlterOp::Set),
-                )
-            };
-            let request =
-                ChangeRequest::AlterConfigs(resource, values.iter().map(operation).collect());
-            self.add("alter", (kind, &name), values, Ok(request));
-        }
-    }
-
     fn topics(
         &mut self,
         desired: &BTreeMap<String, DesiredTopic>,
         existing: &BTreeMap<String, ExistingTopic>,
     ) {
+        // The cluster validates each new topic alone, so it finds only collisions with existing ones.
+        let mut created = BTreeMap::new();
         for (name, topic) in desired {
             match existing.get(name) {
                 Some(existing) => self.alter_topic(name, topic, existing),
+                None if let Some(other) = created.insert(name.replace('.', "_"), name) => {
+                    let message = format!(
+                        "it collides with topic {other}: names must differ in more than '.' and '_'"
+                    );
+                    self.add(
+                        "create",
+                        ("topic", name),
+                        Vec::new(),
+                        Err(CommandFailure::failed(message)),
+                    );
+                }
                 None => self.create_topic(name, topic),
             }
         }
-        for name in existing.keys() {
-            if !desired.contains_key(name) && self.prunes(PruneScope::Topics) {
+        for name in existing.keys().filter(|name| !desired.contains_key(*name)) {
+            if name.starts_with("mm2-") && name.ends_with(".internal") {
+                self.plan.remarks.push(format!(
+                    "note: topic {name} is kept: it holds the state of a mirror"
+                ));
+            } else if self.prunes(PruneScope::Topics) {
                 let request = ChangeRequest::DeleteTopic(name.clone());
                 self.add("delete", ("topic", name), Vec::new(), Ok(request));
             }
@@ -233,14 +214,27 @@ impl Planner<'_> {
         let values = counts
             .chain(configs)
             .map(|(key, value)| value_change(key, None, Some(value)));
-        let request = ChangeRequest::CreateTopic(NewTopic {
+        let request = NewTopic {
             name: name.to_owned(),
             partition_count: topic.partitions,
             replication_factor: topic.replication_factor,
             assignment: Vec::new(),
             configs: topic.configs.clone(),
-        });
-        self.add("create", ("topic", name), values.collect(), Ok(request));
+        };
+        let mut new = self.plan.defaults.applied(&self.cluster.defaults, &[]);
+        new.topic.clone_from(&topic.configs);
+        let mut validation = request.clone();
+        validation
+            .configs
+            .extend(self.plan.defaults.as_overrides(&new));
+        self.plan.new_configs.insert(name.to_owned(), new);
+        let change = self.add(
+            "create",
+            ("topic", name),
+            values.collect(),
+            Ok(ChangeRequest::CreateTopic(request)),
+        );
+        change.validation = Some(ChangeRequest::CreateTopic(validation));
     }
 
     fn alter_topic(&mut self, name: &str, topic: &DesiredTopic, existing: &ExistingTopic) {
@@ -279,11 +273,7 @@ impl Planner<'_> {
             let value = value_change(REPLICATION_FACTOR, Some(before), Some(after.to_string()));
             self.add("alter", ("topic", name), vec![value], Err(refusal));
         }
-        let resource = Resource {
-            kind: ResourceKind::Topic,
-            name: name.to_owned(),
-        };
-        self.configs(resource, &topic.configs, &existing.configs);
+        self.topic_configs(name, &topic.configs, existing);
     }
 
     fn quotas(&mut self, desired: &QuotasByEntity, existing: &QuotasByEntity) {
@@ -323,7 +313,9 @@ impl Planner<'_> {
         for acl in desired {
             let request = match existing {
                 Some(existing) if existing.contains(acl) => continue,
-                Some(_) => require_effective(acl).map(|()| ChangeRequest::CreateAcl(acl.clone())),
+                Some(_) => check_acl(acl)
+                    .map_err(|error| CommandFailure::failed(error.message).hint(error.hint))
+                    .map(|()| ChangeRequest::CreateAcl(acl.clone())),
                 None => Err(CommandFailure::failed("ACLs are disabled on this cluster")
                     .hint("set authorizer.class.name in the brokers' configuration files")),
             };
@@ -343,45 +335,13 @@ fn value_change(key: &str, before: Option<String>, after: Option<String>) -> Val
         key: key.to_owned(),
         before,
         after,
+        ..ValueChange::default()
     }
-}
-
-/// Refuses a config whose value brokers do not return. It would differ in every run.
-fn require_comparable(
-    scope: ConfigKeyScope,
-    key: &str,
-    existing: Option<&Option<String>>,
-) -> Result {
-    let definition = definition(scope, key);
-    let hint = "remove it from the file, and set it with `kcli config set`";
-    if existing == Some(&None) || definition.is_some_and(ConfigKey::is_sensitive) {
-        let message = format!("{key} is sensitive, so its value cannot be compared with the file");
-        Err(CommandFailure::failed(message).hint(hint))
-    } else if existing.is_none() && definition.is_none() && scope == ConfigKeyScope::Broker {
-        // Brokers accept any key, and treat those that they do not know as sensitive.
-        let known = config::keys(scope).iter().map(ConfigKey::name);
-        let failure = CommandFailure::failed(format!("{key} is not a known broker config"));
-        Err(failure.hint(did_you_mean(key, known).unwrap_or_else(|| hint.to_owned())))
-    } else {
-        Ok(())
-    }
-}
-
-/// Refuses a new ACL that brokers would store but never match. One that exists is accepted, so that exports can be applied.
-fn require_effective(acl: &Acl) -> Result {
-    parse_host(acl.host.as_str()).map_err(CommandFailure::failed)?;
-    check_operation(acl.operation, acl.resource)
-        .map_err(|error| CommandFailure::failed(error.message).hint(error.hint))?;
-    if acl.pattern == PatternKind::Prefixed && *acl.name == *ANY {
-        return Err(CommandFailure::failed(
-            "\"*\" matches all names only with `pattern: literal`",
-        ));
-    }
-    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::state::ConfigOverrides;
     use super::*;
 
     fn overrides(pairs: &[(&str, Option<&str>)]) -> ConfigOverrides {
@@ -413,6 +373,22 @@ mod tests {
             remarks.contains(throttle) && remarks.contains("kcli.roll.node.1.waits"),
             "{remarks}"
         );
+    }
+
+    #[test]
+    fn a_new_topic_is_validated_with_the_new_defaults_but_does_not_store_them() {
+        let text = b"brokerConfigs: {log.retention.ms: 90}\ntopics: [{name: t}]";
+        let manifest = ClusterManifest::parse(text).expect("valid");
+        let plan = ManifestPlan::new(&manifest, &ClusterResources::default(), &[]);
+        let change = &plan.changes[1];
+        let retention =
+            [change.validation.as_ref(), change.request()].map(|request| match request {
+                Some(ChangeRequest::CreateTopic(topic)) => {
+                    topic.configs.get("retention.ms").map(String::as_str)
+                }
+                other => panic!("{other:?}"),
+            });
+        assert_eq!(retention, [Some("90"), None]);
     }
 
     #[test]

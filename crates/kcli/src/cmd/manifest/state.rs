@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use clap::ValueEnum;
 use client::Admin;
 use client::admin::{AclFilter, ConfigEntry, ConfigSource, QuotaFilter, Resource, ResourceKind};
+use inspect::topic_config_sources::TopicConfigSources;
 use security::acl::Acl;
 use security::quota::{Clients, Kind, Limit};
 use types::ErrorCode;
 
+use super::scope::ManifestScope;
 use crate::cmd::partition::throttle::{FOLLOWERS, LEADERS};
 use crate::failure::Result;
 
@@ -21,6 +23,7 @@ pub(super) type QuotasByEntity = BTreeMap<Clients, BTreeMap<Kind, Limit>>;
 /// A top-level key of a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum ManifestSection {
+    #[value(alias = "brokerConfigs")]
     BrokerConfigs,
     Topics,
     Acls,
@@ -58,12 +61,15 @@ pub(super) struct ExistingTopic {
     /// The replica counts of its partitions. There are several after a reassignment of only some partitions.
     pub(super) replication_factors: BTreeSet<usize>,
     pub(super) configs: ConfigOverrides,
+    pub(super) sources: TopicConfigSources,
 }
 
 /// The resources of a cluster. Sections that were not read are empty.
 #[derive(Debug, Default)]
 pub(super) struct ClusterResources {
     pub(super) broker_configs: ConfigOverrides,
+    /// What a new topic inherits, as far as the principal may describe it.
+    pub(super) defaults: TopicConfigSources,
     /// All topics that the principal may describe, except internal ones.
     pub(super) topics: BTreeMap<String, ExistingTopic>,
     /// `None` if the brokers have no authorizer.
@@ -74,13 +80,18 @@ pub(super) struct ClusterResources {
 }
 
 impl ClusterResources {
-    /// Reads these sections, and the configs of the topics for which `needs_configs` holds.
+    /// Reads these sections within `scope`, and the configs of the topics for which `needs_configs` holds.
     pub(super) async fn read(
         admin: &Admin,
         sections: &[ManifestSection],
+        scope: &ManifestScope,
+        defaults: TopicConfigSources,
         needs_configs: impl Fn(&str) -> bool,
     ) -> Result<Self> {
-        let mut resources = Self::default();
+        let mut resources = Self {
+            defaults,
+            ..Self::default()
+        };
         for section in sections {
             match section {
                 ManifestSection::BrokerConfigs => {
@@ -88,11 +99,20 @@ impl ClusterResources {
                     resources.broker_configs =
                         ConfigOverrides::new(entries, ConfigSource::DynamicDefaultBroker);
                 }
-                ManifestSection::Topics => resources.topics = topics(admin, &needs_configs).await?,
+                ManifestSection::Topics => {
+                    resources.topics =
+                        topics(admin, scope, &resources.defaults, &needs_configs).await?
+                }
                 ManifestSection::Acls => resources.read_acls(admin).await?,
                 ManifestSection::Quotas => resources.read_quotas(admin).await?,
             }
         }
+        if let Some(acls) = &mut resources.acls {
+            acls.retain(|acl| scope.contains_acl(acl));
+        }
+        resources
+            .quotas
+            .retain(|entity, _| scope.contains_quota(entity));
         Ok(resources)
     }
 
@@ -133,6 +153,13 @@ pub(super) fn all_brokers() -> Resource {
     }
 }
 
+pub(super) fn topic_resource(name: &str) -> Resource {
+    Resource {
+        kind: ResourceKind::Topic,
+        name: name.to_owned(),
+    }
+}
+
 /// Whether a topic is never exported, applied or pruned. Kafka does not mark all of its own topics as internal:
 /// `__remote_log_metadata` is an example.
 pub(super) fn is_internal(name: &str) -> bool {
@@ -141,13 +168,15 @@ pub(super) fn is_internal(name: &str) -> bool {
 
 async fn topics(
     admin: &Admin,
+    scope: &ManifestScope,
+    defaults: &TopicConfigSources,
     needs_configs: impl Fn(&str) -> bool,
 ) -> Result<BTreeMap<String, ExistingTopic>> {
     let cluster = admin.client().all_topics().await?;
     let targets = reassignment_targets(admin).await?;
     let mut topics = BTreeMap::new();
     for (name, topic) in &cluster.topics {
-        if topic.is_internal || is_internal(name) {
+        if topic.is_internal || is_internal(name) || !scope.contains(name) {
             continue;
         }
         let factors = topic.partitions.iter().map(|partition| {
@@ -160,7 +189,7 @@ async fn topics(
         let existing = ExistingTopic {
             partitions: topic.partitions.len(),
             replication_factors: factors.collect(),
-            configs: ConfigOverrides::default(),
+            ..ExistingTopic::default()
         };
         topics.insert(name.to_string(), existing);
     }
@@ -178,10 +207,11 @@ async fn topics(
                     topics.remove(&name);
                 }
                 entries => {
-                    let configs = ConfigOverrides::new(entries?, ConfigSource::Topic);
-                    topics
-                        .entry(name)
-                        .and_modify(|topic| topic.configs = configs);
+                    let entries = entries?;
+                    topics.entry(name).and_modify(|topic| {
+                        topic.sources = defaults.with_topic(&entries);
+                        topic.configs = ConfigOverrides::new(entries, ConfigSource::Topic);
+                    });
                 }
             }
         }

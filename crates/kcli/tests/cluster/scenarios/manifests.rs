@@ -106,3 +106,90 @@ topics:
     assert_eq!((&left["acls"], &left["quotas"]), (&json!([]), &json!([])));
     assert_eq!(left["brokerConfigs"]["log.cleaner.backoff.ms"], "20s");
 }
+
+pub(crate) fn a_manifest_deletes_nothing_unannounced(mut cluster: Cluster) {
+    let ci = super::tokens::user("ci", cluster.ask_for_logins(&["ci"]));
+    let cluster = &cluster;
+    let old = "\
+brokerConfigs: {log.retention.ms: 365d}
+topics: [{name: a.ledger, partitions: 2}, {name: a.old}, {name: b, configs: {cleanup.policy: compact}}]
+acls:
+- {principal: 'User:ci', kind: cluster, operations: [describe, describe-configs]}
+- {principal: 'User:ci', kind: topic, name: '*', operations: [describe, describe-configs]}
+- {principal: 'User:ci', kind: topic, name: b, permission: deny, operations: [all]}
+- {principal: 'User:ci', kind: topic, name: a.*, permission: deny, operations: [all]}
+";
+    says(&apply(cluster, old, "-y"), "is not a wildcard");
+    for (line, part) in [
+        (
+            "config unset broker/default log.retention.ms",
+            "older than 7d from topics a.ledger, a.old\n",
+        ),
+        (
+            "config unset topic/b cleanup.policy",
+            "older than 365d from topic b",
+        ),
+        ("config set topic/b retention.ms=1y", "as in 365d"),
+        (
+            "config set topic/b errors.deadletterqueue.group.enable=true",
+            "is compacted",
+        ),
+        (
+            "config set group/g errors.deadletterqueue.topic.name=b",
+            "lacks the prefix",
+        ),
+        (
+            "config set group/g errors.deadletterqueue.topic.name=dlq.b",
+            "does not exist",
+        ),
+        ("acl create user:ci read topic b --deny", "specify User:ci"),
+        (
+            "partition move a.ledger-1 broker/1",
+            "partition 1 of topic a.ledger",
+        ),
+        (
+            "topic trim a.ledger-1 --before end",
+            "is written a.ledger/1",
+        ),
+    ] {
+        says(&run(cluster, &format!("{line} --dry-run")), part);
+    }
+
+    let new = "brokerConfigs: {log.retention.ms: 3d}\ntopics: [{name: a.ledger, configs: {retention.ms: -1}}]";
+    says(&apply(cluster, new, ""), "configs that delete records");
+    let plan = apply(cluster, new, "--dry-run -o json");
+    says(&plan, "older than 3d from topic a.old\n");
+    let plan = plan.json();
+    assert_eq!(plan[0]["name"], "a.ledger");
+    assert_eq!(plan[0]["effectiveBefore"], "31536000000");
+    assert_eq!(
+        [&plan[0]["deletesRecords"], &plan[1]["deletesRecords"]],
+        [false, true]
+    );
+    says(
+        &apply(cluster, "topics: [{name: x.y}, {name: x_y}]", "--dry-run"),
+        "collides",
+    );
+
+    let partial = run(cluster, &format!("export {ci}")).ok();
+    assert!(partial.starts_with("incomplete:"), "{partial}");
+    apply(cluster, &partial, "--prune topics -y").fails(2);
+    apply(cluster, &partial, "-y").ok();
+    let scoped = run(cluster, &format!("export --prefix a. {ci}")).ok();
+    assert_eq!(
+        apply(cluster, &scoped, "--prune topics,acls -o json").json(),
+        json!([])
+    );
+    apply(
+        cluster,
+        "prefixes: [a.]\nexcludePrefixes: [a.l]\ntopics: []",
+        "--prune topics -y",
+    )
+    .ok();
+    assert_eq!(run(cluster, "topic list -o name").ok(), "a.ledger\nb\n");
+}
+
+#[track_caller]
+fn says(outcome: &Outcome, part: &str) {
+    assert!(outcome.stderr.contains(part), "{part}: {}", outcome.stderr);
+}

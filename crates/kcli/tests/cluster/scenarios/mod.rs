@@ -42,6 +42,10 @@ pub(crate) const WITH_OWN_CLUSTER: &[(&str, OwnScenario)] = &[
         "a_manifest_is_applied_exported_checked_and_pruned",
         manifests::a_manifest_is_applied_exported_checked_and_pruned,
     ),
+    (
+        "a_manifest_deletes_nothing_unannounced",
+        manifests::a_manifest_deletes_nothing_unannounced,
+    ),
 ];
 
 /// A test body with three brokers, which may do to them what it likes: they are mended afterwards.

@@ -4,7 +4,7 @@ use crate::kcli::{Outcome, run, until_json};
 use crate::target::Cluster;
 
 /// A user of the listener that asks for a login.
-fn user(name: &str, port: u16) -> String {
+pub(super) fn user(name: &str, port: u16) -> String {
     format!(
         "-b 127.0.0.1:{port} -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN \
          -X sasl.username={name} -X sasl.password=secret"

@@ -1,0 +1,159 @@
+//! Warnings about config changes that brokers accept, but that delete records or stop a share group.
+
+use client::Admin;
+use client::admin::{AlterOp, Resource, ResourceKind};
+use inspect::record_deletion::{RecordDeletion, TopicsByDeletion};
+use inspect::topic_config_sources::{TopicConfigSources, broker_configs};
+use types::ErrorCode;
+
+use crate::context::CommandContext;
+
+const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+const DEAD_LETTER_PREFIX: &str = "errors.deadletterqueue.topic.name.prefix";
+const DEAD_LETTER_ENABLE: &str = "errors.deadletterqueue.group.enable";
+const DEAD_LETTER_AUTO_CREATE: &str = "errors.deadletterqueue.auto.create.topics.enable";
+/// How many topics a warning names.
+const NAMES_MAX: usize = 10;
+
+/// The warnings about a change that has not been made yet.
+pub(super) async fn of_change(
+    admin: &Admin,
+    resource: &Resource,
+    operations: &[(String, AlterOp)],
+    context: &CommandContext,
+) -> Vec<String> {
+    let mut warnings = match RecordDeletion::of_change(admin, resource, operations).await {
+        Ok(deletions) => of_deletions(&deletions, context),
+        Err(error) => vec![of_unknown_deletions(&error)],
+    };
+    let topic = operations.iter().find_map(|(key, operation)| {
+        match (resource.kind, key.as_str(), operation) {
+            (ResourceKind::Group, DEAD_LETTER_TOPIC, AlterOp::Set(topic)) if !topic.is_empty() => {
+                Some(topic)
+            }
+            (ResourceKind::Topic, DEAD_LETTER_ENABLE | "cleanup.policy", _) => Some(&resource.name),
+            _ => None,
+        }
+    });
+    let Some(name) = topic else {
+        return warnings;
+    };
+    let topic = Resource {
+        kind: ResourceKind::Topic,
+        name: name.clone(),
+    };
+    let configs = admin.describe_configs(&topic, false).await;
+    let configs = configs.map(|entries| {
+        TopicConfigSources::default()
+            .with_topic(&entries)
+            .altered(resource, operations)
+    });
+    if resource.kind == ResourceKind::Group || configs.as_ref().is_ok_and(accepts_dead_letters) {
+        let rules = DeadLetterTopicRules::read(admin, &[]).await;
+        warnings.extend(rules.warnings(name, configs.as_ref()));
+    }
+    warnings
+}
+
+/// One warning for each kind of deletion.
+pub(crate) fn of_deletions(deletions: &TopicsByDeletion, context: &CommandContext) -> Vec<String> {
+    let profile = context
+        .profile
+        .as_ref()
+        .map(|name| format!(" (profile {name})"))
+        .unwrap_or_default();
+    let warning = |(deletion, names): (&RecordDeletion, &Vec<String>)| {
+        let topics = match names.len() {
+            0 => "every topic that inherits the default".to_owned(),
+            1 => format!("topic {}", names[0]),
+            2..=NAMES_MAX => format!("topics {}", names.join(", ")),
+            count => format!(
+                "topics {} and {} more",
+                names[..NAMES_MAX].join(", "),
+                count - NAMES_MAX
+            ),
+        };
+        let remedy = match deletion {
+            RecordDeletion::Remote => {
+                "; they are kept only if raudal.remote.download.on.disable is true until they are downloaded"
+            }
+            _ => "",
+        };
+        format!("warning: this change deletes {deletion} from {topics}{profile}{remedy}")
+    };
+    deletions.iter().map(warning).collect()
+}
+
+pub(crate) fn of_unknown_deletions(error: &client::Error) -> String {
+    format!("warning: this change may delete records; the current configs are unknown: {error}")
+}
+
+pub(crate) fn accepts_dead_letters(topic: &TopicConfigSources) -> bool {
+    topic.value(DEAD_LETTER_ENABLE).as_deref() == Some("true")
+}
+
+/// What brokers require of a dead-letter topic.
+pub(crate) struct DeadLetterTopicRules {
+    prefix: String,
+    is_auto_created: bool,
+}
+
+impl DeadLetterTopicRules {
+    /// The rules after these changes of the brokers' configs. The defaults are assumed if no broker can be described.
+    pub(crate) async fn read(admin: &Admin, changes: &[(String, AlterOp)]) -> Self {
+        let entries = broker_configs(admin, None).await.unwrap_or_default();
+        let value = |key: &str| {
+            let value = match changes.iter().find(|(name, _)| name == key) {
+                Some((_, AlterOp::Set(value))) => Some(value.as_str()),
+                Some(_) => None,
+                None => entries
+                    .iter()
+                    .find(|entry| entry.name == key)
+                    .and_then(|entry| entry.value.as_deref()),
+            };
+            let default = || config::key(config::ConfigKeyScope::Broker, key)?.default_text();
+            value.or_else(default).unwrap_or_default()
+        };
+        Self {
+            prefix: value(DEAD_LETTER_PREFIX).to_owned(),
+            is_auto_created: value(DEAD_LETTER_AUTO_CREATE).eq_ignore_ascii_case("true"),
+        }
+    }
+
+    /// Why a topic with these configs, or with this error instead, is unsuitable.
+    pub(crate) fn warnings(
+        &self,
+        name: &str,
+        configs: Result<&TopicConfigSources, &client::Error>,
+    ) -> Vec<String> {
+        const EFFECT: &str = "so dead letters cannot be written, which can stop the share group";
+        let mut faults = Vec::new();
+        if !name.starts_with(&self.prefix) {
+            faults.push(format!(
+                "lacks the prefix {:?} ({DEAD_LETTER_PREFIX}), {EFFECT}",
+                self.prefix
+            ));
+        }
+        match configs {
+            Ok(configs) => {
+                if !accepts_dead_letters(configs) {
+                    faults.push(format!("lacks {DEAD_LETTER_ENABLE}=true, {EFFECT}"));
+                }
+                if configs.effective().cleanup_compact {
+                    faults.push("is compacted, so it requires keys and keeps one dead letter per key; set cleanup.policy=delete".to_owned());
+                }
+            }
+            Err(error) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => {
+                faults.push(format!("cannot be checked: {error}"));
+            }
+            Err(_) if self.is_auto_created => {}
+            Err(_) => faults.push(format!(
+                "does not exist, {EFFECT}; create it with {DEAD_LETTER_ENABLE}=true"
+            )),
+        }
+        faults
+            .iter()
+            .map(|fault| format!("warning: the dead-letter topic {name} {fault}"))
+            .collect()
+    }
+}
