@@ -7,7 +7,7 @@ use clap::{CommandFactory as _, Parser as _};
 use clap_complete::CompleteEnv;
 
 use crate::cli::{self, Command, KcliArgs, for_help, with_brokers_as_bootstrap};
-use crate::cmd::{broker, cluster, dev, migrate, mirror, partition};
+use crate::cmd::{broker, cluster, dev, group, migrate, mirror, partition};
 use crate::context::{CommandContext, output_before_context};
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
@@ -133,6 +133,7 @@ async fn carry_out(command: Command, global: &GlobalArgs, context: &CommandConte
             | Command::Perf(_)
             | Command::Drill(_)
             | Command::Reassign(_)
+            | Command::Group(group::Command::Redrive(_))
             | Command::Mirror(mirror::Command::Run(_))
             | Command::Migrate(migrate::Command::Run(_))
             | Command::Partition(partition::Command::Move(_) | partition::Command::Rebalance(_))

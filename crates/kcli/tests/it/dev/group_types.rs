@@ -25,7 +25,7 @@ fn json_of(cluster: &Cluster, line: &str) -> Value {
 }
 
 /// The values of some fields in each object of a list.
-fn fields(list: &Value, names: &[&str]) -> Value {
+pub(super) fn fields(list: &Value, names: &[&str]) -> Value {
     let objects = list.as_array().expect("a list").iter();
     let of_object =
         |object: &Value| -> Value { names.iter().map(|name| object[name].clone()).collect() };
@@ -33,14 +33,14 @@ fn fields(list: &Value, names: &[&str]) -> Value {
 }
 
 #[track_caller]
-fn wait_for_value(expected: &Value, mut actual: impl FnMut() -> Value) {
+pub(super) fn wait_for_value(expected: &Value, mut actual: impl FnMut() -> Value) {
     eventually(testkit::TIMEOUT, || {
         let actual = actual();
         ok_if(actual == *expected, format!("{actual}, not {expected}"))
     });
 }
 
-fn produce(cluster: &Cluster, topic: &str, records: &[Value]) {
+pub(super) fn produce(cluster: &Cluster, topic: &str, records: &[Value]) {
     let lines: Vec<_> = records.iter().map(Value::to_string).collect();
     fs::write(cluster.path("records"), lines.join("\n")).expect("written");
     cluster
@@ -48,11 +48,11 @@ fn produce(cluster: &Cluster, topic: &str, records: &[Value]) {
         .ok();
 }
 
-fn records(cluster: &Cluster, topic: &str) -> Value {
+pub(super) fn records(cluster: &Cluster, topic: &str) -> Value {
     json_of(cluster, &format!("consume {topic} --from-beginning -e"))
 }
 
-fn connect(cluster: &Cluster, runtime: &Runtime) -> Client {
+pub(super) fn connect(cluster: &Cluster, runtime: &Runtime) -> Client {
     let address = format!("127.0.0.1:{}", cluster.base_port());
     let config = client::Config::new(vec![address.parse().expect("an address")]);
     runtime.block_on(Client::connect(config)).expect("connects")

@@ -9,6 +9,7 @@ mod migrate;
 mod mirror;
 mod mirror_status;
 mod options;
+mod redrive;
 mod remote;
 mod remote_download;
 mod scenarios;

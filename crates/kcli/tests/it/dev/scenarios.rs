@@ -83,6 +83,18 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         group_types::dead_letters_are_redriven_once,
     ),
     (
+        "a_redrive_keeps_only_the_records_that_fail",
+        super::redrive::keeps_only_the_records_that_fail,
+    ),
+    (
+        "a_redrive_reports_a_record_that_was_lost_before_its_dead_letter",
+        super::redrive::reports_a_record_that_was_lost_before_its_dead_letter,
+    ),
+    (
+        "a_redrive_never_revives_an_aborted_record",
+        super::redrive::never_revives_an_aborted_record,
+    ),
+    (
         "a_streams_group_shows_its_tasks",
         group_types::streams_group_shows_its_tasks,
     ),

@@ -2,25 +2,31 @@
 
 mod dead_letter;
 mod pass;
+mod progress;
 mod reader;
+mod report;
+mod sender;
+mod source;
 
-use std::collections::BTreeMap;
+use std::ops::Range;
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
+use client::Admin;
 use client::admin::{Resource, ResourceKind};
-use client::{Acks, Admin, Producer, ProducerConfig};
 use inspect::RAUDAL_VERSION;
-use inspect::groups::GroupOffsetKind;
-use types::TopicPartition;
+use inspect::groups::committed;
+use types::{Offset, TopicPartition};
 
-use self::pass::{DeadLetterPartition, RedriveCounts, RedrivePass, RedriveScope};
+use self::pass::RedrivePass;
+use self::progress::RedriveProgress;
 use self::reader::log_range;
+use self::report::report;
+use self::sender::RedriveSender;
 use super::names;
 use crate::context::CommandContext;
-use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
-use crate::output::{RowFields, fact, note};
+use crate::output::note;
 use crate::{complete, topics};
 
 const EXAMPLES: &str = "\
@@ -35,15 +41,15 @@ All groups that read the topic receive it again, not only this one.
 A dead letter that was written twice is produced once. If it has no copy of the record, the record is read from the \
 source topic; if it is no longer there, it is reported as missing and the exit code is 1.
 
-The progress is stored as the committed offsets of the group GROUP.redrive, so the next run handles only new dead \
-letters. These offsets expire after offsets.retention.minutes without a run. A run that fails or is interrupted \
-may leave some records to be produced again by the next one. Do not run it twice at the same time.";
+A record of an aborted transaction is not produced. A record that fails is kept for the next run: the others are \
+still produced, and the exit code is not 0.
+
+The progress is stored as the committed offsets of the group GROUP.redrive. If they are deleted, the next run \
+produces all dead letters again. Apache Kafka and Raudal 0.3.0 delete them after offsets.retention.minutes without \
+a run. A run that is killed or loses the cluster may leave some records to be produced again by the next one. Do \
+not run it twice at the same time.";
 
 const TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
-/// How many offsets of missing records an error message names.
-const MISSING_SHOWN_MAX: usize = 20;
-
-type CountsBySource = BTreeMap<TopicPartition, RedriveCounts>;
 
 /// Produce the dead letters of a share group to their source topics again.
 #[derive(Debug, Args)]
@@ -55,6 +61,49 @@ pub(crate) struct GroupRedriveArgs {
     /// The dead-letter topic [default: the group's errors.deadletterqueue.topic.name]
     #[arg(long, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     from: Option<String>,
+    #[command(flatten)]
+    options: RedriveOptions,
+}
+
+#[derive(Debug, Args)]
+struct RedriveOptions {
+    /// Give up the records that are rejected or whose partition does not exist, instead of keeping them for the next run
+    #[arg(long)]
+    skip_rejected: bool,
+    /// Produce a record to a compacted topic even if its key has since been changed or deleted
+    #[arg(long)]
+    overwrite_keys: bool,
+    /// Produce a transactional record even if its topic no longer shows whether it was committed
+    #[arg(long)]
+    assume_committed: bool,
+}
+
+/// The dead letters to redrive.
+#[derive(Debug)]
+struct RedriveScope {
+    /// The share group.
+    group: String,
+    /// The group whose committed offsets in the dead-letter topic record the progress.
+    progress_group: String,
+    partitions: Vec<DeadLetterPartition>,
+    /// Whether the copy in a dead letter includes the record's headers. Apache Kafka omits them.
+    copies_have_headers: bool,
+    options: RedriveOptions,
+}
+
+/// A partition of a dead-letter topic.
+#[derive(Debug, Clone)]
+struct DeadLetterPartition {
+    partition: TopicPartition,
+    /// The log when the command began. A record that fails again lands beyond it, and waits for the next run.
+    log: Range<Offset>,
+    progress: RedriveProgress,
+}
+
+impl DeadLetterPartition {
+    fn is_finished(&self) -> bool {
+        self.progress.start() >= self.log.end
+    }
 }
 
 /// Counts the dead letters, asks, and produces them.
@@ -64,13 +113,12 @@ pub(crate) async fn run(command: GroupRedriveArgs, context: &CommandContext) -> 
         Some(topic) => topic,
         None => dead_letter_topic(&admin, &command.group).await?,
     };
-    let scope = scope(&admin, command.group, &topic).await?;
-    let consumer_config = &context.settings.consumer;
+    let scope = scope(&admin, command.group, &topic, command.options).await?;
     if context.is_dry_run || !context.is_confirmed {
-        let mut preview = RedrivePass::new(&admin, consumer_config, &scope, None);
-        Box::pin(preview.run()).await?;
-        if context.is_dry_run {
-            return report(&preview.counts, "would be redriven", context);
+        let mut preview = RedrivePass::new(&admin, context, &scope, None);
+        let result = Box::pin(preview.run()).await;
+        if context.is_dry_run || result.is_err() {
+            return conclude(&preview, result, "would be redriven", context);
         }
         let count: usize = preview.counts.values().map(|counts| counts.redriven).sum();
         if count > 0 {
@@ -83,49 +131,76 @@ pub(crate) async fn run(command: GroupRedriveArgs, context: &CommandContext) -> 
             context.confirm(&question).await?;
         }
     }
-    let producer_config = ProducerConfig {
-        acks: Acks::All,
-        may_create_topics: false,
-        ..context.settings.producer.clone()
-    };
-    let producer = Producer::new(admin.client().clone(), producer_config)?;
-    let mut pass = RedrivePass::new(&admin, consumer_config, &scope, Some(&producer));
+    let sender = RedriveSender::new(admin.client(), &context.settings.producer)?;
+    let mut pass = RedrivePass::new(&admin, context, &scope, Some(&sender));
     let result = Box::pin(pass.run()).await;
+    conclude(&pass, result, "redriven", context)
+}
+
+/// Reports what a pass has done, even if it failed.
+fn conclude(
+    pass: &RedrivePass<'_>,
+    result: Result,
+    verb: &str,
+    context: &CommandContext,
+) -> Result {
     if result.is_err() && pass.counts.is_empty() {
         return result;
     }
-    let reported = report(&pass.counts, "redriven", context);
-    result.and(reported)
+    result.and(report(&pass.counts, verb, context))
+}
+
+/// The value of a config; empty if it is not set.
+async fn config_value(admin: &Admin, kind: ResourceKind, name: &str, key: &str) -> Result<String> {
+    let resource = Resource {
+        kind,
+        name: name.to_owned(),
+    };
+    let mut configs = admin.describe_configs(&resource, false).await?.into_iter();
+    let config = configs.find(|config| config.name == key);
+    Ok(config.and_then(|config| config.value).unwrap_or_default())
 }
 
 async fn dead_letter_topic(admin: &Admin, group: &str) -> Result<String> {
     names::require_share_group(admin, group).await?;
-    let resource = Resource {
-        kind: ResourceKind::Group,
-        name: group.to_owned(),
-    };
-    let mut configs = admin.describe_configs(&resource, false).await?.into_iter();
-    let topic = configs.find(|config| config.name == TOPIC_KEY);
-    let topic = topic.and_then(|config| config.value);
-    topic.filter(|topic| !topic.is_empty()).ok_or_else(|| {
+    let topic = config_value(admin, ResourceKind::Group, group, TOPIC_KEY).await?;
+    (!topic.is_empty()).then_some(topic).ok_or_else(|| {
         CommandFailure::failed(format!("group {group} has no dead-letter topic")).hint(format!(
             "its config {TOPIC_KEY} is not set; to read a former dead-letter topic, add --from TOPIC"
         ))
     })
 }
 
-async fn scope(admin: &Admin, group: String, topic: &str) -> Result<RedriveScope> {
+async fn scope(
+    admin: &Admin,
+    group: String,
+    topic: &str,
+    options: RedriveOptions,
+) -> Result<RedriveScope> {
     let topic = topics::find(admin.client(), topic).await?;
+    // The group coordinator recognizes the suffix, and does not expire these offsets.
     let progress_group = format!("{group}.redrive");
-    let progress = GroupOffsetKind::Committed.read(admin, &progress_group);
-    let progress = progress.await?;
+    let offsets = committed(admin, &[&progress_group])
+        .await?
+        .remove(&progress_group);
+    let offsets = offsets.transpose()?.unwrap_or_default();
     let mut partitions = Vec::new();
     for index in topics::partitions(&topic, None)? {
         let partition = TopicPartition::new(&*topic.name, index);
         let log = log_range(admin, &partition).await?.unwrap_or_default();
-        let committed = progress.get(&partition).copied().unwrap_or(log.start);
+        let stored = offsets.get(&partition);
+        let (offset, metadata) = stored.map_or((0, ""), |stored| (stored.offset, &stored.metadata));
+        let mut progress = RedriveProgress::decode(offset, metadata).unwrap_or_else(|| {
+            note(&format!(
+                "warning: the progress in {partition} was stored for other offsets, as before a failover or a \
+                 restore; dead letters from offset {offset} on may have been redriven already"
+            ));
+            RedriveProgress::at(offset)
+        });
+        progress.truncate(log.end);
+        progress.finish(0..log.start);
         partitions.push(DeadLetterPartition {
-            resume_at: committed.min(log.end).max(log.start),
+            progress,
             partition,
             log,
         });
@@ -136,47 +211,6 @@ async fn scope(admin: &Admin, group: String, topic: &str) -> Result<RedriveScope
         progress_group,
         partitions,
         copies_have_headers: features.contains_key(RAUDAL_VERSION),
+        options,
     })
-}
-
-/// Prints a row for each source partition. Fails if a record is missing.
-fn report(counts: &CountsBySource, result: &str, context: &CommandContext) -> Result {
-    let sources: Vec<_> = counts.iter().collect();
-    let rows = RowFields::new(|(key, _): &(&TopicPartition, &RedriveCounts)| key.to_string())
-        .text("TOPIC", "topic", |(key, _)| fact(&*key.topic))
-        .number("PARTITION", "partition", |(key, _)| fact(key.partition))
-        .number("RECORDS", "records", |(_, counts)| fact(counts.redriven))
-        .number("DUPLICATES", "duplicates", |(_, counts)| {
-            fact(counts.duplicates)
-        })
-        .number("MISSING", "missing", |(_, counts)| {
-            fact(counts.missing.len())
-        })
-        .json_only("missingOffsets", |(_, counts)| fact(&counts.missing))
-        .text("RESULT", "result", |(_, counts)| {
-            fact(if counts.redriven > 0 {
-                result
-            } else {
-                "skipped"
-            })
-        });
-    context.output.print(&rows.report(&sources))?;
-    if counts.is_empty() {
-        context.remark("there are no new dead letters");
-    } else if counts.values().any(|counts| counts.redriven > 0) {
-        context.remark("note: all groups that read these topics receive redriven records");
-    }
-    let mut outcome = Ok(());
-    for (key, counts) in counts.iter().filter(|(_, of)| !of.missing.is_empty()) {
-        let shown = counts.missing.iter().take(MISSING_SHOWN_MAX);
-        let mut offsets: Vec<_> = shown.map(ToString::to_string).collect();
-        offsets.extend((counts.missing.len() > MISSING_SHOWN_MAX).then(|| "…".to_owned()));
-        note(&format!(
-            "error: records of {key} cannot be redriven, because the partition does not exist, or no longer \
-             has them and their dead letters have no copy: offsets {}",
-            offsets.join(", ")
-        ));
-        outcome = Err(CommandFailure::reported(ExitReason::Failed));
-    }
-    outcome
 }

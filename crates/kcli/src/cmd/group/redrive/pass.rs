@@ -1,215 +1,252 @@
 //! One pass over a dead-letter topic, which either counts the dead letters or produces them.
+//!
+//! It works in rounds: check some dead letters, produce their records, and commit the progress.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
-use client::consumer::ConsumerRecord;
-use client::producer::{Delivery, Record};
-use client::{Admin, ConsumerConfig, Producer};
-use inspect::groups::GroupOffsetKind;
+use client::{Admin, IsolationLevel};
+use protocol::records::BatchBuilder;
 use types::{Offset, TopicPartition};
 
-use super::dead_letter::DeadLetterId;
-use super::reader::{RangeReader, SourceRecords};
+use super::dead_letter::{DeadLetter, DeadLetterSet, SourceTransaction};
+use super::reader::RangeReader;
+use super::report::CountsBySource;
+use super::sender::{ROUND_BYTES, RedriveSender, is_due_to_record};
+use super::source::{RedriveSource, RedriveVerdict};
+use super::{DeadLetterPartition, RedriveScope};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 
-/// The dead letters to redrive.
+/// How many source partitions keep their latest reads in memory.
+const CACHED_SOURCES_MAX: usize = 64;
+
+/// A dead letter of the current round.
 #[derive(Debug)]
-pub(super) struct RedriveScope {
-    /// The share group.
-    pub(super) group: String,
-    /// The group whose committed offsets in the dead-letter topic record the progress.
-    pub(super) progress_group: String,
-    /// The partitions of the dead-letter topic.
-    pub(super) partitions: Vec<DeadLetterPartition>,
-    /// Whether the copy in a dead letter includes the record's headers. Apache Kafka omits them.
-    pub(super) copies_have_headers: bool,
-}
-
-/// A partition of a dead-letter topic.
-#[derive(Debug)]
-pub(super) struct DeadLetterPartition {
-    pub(super) partition: TopicPartition,
-    /// The log when the command began. A record that fails again lands beyond it, and waits for the next run.
-    pub(super) log: Range<Offset>,
-    /// Earlier runs have handled the dead letters below this offset.
-    pub(super) resume_at: Offset,
-}
-
-/// What became of the dead letters of one source partition.
-#[derive(Debug, Default)]
-pub(super) struct RedriveCounts {
-    pub(super) redriven: usize,
-    pub(super) duplicates: usize,
-    /// The source offsets of the records that cannot be produced again.
-    pub(super) missing: Vec<Offset>,
-}
-
-/// A record that was handed to the producer.
-struct PendingRecord {
-    letter_offset: Offset,
-    source: TopicPartition,
-    /// `None` in a pass that only counts.
-    delivery: Option<Delivery>,
+struct CheckedLetter {
+    /// Its offset in the dead-letter topic, and the offsets before it that have no dead letter of the group.
+    span: Range<Offset>,
+    letter: DeadLetter,
+    verdict: RedriveVerdict,
 }
 
 /// The state of a pass.
-#[derive(Debug)]
 pub(super) struct RedrivePass<'a> {
     admin: &'a Admin,
-    config: &'a ConsumerConfig,
+    context: &'a CommandContext,
     scope: &'a RedriveScope,
     /// `None` in a pass that only counts.
-    producer: Option<&'a Producer>,
-    sources: SourceRecords,
-    seen: HashSet<DeadLetterId>,
-    /// The results so far, by source partition.
-    pub(super) counts: BTreeMap<TopicPartition, RedriveCounts>,
+    sender: Option<&'a RedriveSender>,
+    /// A partition that has failed is not tried again in this pass.
+    sources: HashMap<TopicPartition, Result<Option<RedriveSource<'a>>>>,
+    cached_sources: VecDeque<TopicPartition>,
+    finished: DeadLetterSet,
+    round: Vec<CheckedLetter>,
+    round_bytes: usize,
+    /// The results so far.
+    pub(super) counts: CountsBySource,
 }
 
 impl<'a> RedrivePass<'a> {
     pub(super) fn new(
         admin: &'a Admin,
-        config: &'a ConsumerConfig,
+        context: &'a CommandContext,
         scope: &'a RedriveScope,
-        producer: Option<&'a Producer>,
+        sender: Option<&'a RedriveSender>,
     ) -> Self {
         Self {
             admin,
-            config,
+            context,
             scope,
-            producer,
-            sources: SourceRecords::new(admin, config),
-            seen: HashSet::new(),
-            counts: BTreeMap::new(),
+            sender,
+            sources: HashMap::new(),
+            cached_sources: VecDeque::new(),
+            finished: DeadLetterSet::default(),
+            round: Vec::new(),
+            round_bytes: 0,
+            counts: CountsBySource::new(),
         }
     }
 
-    /// Handles all new dead letters. The progress is committed only for records that the source topic has acknowledged.
+    /// Handles all unfinished dead letters. One that is produced is finished only after its topic has acknowledged it.
     pub(super) async fn run(&mut self) -> Result {
-        let scope = self.scope;
+        let mut partitions = self.scope.partitions.clone();
         // A user who may not commit the progress is refused before anything is produced.
-        for part in &scope.partitions {
-            self.commit(&part.partition, part.resume_at).await?;
+        for part in &partitions {
+            self.commit(part).await?;
         }
-        let partitions = scope.partitions.iter();
-        if partitions
-            .clone()
-            .all(|part| part.resume_at >= part.log.end)
-        {
+        if partitions.iter().all(DeadLetterPartition::is_finished) {
             return Ok(());
         }
-        // The duplicate of a dead letter may have been written after an earlier run.
-        for part in partitions {
-            let mut reader = self.reader(part, part.log.start..part.resume_at);
-            while let letters @ [_, ..] = reader.next().await?.as_slice() {
-                let ids = letters.iter();
-                let ids = ids.filter_map(|letter| DeadLetterId::of(letter, &scope.group));
-                self.seen.extend(ids);
-            }
+        for part in &mut partitions {
+            self.load_finished(part).await?;
         }
-        for part in &scope.partitions {
-            let mut reader = self.reader(part, part.resume_at..part.log.end);
-            while let letters @ [.., last] = reader.next().await?.as_slice() {
-                let (next, result) = match self.redrive(letters).await {
-                    Ok(()) => (last.offset + 1, Ok(())),
-                    Err((offset, failure)) => (offset, Err(self.explain(failure, part, offset))),
-                };
-                self.commit(&part.partition, next).await?;
-                result?;
+        for part in partitions.iter_mut().filter(|part| !part.is_finished()) {
+            self.redrive(part).await?;
+        }
+        Ok(())
+    }
+
+    /// The duplicate of a dead letter may have been written after an earlier run.
+    async fn load_finished(&mut self, part: &mut DeadLetterPartition) -> Result {
+        let mut reader = self.reader(part, part.log.start..part.progress.end());
+        while let Some(record) = reader.next_record().await? {
+            self.check_interrupt()?;
+            part.progress.on_read(record.offset, record.leader_epoch);
+            if part.progress.is_finished(record.offset)
+                && let Some(letter) = DeadLetter::parse(record, &self.scope.group)
+            {
+                self.finished.insert(letter);
             }
         }
         Ok(())
     }
 
-    fn reader(&self, part: &DeadLetterPartition, range: Range<Offset>) -> RangeReader {
-        RangeReader::new(self.admin, self.config, &part.partition, range)
-    }
-
-    /// Produces the records, and waits for their acknowledgement. Fails with the offset of the first dead letter that
-    /// was not handled.
-    async fn redrive(
-        &mut self,
-        letters: &[ConsumerRecord],
-    ) -> Result<(), (Offset, CommandFailure)> {
-        let (mut pending, mut unsent) = (Vec::new(), Ok(()));
-        for letter in letters {
-            match self.send(letter).await {
-                Ok(sent) => pending.extend(sent),
-                Err(failure) => {
-                    unsent = Err((letter.offset, failure));
-                    break;
-                }
+    async fn redrive(&mut self, part: &mut DeadLetterPartition) -> Result {
+        let (mut next, mut capacity) = (part.progress.start(), part.progress.capacity());
+        let mut reader = self.reader(part, next..part.log.end);
+        while let Some(record) = reader.next_record().await? {
+            self.check_interrupt()?;
+            let offset = record.offset;
+            part.progress.on_read(offset, record.leader_epoch);
+            let Some(letter) = DeadLetter::parse(record, &self.scope.group) else {
+                continue;
+            };
+            let span = next..offset + 1;
+            next = span.end;
+            if part.progress.is_finished(offset) {
+                part.progress.finish(span);
+                continue;
             }
-        }
-        let mut result = Ok(());
-        for sent in pending {
-            if let Some(delivery) = &sent.delivery
-                && let Err(error) = delivery.wait().await
+            // Whether a dead letter is a duplicate depends on the result for the earlier one.
+            if self.round.len() >= capacity
+                || self
+                    .round
+                    .iter()
+                    .any(|earlier| earlier.letter.id == letter.id)
             {
-                result = result.and(Err((sent.letter_offset, error.into())));
-            } else {
-                self.counts.entry(sent.source).or_default().redriven += 1;
+                self.complete_round(part).await?;
+                capacity = part.progress.capacity();
+            }
+            if capacity == 0 && span.start > part.progress.start() {
+                return Err(CommandFailure::failed(format!(
+                    "the redrive stopped at offset {offset} of {}, because too many dead letters are kept",
+                    part.partition
+                ))
+                .hint("remove the causes above, or give up the rejected records with --skip-rejected"));
+            }
+            let verdict = Box::pin(self.check(&letter)).await;
+            if let RedriveVerdict::Produce(record, _) = &verdict {
+                let size = BatchBuilder::record_size_max(
+                    record.key.as_deref(),
+                    record.value.as_deref(),
+                    &record.headers,
+                );
+                if self.round_bytes + size > ROUND_BYTES {
+                    capacity -= self.round.len();
+                    self.complete_round(part).await?;
+                }
+                self.round_bytes += size;
+            }
+            self.round.push(CheckedLetter {
+                span,
+                letter,
+                verdict,
+            });
+        }
+        self.complete_round(part).await?;
+        if next == part.progress.start() {
+            part.progress.finish(next..part.log.end);
+        }
+        self.commit(part).await
+    }
+
+    async fn check(&mut self, letter: &DeadLetter) -> RedriveVerdict {
+        if self.finished.contains(letter) {
+            return RedriveVerdict::Duplicate;
+        }
+        if letter.transaction == SourceTransaction::Aborted {
+            return RedriveVerdict::Aborted;
+        }
+        let partition = &letter.id.partition;
+        self.limit_cached_sources(partition);
+        let mut source = match self.sources.remove(partition) {
+            Some(source) => source,
+            None => {
+                RedriveSource::open(self.admin, &self.context.settings.consumer, partition).await
+            }
+        };
+        let verdict = match &mut source {
+            Ok(Some(source)) => source.check(letter, self.scope).await,
+            Ok(None) if letter.has_copy => Ok(RedriveVerdict::NoPartition),
+            Ok(None) => Ok(RedriveVerdict::Missing),
+            Err(failure) => Err(failure.clone()),
+        };
+        if let Err(failure) = &verdict {
+            source = Err(failure.clone());
+        }
+        self.sources.insert(partition.clone(), source);
+        verdict.unwrap_or_else(RedriveVerdict::Deferred)
+    }
+
+    fn limit_cached_sources(&mut self, used: &TopicPartition) {
+        if !self.cached_sources.contains(used) {
+            self.cached_sources.push_back(used.clone());
+        }
+        if self.cached_sources.len() > CACHED_SOURCES_MAX
+            && let Some(oldest) = self.cached_sources.pop_front()
+            && let Some(Ok(Some(source))) = self.sources.get_mut(&oldest)
+        {
+            source.clear_reads();
+        }
+    }
+
+    async fn complete_round(&mut self, part: &mut DeadLetterPartition) -> Result {
+        let round = std::mem::take(&mut self.round);
+        self.round_bytes = 0;
+        let records = round.iter().filter_map(|checked| match &checked.verdict {
+            RedriveVerdict::Produce(record, _) => Some(record),
+            _ => None,
+        });
+        let results = match self.sender {
+            Some(sender) => Box::pin(sender.send(&records.collect::<Vec<_>>())).await,
+            None => Vec::new(),
+        };
+        let mut results = results.into_iter();
+        for CheckedLetter {
+            span,
+            letter,
+            mut verdict,
+        } in round
+        {
+            let source = &letter.id.partition;
+            if matches!(verdict, RedriveVerdict::Produce(..))
+                && let Some(Err(error)) = results.next()
+            {
+                verdict = if is_due_to_record(&error) {
+                    RedriveVerdict::Rejected(error.into())
+                } else {
+                    self.sources
+                        .insert(source.clone(), Err(error.clone().into()));
+                    RedriveVerdict::Deferred(error.into())
+                };
+            }
+            let counts = self.counts.entry(source.clone()).or_default();
+            if counts.count(letter.id.offset, verdict, self.scope.options.skip_rejected) {
+                part.progress.finish(span);
+                self.finished.insert(letter);
             }
         }
-        result.and(unsent)
+        self.commit(part).await
     }
 
-    async fn send(&mut self, letter: &ConsumerRecord) -> Result<Option<PendingRecord>> {
-        let Some(id) = DeadLetterId::of(letter, &self.scope.group) else {
-            return Ok(None);
-        };
-        if !self.seen.insert(id.clone()) {
-            self.counts.entry(id.partition).or_default().duplicates += 1;
-            return Ok(None);
-        }
-        let Some(record) = self.original(&id, letter).await? else {
-            let counts = self.counts.entry(id.partition).or_default();
-            counts.missing.push(id.offset);
-            return Ok(None);
-        };
-        let delivery = match self.producer {
-            Some(producer) => Some(producer.send(&record).await?),
-            None => None,
-        };
-        Ok(Some(PendingRecord {
-            letter_offset: letter.offset,
-            source: id.partition,
-            delivery,
-        }))
-    }
-
-    /// The record that a dead letter stands for, if it can still be had and its partition exists.
-    ///
-    /// A dead letter without a value is never taken for the copy of a tombstone: its value may have been omitted, and a
-    /// tombstone would delete the key from a compacted topic.
-    async fn original(
-        &mut self,
-        id: &DeadLetterId,
-        letter: &ConsumerRecord,
-    ) -> Result<Option<Record>> {
-        if self.sources.log(&id.partition).await?.is_none() {
-            return Ok(None);
-        }
-        let copy = letter.value.is_some().then(|| letter.clone());
-        let current_id = self.admin.client().topic(&id.partition.topic).await?.id;
-        let is_recreated = id.topic_id.is_some_and(|topic_id| topic_id != current_id);
-        if is_recreated || (copy.is_some() && self.scope.copies_have_headers) {
-            return Ok(copy.map(|copy| id.record(copy)));
-        }
-        let matches = |source: &ConsumerRecord| {
-            (letter.key.is_none() || letter.key == source.key)
-                && (letter.value.is_none() || letter.value == source.value)
-        };
-        let source = self.sources.get(&id.partition, id.offset).await?;
-        let original = source.filter(matches).or(copy);
-        Ok(original.map(|original| id.record(original)))
-    }
-
-    async fn commit(&self, partition: &TopicPartition, offset: Offset) -> Result {
-        if self.producer.is_some() {
-            let (group, offsets) = (&self.scope.progress_group, [(partition.clone(), offset)]);
-            let written = GroupOffsetKind::Committed.write(self.admin, group, &offsets);
+    async fn commit(&self, part: &DeadLetterPartition) -> Result {
+        if self.sender.is_some() {
+            let offsets = [(part.partition.clone(), part.progress.encode())];
+            let written = self
+                .admin
+                .alter_offsets(&self.scope.progress_group, &offsets);
             for result in written.await?.into_values() {
                 result?;
             }
@@ -217,19 +254,22 @@ impl<'a> RedrivePass<'a> {
         Ok(())
     }
 
-    fn explain(
-        &self,
-        failure: CommandFailure,
-        part: &DeadLetterPartition,
-        offset: Offset,
-    ) -> CommandFailure {
-        let TopicPartition { topic, partition } = &part.partition;
-        failure.hint(format!(
-            "the redrive stopped at offset {offset} of {}; to skip that dead letter: kcli group reset {} \
-             --topics {topic}:{partition} --to {}",
-            part.partition,
-            self.scope.progress_group,
-            offset + 1
-        ))
+    /// Ctrl-C takes effect only where all that was produced is also committed.
+    fn check_interrupt(&self) -> Result {
+        if self.context.interrupt.is_cancelled() {
+            return Err(CommandFailure::reported(ExitReason::Interrupted));
+        }
+        Ok(())
+    }
+
+    fn reader(&self, part: &DeadLetterPartition, range: Range<Offset>) -> RangeReader {
+        let config = &self.context.settings.consumer;
+        RangeReader::new(
+            self.admin,
+            config,
+            &part.partition,
+            range,
+            IsolationLevel::ReadUncommitted,
+        )
     }
 }

@@ -1,0 +1,235 @@
+//! Checks a dead letter against its source partition.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use client::IsolationLevel::{self, ReadCommitted, ReadUncommitted};
+use client::admin::ResourceKind;
+use client::consumer::ConsumerRecord;
+use client::producer::Record;
+use client::{Admin, ConsumerConfig, OffsetSpec};
+use types::{ErrorCode, Offset, TopicPartition, Uuid};
+
+use super::dead_letter::{DeadLetter, SourceTransaction, hash_of};
+use super::reader::{RangeReader, log_range};
+use super::{RedriveScope, config_value};
+use crate::failure::{CommandFailure, Result};
+
+/// What is done with a dead letter.
+#[derive(Debug)]
+pub(super) enum RedriveVerdict {
+    /// The record is produced, with a warning for each check that was not possible.
+    Produce(Record, Vec<&'static str>),
+    Duplicate,
+    Aborted,
+    /// Neither the dead letter nor the source partition has the record.
+    Missing,
+    /// The dead letter has a copy, but its source partition does not exist.
+    NoPartition,
+    /// This record cannot be produced. It is kept until it can, or until the user skips it.
+    Rejected(CommandFailure),
+    /// The obstacle is temporary or is not the record's, so the record is always kept.
+    Deferred(CommandFailure),
+}
+
+/// A source partition as it was before the run produced anything to it.
+#[derive(Debug)]
+pub(super) struct RedriveSource<'a> {
+    admin: &'a Admin,
+    config: &'a ConsumerConfig,
+    partition: TopicPartition,
+    topic_id: Uuid,
+    log: Range<Offset>,
+    last_stable_offset: Offset,
+    /// `None` if the user may not describe the topic's configs.
+    is_compacted: Option<bool>,
+    /// The latest read with each isolation level, because dead letters often have neighbouring offsets.
+    reads: [(Range<Offset>, Vec<ConsumerRecord>); 2],
+    /// The latest offset and value of each key from `scanned_from` on. Keys and values are hashed.
+    latest_values: HashMap<u64, (Offset, u64)>,
+    scanned_from: Offset,
+}
+
+impl<'a> RedriveSource<'a> {
+    /// `None` if the partition does not exist.
+    ///
+    /// # Errors
+    /// The user may not describe the topic, or the partition is offline.
+    pub(super) async fn open(
+        admin: &'a Admin,
+        config: &'a ConsumerConfig,
+        partition: &TopicPartition,
+    ) -> Result<Option<Self>> {
+        // A topic that the user may not describe is not listed either, and must not pass for deleted.
+        let topic = match admin.client().fresh_topic(&partition.topic).await {
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
+                return Ok(None);
+            }
+            topic => topic?,
+        };
+        let Some(log) = log_range(admin, partition).await? else {
+            return Ok(None);
+        };
+        let latest = [(partition.clone(), OffsetSpec::Latest)];
+        let stable = admin
+            .list_offsets(&latest, ReadCommitted)
+            .await?
+            .remove(partition);
+        let policy = config_value(
+            admin,
+            ResourceKind::Topic,
+            &partition.topic,
+            "cleanup.policy",
+        );
+        Ok(Some(Self {
+            admin,
+            config,
+            partition: partition.clone(),
+            topic_id: topic.id,
+            last_stable_offset: stable.transpose()?.map_or(log.start, |found| found.offset),
+            is_compacted: if_authorized(policy.await)?.map(|policy| policy.contains("compact")),
+            reads: Default::default(),
+            latest_values: HashMap::new(),
+            scanned_from: log.end,
+            log,
+        }))
+    }
+
+    /// Decides whether the record of a dead letter can be produced, and is still valid.
+    pub(super) async fn check(
+        &mut self,
+        letter: &DeadLetter,
+        scope: &RedriveScope,
+    ) -> Result<RedriveVerdict> {
+        let is_committed = letter.transaction == SourceTransaction::Committed;
+        let stored = if !letter.has_copy || !scope.copies_have_headers {
+            self.original(letter).await?
+        } else if is_committed {
+            None
+        } else {
+            if_authorized(self.original(letter).await)?.flatten()
+        };
+        let Some(original) = stored
+            .as_ref()
+            .or(letter.has_copy.then_some(&letter.record))
+        else {
+            return Ok(RedriveVerdict::Missing);
+        };
+        let mut warnings = Vec::new();
+        match &stored {
+            _ if is_committed => {}
+            Some(stored) if stored.producer_id < 0 => {}
+            Some(stored) if stored.offset >= self.last_stable_offset => {
+                return Ok(RedriveVerdict::Deferred(CommandFailure::failed("a transaction is still open")));
+            }
+            Some(stored) => {
+                if self.get(stored.offset, ReadCommitted).await?.is_none() {
+                    return Ok(RedriveVerdict::Aborted);
+                }
+            }
+            None if letter.transaction == SourceTransaction::Open && !scope.options.assume_committed => {
+                return Ok(rejected(
+                    "their transaction may have been aborted, and the source records are deleted or you may not read them",
+                    "--assume-committed",
+                ));
+            }
+            None => warnings.push(
+                "were not checked for aborted transactions, because the source records are deleted or you may not read them",
+            ),
+        }
+        if original.key.is_some() && !scope.options.overwrite_keys {
+            if self.is_compacted.is_none() {
+                warnings.push("replace newer values if the topic is compacted, but you may not describe its configs");
+            } else if self.is_compacted == Some(true) && !self.is_latest(letter, original).await? {
+                return Ok(rejected(
+                    "the topic is compacted, and their keys have since been changed or deleted",
+                    "--overwrite-keys",
+                ));
+            }
+        }
+        Ok(RedriveVerdict::Produce(
+            letter.redriven(original.clone()),
+            warnings,
+        ))
+    }
+
+    /// Frees the records of the latest reads.
+    pub(super) fn clear_reads(&mut self) {
+        self.reads = Default::default();
+    }
+
+    fn has_offset_of(&self, letter: &DeadLetter) -> bool {
+        letter.id.topic_id.is_none_or(|id| id == self.topic_id)
+            && self.log.contains(&letter.id.offset)
+    }
+
+    async fn original(&mut self, letter: &DeadLetter) -> Result<Option<ConsumerRecord>> {
+        if !self.has_offset_of(letter) {
+            return Ok(None);
+        }
+        let stored = self.get(letter.id.offset, ReadUncommitted).await?;
+        Ok(stored.filter(|stored| letter.stands_for(stored)))
+    }
+
+    async fn get(
+        &mut self,
+        offset: Offset,
+        level: IsolationLevel,
+    ) -> Result<Option<ConsumerRecord>> {
+        let (slot, end) = match level {
+            ReadUncommitted => (0, self.log.end),
+            ReadCommitted => (1, self.last_stable_offset),
+        };
+        if !self.reads[slot].0.contains(&offset) {
+            let records = self.reader(offset..end, level).next().await?;
+            let end = records.last().map_or(end, |last| last.offset + 1);
+            self.reads[slot] = (offset..end, records);
+        }
+        let records = &self.reads[slot].1;
+        let index = records.binary_search_by_key(&offset, |record| record.offset);
+        Ok(index.ok().map(|index| records[index].clone()))
+    }
+
+    /// Whether the record's key still has its value. Records above the last stable offset count, because they may be committed.
+    async fn is_latest(&mut self, letter: &DeadLetter, original: &ConsumerRecord) -> Result<bool> {
+        let from = if self.has_offset_of(letter) {
+            letter.id.offset
+        } else {
+            self.log.start
+        };
+        if from < self.scanned_from {
+            let stable = self.last_stable_offset.clamp(from, self.scanned_from);
+            for (range, level) in [
+                (from..stable, ReadCommitted),
+                (stable..self.scanned_from, ReadUncommitted),
+            ] {
+                let mut reader = self.reader(range, level);
+                while let Some(record) = reader.next_record().await? {
+                    let latest = self.latest_values.entry(hash_of(&record.key)).or_default();
+                    *latest = (record.offset, hash_of(&record.value)).max(*latest);
+                }
+            }
+            self.scanned_from = from;
+        }
+        let latest = self.latest_values.get(&hash_of(&original.key));
+        Ok(latest.is_some_and(|(_, value)| *value == hash_of(&original.value)))
+    }
+
+    fn reader(&self, range: Range<Offset>, level: IsolationLevel) -> RangeReader {
+        RangeReader::new(self.admin, self.config, &self.partition, range, level)
+    }
+}
+
+fn rejected(reason: &str, option: &str) -> RedriveVerdict {
+    RedriveVerdict::Rejected(CommandFailure::failed(format!(
+        "{reason} ({option} produces them anyway)"
+    )))
+}
+
+/// Redriving a copy requires only the right to write to its topic, so a check that needs more is optional.
+fn if_authorized<T>(result: Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(failure) if failure.code() == Some(ErrorCode::TopicAuthorizationFailed) => Ok(None),
+        result => result.map(Some),
+    }
+}

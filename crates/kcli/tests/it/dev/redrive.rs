@@ -1,0 +1,183 @@
+//! `kcli group redrive` with records that cannot or must not be produced again.
+
+use std::path::Path;
+
+use client::producer::Record;
+use client::{ProducerConfig, TransactionConfig, TransactionalProducer};
+use serde_json::{Value, json};
+use tokio::runtime::Runtime;
+
+use super::group_types::{connect, fields, produce, records, wait_for_value};
+use crate::cluster::Cluster;
+
+fn queue(binary: &Path) -> Cluster {
+    let cluster = Cluster::start(binary, 1);
+    for line in [
+        "topic create jobs -p 1",
+        "topic create dlq.jobs -p 1 -c errors.deadletterqueue.group.enable=true",
+        "group reset workers --share --topics jobs --to start --yes",
+        "config set group/workers errors.deadletterqueue.topic.name=dlq.jobs errors.deadletterqueue.copy.record.enable=true",
+    ] {
+        cluster.kcli(line).ok();
+    }
+    cluster
+}
+
+fn reject(cluster: &Cluster, count: usize) {
+    let letter_count = || records(cluster, "dlq.jobs").as_array().map_or(0, Vec::len);
+    let total = letter_count() + count;
+    cluster
+        .kcli(&format!(
+            "consume jobs --share-group workers -n {count} --acknowledge reject"
+        ))
+        .ok();
+    wait_for_value(&json!(total), || json!(letter_count()));
+}
+
+/// The number of produced records, and the kept and the aborted offsets.
+#[track_caller]
+fn redrive(cluster: &Cluster, arguments: &str, status: i32) -> Value {
+    let outcome = cluster.kcli(&format!("group redrive {arguments} --yes -o json"));
+    fields(
+        &outcome.exits(status).json(),
+        &["records", "keptOffsets", "abortedOffsets"],
+    )[0]
+    .clone()
+}
+
+pub(crate) fn keeps_only_the_records_that_fail(binary: &Path) {
+    let cluster = queue(binary);
+    let jobs = [
+        json!({ "key": "a", "value": "job" }),
+        json!({ "value": "without a key" }),
+        json!({ "key": "changed", "value": "old" }),
+        json!({ "key": "large", "value": "x".repeat(20_000) }),
+        json!({ "key": "b", "value": "job" }),
+    ];
+    produce(&cluster, "jobs", &jobs);
+    reject(&cluster, 5);
+    produce(
+        &cluster,
+        "jobs",
+        &[json!({ "key": "changed", "value": "new" })],
+    );
+    cluster
+        .kcli("config set topic/jobs cleanup.policy=compact max.message.bytes=5000 --yes")
+        .ok();
+    assert_eq!(redrive(&cluster, "workers", 1), json!([3, [1, 2], []]));
+    assert_eq!(redrive(&cluster, "workers", 1), json!([0, [1, 2], []]));
+    let keys = fields(&records(&cluster, "jobs"), &["key"]);
+    assert_eq!(
+        json!(keys.as_array().expect("a list")[6..]),
+        json!([["a"], ["large"], ["b"]])
+    );
+
+    cluster.kcli("topic delete jobs --yes").ok();
+    assert_eq!(redrive(&cluster, "workers", 1), json!([0, [1, 2], []]));
+    cluster
+        .kcli("topic create jobs -p 1 -c cleanup.policy=compact")
+        .ok();
+    assert_eq!(
+        redrive(&cluster, "workers --overwrite-keys", 1),
+        json!([1, [1], []])
+    );
+    assert_eq!(
+        redrive(&cluster, "workers --skip-rejected", 0),
+        json!([0, [], []])
+    );
+    assert_eq!(redrive(&cluster, "workers", 0), Value::Null);
+    assert_eq!(
+        fields(&records(&cluster, "jobs"), &["value"]),
+        json!([["old"]])
+    );
+}
+
+pub(crate) fn never_revives_an_aborted_record(binary: &Path) {
+    let cluster = queue(binary);
+    let runtime = Runtime::new().expect("a runtime");
+    let producer = TransactionalProducer::init(
+        connect(&cluster, &runtime),
+        ProducerConfig::default(),
+        TransactionConfig::new("payments"),
+    );
+    let mut producer = runtime.block_on(producer).expect("initialized");
+    let send = |producer: &mut TransactionalProducer| {
+        let record = Record {
+            topic: "jobs".into(),
+            value: Some("job".into()),
+            ..Record::default()
+        };
+        producer.begin().expect("begun");
+        runtime.block_on(producer.send(&record)).expect("sent");
+        runtime.block_on(producer.flush()).expect("flushed");
+    };
+    // Offset 0 is aborted, 2 is committed, and 4 is open.
+    send(&mut producer);
+    runtime.block_on(producer.abort()).expect("aborted");
+    send(&mut producer);
+    runtime.block_on(producer.commit()).expect("committed");
+    send(&mut producer);
+    reject(&cluster, 3);
+    assert_eq!(
+        redrive(&cluster, "workers --skip-rejected --dry-run", 1),
+        json!([1, [4], [0]])
+    );
+    runtime.block_on(producer.abort()).expect("aborted");
+    // The next transaction begins only after the marker is written.
+    send(&mut producer);
+    assert_eq!(
+        redrive(&cluster, "workers --dry-run", 0),
+        json!([1, [], [0, 4]])
+    );
+
+    // The same dead letters with only the headers of Apache Kafka.
+    let letters = records(&cluster, "dlq.jobs");
+    let letters = [0, 1, 2].map(|index| {
+        let headers = letters[index]["headers"].as_array().expect("a list");
+        json!({ "value": "job", "headers": headers[1..7] })
+    });
+    cluster.kcli("topic create dlq.old -p 1").ok();
+    produce(&cluster, "dlq.old", &letters);
+    assert_eq!(
+        redrive(&cluster, "workers --from dlq.old", 0),
+        json!([1, [], [0, 4]])
+    );
+
+    cluster.kcli("topic trim jobs --before 6 --yes").ok();
+    assert_eq!(redrive(&cluster, "workers", 1), json!([1, [4], [0]]));
+    assert_eq!(
+        redrive(&cluster, "workers --assume-committed", 0),
+        json!([1, [], []])
+    );
+}
+
+pub(crate) fn reports_a_record_that_was_lost_before_its_dead_letter(binary: &Path) {
+    let cluster = queue(binary);
+    let wait_for_event = |text: &str| {
+        wait_for_value(&json!(true), || {
+            json!(cluster.kcli("events -o json").ok().stdout.contains(text))
+        });
+    };
+    cluster
+        .kcli("config set topic/dlq.jobs cleanup.policy=compact --yes")
+        .ok();
+    produce(
+        &cluster,
+        "jobs",
+        &["lost", "copied"].map(|value| json!({ "value": value })),
+    );
+    cluster
+        .kcli("consume jobs --share-group workers -n 2 --acknowledge reject")
+        .ok();
+    cluster.kcli("topic trim jobs --before 1 --yes").ok();
+    wait_for_event("a dead letter has no key");
+    cluster
+        .kcli("config set topic/dlq.jobs cleanup.policy=delete --yes")
+        .ok();
+    wait_for_event("shareRecordsLost");
+    wait_for_value(&json!(["deleted", "complete"]), || {
+        let letters = records(&cluster, "dlq.jobs");
+        json!([0, 1].map(|index| letters[index]["headers"].as_array()?.last()?.get("value")))
+    });
+    assert_eq!(redrive(&cluster, "workers", 1), json!([1, [], []]));
+}
