@@ -42,7 +42,8 @@ impl PartitionSelector {
 
     /// Reads `TOPIC-N` as a partition if that partition exists and no topic has the whole name.
     ///
-    /// Commands that write or delete data do not call this: a script for a deleted topic `orders-2` must not affect `orders`.
+    /// Commands that write or delete records do not call this:
+    /// a script for a deleted topic `orders-2` must not affect `orders`.
     pub(crate) async fn resolved(&self, client: &Client) -> Self {
         let is_unknown =
             |error: client::Error| error.code() == Some(ErrorCode::UnknownTopicOrPartition);

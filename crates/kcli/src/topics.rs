@@ -28,6 +28,9 @@ pub(crate) async fn find(client: &Client, name: &str) -> Result<Arc<Topic>> {
 pub(crate) async fn explain(client: &Client, name: &str, error: Error) -> CommandFailure {
     let is_unknown = error.code() == Some(ErrorCode::UnknownTopicOrPartition);
     let mut failure = CommandFailure::from(error);
+    if PartitionSelector::parse(name).is_ok_and(|selector| selector.partitions.is_some()) {
+        return failure.hint("a whole topic is required here, not a partition");
+    }
     if is_unknown && let Ok(cluster) = client.all_topics().await {
         let known: Vec<&str> = cluster.topics.keys().map(AsRef::as_ref).collect();
         if let Some(hint) = did_you_mean(name, known) {

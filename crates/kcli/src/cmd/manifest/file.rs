@@ -538,7 +538,7 @@ topics:
                 "topics: []\nexcludePrefixes: [a-*]",
                 ["wildcards", "line 2"],
             ),
-            ("prefixes:\ntopics: []", ["prefixes", "empty"]),
+            ("prefixes: []\ntopics: []", ["prefixes", "empty"]),
             ("# nothing\n", ["has no", "topics"]),
         ] {
             let error = error(text);
