@@ -31,8 +31,8 @@ impl LostLocks {
 pub(crate) struct KeyOrder {
     /// The keys of all unfinished records below this offset are known.
     pub(crate) scanned: Offset,
-    /// How many records could be delivered at once, of those whose keys were learned last.
-    pub(crate) scan_yield: i64,
+    /// The size of the delivery for which keys were last learned, or 0 if it had none of those records.
+    pub(crate) scan_yield: Option<i64>,
     /// Blocks every record with a key that a member may still be working on.
     pub(crate) lost_locks: Option<LostLocks>,
     by_offset: BTreeMap<Offset, u64>,
@@ -43,6 +43,15 @@ impl KeyOrder {
     pub(crate) fn insert(&mut self, offset: Offset, key: u64) {
         self.by_offset.insert(offset, key);
         self.by_key.insert((key, offset));
+    }
+
+    /// How many unknown records a fetch may search that has `available_count` others to deliver. They may all be blocked,
+    /// so the search grows only while it succeeds. It has no limit if the member would otherwise be idle.
+    pub(crate) fn scan_limit(&self, available_count: i64) -> i64 {
+        match available_count.max(2 * self.scan_yield.unwrap_or(1)) {
+            0 => i64::MAX,
+            limit => limit,
+        }
     }
 
     fn offsets_of(&self, key: u64) -> impl Iterator<Item = Offset> {

@@ -108,10 +108,11 @@ impl SharePartition {
         acquisition.flush();
         let acquired = acquisition.acquired;
         if let Some(unknown) = unknown.filter(|unknown| *unknown < self.keys.scanned) {
-            let counts = acquired
-                .iter()
-                .map(|range| (range.last_offset + 1 - unknown).clamp(0, range.count()));
-            self.keys.scan_yield = counts.sum();
+            let has_found = acquired
+                .last()
+                .is_some_and(|range| range.last_offset >= unknown);
+            let count = acquired.iter().map(AcquiredRange::count).sum();
+            self.keys.scan_yield = Some(if has_found { count } else { 0 });
         }
         if !acquired.is_empty() {
             self.ranges.members.give_up_place(member);

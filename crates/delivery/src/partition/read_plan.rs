@@ -57,14 +57,12 @@ impl SharePartition {
             &mut span,
             (wanted - count).min(self.ranges.end() - unknown + room),
         );
-        // These records may all be blocked. A fetch that has others to deliver searches them only in proportion.
-        let is_sparing = self.config.order_by_key && count > 0;
-        if is_sparing {
-            truncate(&mut span, count.max(2 * self.keys.scan_yield));
+        if self.config.order_by_key {
+            truncate(&mut span, self.keys.scan_limit(count));
         }
         cursor.takes_all = span.end >= visible_end;
         if !span.is_empty() {
-            cursor.reads_ahead = !is_sparing;
+            cursor.reads_ahead = !self.config.order_by_key || count == 0;
             cursor.spans.push_back(span);
         }
         cursor

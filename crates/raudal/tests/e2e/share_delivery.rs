@@ -1,6 +1,7 @@
 //! The delivery of records to share groups, over the wire.
 
 mod dead_letters;
+mod key_order;
 pub(crate) mod member;
 
 use std::time::Duration;

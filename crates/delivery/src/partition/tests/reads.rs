@@ -143,9 +143,8 @@ fn the_search_for_other_keys_keeps_pace_with_the_deliveries() {
     let mut f = Fixture::new(batches(3_000, 1), |config| config.order_by_key = true);
     f.keys = (0..3_000).zip((0..2).cycle()).collect();
     let mut host = MeteredHost::new(f, vec![20_000; 3_000]);
-    let mut held = host.fetch("a", soft(500));
-    (host.read_bytes, host.delivered_bytes) = (0, 0);
-    for round in 1..20 {
+    let mut held = Vec::new();
+    for round in 0..20 {
         settle(&mut host.f, "a", &held, |_| false);
         held = host.fetch("a", soft(500));
         assert_eq!(held, [(2 * round, 2 * round + 1, 1)]);
@@ -153,8 +152,25 @@ fn the_search_for_other_keys_keeps_pace_with_the_deliveries() {
     assert!(host.read_bytes <= 3 * host.delivered_bytes);
 }
 
+#[test]
+fn deliveries_grow_while_the_search_finds_other_keys() {
+    for run_length in [1, 3] {
+        let mut f = Fixture::new(batches(3_000, 1), |config| config.order_by_key = true);
+        f.keys = (0..3_000)
+            .zip((0..).map(|index| index / run_length))
+            .collect();
+        let mut host = MeteredHost::new(f, vec![20_000; 3_000]);
+        let mut held = Vec::new();
+        for _ in 0..25 {
+            settle(&mut host.f, "a", &held, |_| false);
+            held = host.fetch("a", soft(50));
+        }
+        assert!(host.f.partition.acquired() >= 25);
+    }
+}
+
 proptest! {
-    #![proptest_config(seeded())]
+    #![proptest_config(Config { cases: 128, ..seeded() })]
 
     #[test]
     fn fetches_read_at_most_three_times_what_they_deliver(
