@@ -101,7 +101,7 @@ impl ClusterResources {
                 }
                 ManifestSection::Topics => {
                     resources.topics =
-                        topics(admin, scope, &resources.defaults, &needs_configs).await?
+                        topics(admin, scope, &resources.defaults, &needs_configs).await?;
                 }
                 ManifestSection::Acls => resources.read_acls(admin).await?,
                 ManifestSection::Quotas => resources.read_quotas(admin).await?,
