@@ -134,6 +134,9 @@ pub(super) fn report(counts: &CountsBySource, result: &str, context: &CommandCon
         .json_only("abortedOffsets", |(_, counts)| fact(&counts.aborted))
         .json_only("keptOffsets", |(_, counts)| fact(&counts.kept))
         .json_only("skippedOffsets", |(_, counts)| fact(&counts.skipped))
+        .json_only("error", |(_, counts)| {
+            fact(counts.failure.as_ref().map(CommandFailure::to_json))
+        })
         .text("RESULT", "result", |(_, counts)| {
             fact(if counts.redriven > 0 {
                 result
@@ -150,17 +153,20 @@ pub(super) fn report(counts: &CountsBySource, result: &str, context: &CommandCon
     for (source, counts) in counts {
         counts.explain(source);
     }
-    if let Some(failure) = counts.values().find_map(|counts| counts.failure.clone()) {
+    if let Some(failure) = counts.values().find_map(|counts| counts.failure.as_ref()) {
         let kept: usize = counts.values().map(|counts| counts.kept.len()).sum();
         let plural = if kept == 1 {
             "letter is"
         } else {
             "letters are"
         };
-        return Err(CommandFailure {
-            message: format!("{kept} dead {plural} kept for the next run"),
-            ..failure
-        });
+        note(&format!(
+            "error: {kept} dead {plural} kept for the next run"
+        ));
+        for hint in &failure.hints {
+            note(&format!("  hint: {hint}"));
+        }
+        return Err(CommandFailure::reported(failure.exit));
     }
     if counts.values().any(|counts| !counts.missing.is_empty()) {
         return Err(CommandFailure::reported(ExitReason::Failed));
