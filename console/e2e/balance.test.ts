@@ -32,7 +32,8 @@ test('switching brokers off on the map shows a forecast and stops nothing', asyn
   await button(page, 'Broker 2').click();
   await see(page, 'Simulation only');
   await see(page, 'The cluster would keep serving all partitions');
-  await expect.poll(outcomes).toBe(',,,,New leader,');
+  // The affected topic moves to the front.
+  await expect.poll(outcomes).toBe(',New leader,,,,');
 
   await button(page, 'Broker 1').click();
   await see(page, '1 of 3, no majority');

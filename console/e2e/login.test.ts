@@ -65,12 +65,13 @@ test('a user sees and does only what the ACLs allow', async () => {
   const page = await open(`${cluster.url(2)}/topics`, { mayFail: REFUSED });
   await logIn(page);
   await expect.poll(cells(table(page, 'All topics'), 0)).toEqual(['public']);
+  expect(await button(page, 'Create topic').count()).toBe(0);
+  expect(
+    (await page.getByRole('navigation', { name: 'Menu' }).getByRole('link').allTextContents()).join(' '),
+  ).toBe('Overview Brokers Mirrors Timeline Topics Groups Transactions Schemas');
   const pages = {
     Overview: 'The resources visible to this user are healthy',
     Brokers: 'Broker 3',
-    Quorum: 'This user is not authorized',
-    Balance: 'This user is not authorized',
-    Charts: 'This user is not authorized',
     Timeline: 'Topic public was created',
     Groups: 'No groups yet',
   };
@@ -78,18 +79,30 @@ test('a user sees and does only what the ACLs allow', async () => {
     await link(page.getByRole('navigation', { name: 'Menu' }), name).click();
     await page.getByRole('heading', { level: 1, name }).waitFor();
     await see(page.getByRole('main'), text);
-    expect(await page.getByRole('main').textContent()).not.toContain('salaries');
+    expect(await page.getByRole('main').textContent()).not.toMatch(/salaries|not authorized/);
     await picture(page, `restricted-${name.toLowerCase()}`);
   }
-  await page.goto(`${cluster.url(2)}/topics/salaries/records`);
-  await see(page, 'This user is not authorized');
+  for (const path of ['topics/salaries/records', 'topics/public/settings', 'quorum', 'balance', 'charts']) {
+    await page.goto(`${cluster.url(2)}/${path}`);
+    await see(page, 'This user is not authorized');
+  }
 
   await page.goto(`${cluster.url(2)}/topics/public/records`);
-  const dialog = await dialogOf(page, 'Produce');
-  await field(dialog, 'Value').fill('not allowed');
-  await button(dialog, 'Send').click();
-  await see(dialog, 'This user is not authorized');
-  expect(await cluster.records('public')).toHaveLength(1);
+  await see(table(page, 'Records'), 'for all');
+  expect(await button(page, 'Produce').or(link(page, 'Configuration')).count()).toBe(0);
+  const produced = await page.request.post(`${cluster.url(2)}/api/v1/topics/public/records`, {
+    data: { value: 'x' },
+  });
+  expect(produced.status()).toBe(403);
+
+  await link(page, 'Partitions').click();
+  await cluster.kcli('acl', 'create', 'alicia', 'alter,describe-configs', 'topic', 'public');
+  await expect
+    .poll(() => page.locator('.section .actions .button').allTextContents())
+    .toEqual(['Add partitions']);
+  await link(page, 'Configuration').click();
+  await see(page, 'retention.ms');
+  expect(await button(page, 'Edit retention.ms').count()).toBe(0);
 });
 
 test('a session that has ended gives way to the login', async () => {
@@ -286,12 +299,13 @@ test('an administrator sets, edits and removes quotas', async () => {
 
 test('access control names the permission that a user lacks, and the API rejects the changes', async () => {
   const limited = await openAs('alicia', '/access');
-  await see(limited, 'This tab requires the Describe permission on the cluster');
+  await see(limited, 'This page requires the DESCRIBE permission on the cluster');
   await checkAppearance(limited, 'unauthorized');
-  await link(limited, 'Quotas').click();
-  await see(limited, 'This tab requires the DescribeConfigs permission on the cluster');
-  await link(limited, 'History').click();
-  await see(limited, 'No events');
+  expect(
+    await (
+      await limited.request.get(`${cluster.url()}/api/v1/events?kind=aclCreated,userCreated&since=0`)
+    ).json(),
+  ).toMatchObject({ events: [] });
   for (const path of [
     'acls',
     'users',
@@ -316,15 +330,24 @@ test('access control names the permission that a user lacks, and the API rejects
   await choose(page, 'Language', 'Español');
   await page.setViewportSize({ width: 360, height: 800 });
   await page.emulateMedia({ colorScheme: 'dark' });
-  for (const [tab, operation] of Object.entries({
-    ACL: 'Alter',
-    Usuarios: 'Alter',
-    Cuotas: 'AlterConfigs',
-  })) {
+  for (const tab of ['ACL', 'Usuarios', 'Cuotas']) {
     await link(page, tab).click();
     await page.getByRole('searchbox', { name: `Buscar ${tab}` }).waitFor();
-    await see(page, `Los cambios requieren el permiso ${operation} sobre el clúster.`);
     expect(await page.getByRole('button', { name: /^(Crear|Borrar|Cambiar|Definir)/ }).count()).toBe(0);
     await checkAppearance(page, `read-only-${tab}`);
   }
+});
+
+test('an ACL that can never match is reported before and after its creation', async () => {
+  const page = await openAs('operator', '/access');
+  const dialog = await dialogOf(page, 'Create ACLs');
+  await field(dialog, 'Principal').fill('bob');
+  await choose(dialog, 'Preset', 'Custom');
+  await choose(dialog, 'Permission', 'Deny');
+  await field(dialog, 'Resource name').fill('pii-*');
+  await dialog.getByLabel('Read').check();
+  await see(dialog, '1 ACL can never match');
+  await confirm(dialog, 'Create ACLs');
+  await see(page, '1 ACL can never match');
+  await checkAppearance(page, 'never-matches');
 });

@@ -136,11 +136,9 @@ test('an open transaction is aborted through its coordinator, and a hanging one 
   await expect
     .poll(cells(table(alicia, 'Transacciones por partición'), 0, 1))
     .toEqual(['ventas/0 | abierta']);
-  const denied = await dialogOf(alicia, `Abortar ${MARKUP}`);
-  await button(denied, 'Abortar transacción').click();
-  await see(denied, DENIED);
-  await inspect(alicia, 'transactions-denied');
-  await alicia.keyboard.press('Escape');
+  await see(alicia, MARKUP);
+  expect(await button(alicia, `Abortar ${MARKUP}`).count()).toBe(0);
+  expect(await status(alicia, 'DELETE', `/transaction?id=${encodeURIComponent(MARKUP)}`)).toBe(403);
   await inspect(alicia, 'transactions-es');
 
   const page = await pageOf('olga', '/transactions');
@@ -232,9 +230,8 @@ test('the replication factor changes as previewed, and a reassignment shows its 
   expect(await status(alicia, 'POST', '/topics/ventas/reassignments', outdated)).toBe(403);
   expect(await status(alicia, 'DELETE', '/topics/rios/reassignments')).toBe(403);
   await cluster.kcli('acl', 'create', 'alicia', 'describe', 'cluster');
-  await button(await dialogOf(alicia, 'Cancelar rios/0'), 'Cancelar reasignación').click();
-  await see(alicia.getByRole('dialog'), DENIED);
-  await alicia.keyboard.press('Escape');
+  await link(alicia, 'rios/0').waitFor();
+  expect(await button(alicia, 'Cancelar rios/0').count()).toBe(0);
   await inspect(alicia, 'reassignments-es');
 
   await dialogOf(page, 'Cancel rios/1');
@@ -307,15 +304,12 @@ test('a schema is checked, registered and deleted, and the registry authorizes e
   const alicia = await pageOf('alicia', '/schemas');
   await expect.poll(cells(table(alicia, 'Todos los subjects'), 0)).toEqual(['ventas-value']);
   await link(alicia, 'ventas-value').click();
-  const denied = await dialogOf(alicia, 'Nueva versión');
+  const denied = await dialogOf(alicia, 'Comprobar compatibilidad');
   await button(denied, 'Comprobar compatibilidad').click();
   await see(denied, 'ya tiene este esquema, como versión 1');
-  await denied
-    .getByRole('textbox', { name: 'Esquema' })
-    .fill('{"type":"enum","name":"Moneda","symbols":["EUR","PEN"]}');
-  await button(denied, 'Comprobar compatibilidad').click();
-  await button(denied, 'Registrar').click();
-  await see(denied, 'requires the WRITE permission on the topic ventas');
+  expect(await alicia.getByRole('button', { name: /^(Registrar|Borrar)/ }).count()).toBe(0);
+  const changed = { schemaType: 'AVRO', schema: '{"type":"enum","name":"Moneda","symbols":["EUR","PEN"]}' };
+  expect(await status(alicia, 'POST', '/subject/versions?name=ventas-value', changed)).toBe(403);
   await inspect(alicia, 'schemas-denied');
   for (const query of ['', '?name=ventas-value'])
     expect(await status(alicia, 'PUT', `/subject/compatibility${query}`, { compatibility: 'NONE' })).toBe(

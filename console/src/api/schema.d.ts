@@ -22,6 +22,7 @@ export type BrokerDetail = Broker & {
   unreachable: Unreached[];
 };
 export type EventSeverity = 'info' | 'warning' | 'error';
+export type RecordDeletionKind = 'olderThan' | 'beyondSize' | 'compaction' | 'tombstones' | 'remote';
 export type EndReason = 'limit' | 'end' | 'scanLimit';
 export type FieldKind = 'text' | 'json' | 'binary' | 'number' | 'decoded';
 export type GroupDetail = GroupFacts & {
@@ -84,6 +85,7 @@ export interface AclResourceRequest {
 export interface AclCreationResponse {
   created: AclView[];
   existing: AclView[];
+  warnings: AclWarningView[];
 }
 export interface AclView {
   host: string;
@@ -94,6 +96,11 @@ export interface AclView {
   resourceName: string;
   resourceType: string;
 }
+export interface AclWarningView {
+  acl: AclView;
+  hint: string;
+  message: string;
+}
 export interface AclDeletionRequest {
   acls: AclView[];
 }
@@ -103,6 +110,7 @@ export interface AclListView {
   hasAuthorizer: boolean;
   mayAlter: boolean;
   resourceTypes: AclResourceTypeView[];
+  warnings: AclWarningView[];
 }
 export interface AclResourceTypeView {
   consumer: string[];
@@ -188,6 +196,18 @@ export interface UnmetGoal {
   goal: BalanceGoal;
   reason: string;
 }
+export interface BlockedGroupsView {
+  groups: BlockedShareGroup[];
+  unreachable: Unreached[];
+}
+export interface BlockedShareGroup {
+  cause: string;
+  group: string;
+}
+export interface Unreached {
+  node: number;
+  why: string;
+}
 export interface Broker {
   consoleUrl: string | null;
   host: string;
@@ -227,10 +247,6 @@ export interface ConfigSynonym {
   readableValue: string | null;
   source: string;
   value: string | null;
-}
-export interface Unreached {
-  node: number;
-  why: string;
 }
 export interface BrokerForecast {
   after: ForecastLoad;
@@ -333,10 +349,23 @@ export interface ClusterEvent {
 }
 export interface ConfigChanges {
   dryRun?: boolean;
+  preview?: boolean;
   set?: {
     [k: string]: string;
   };
   unset?: string[];
+}
+export interface ConfigPreviewView {
+  deletions: RecordDeletionView[] | null;
+  readableValues: {
+    [k: string]: string;
+  };
+}
+export interface RecordDeletionView {
+  kind: RecordDeletionKind;
+  limit: number | null;
+  topicCount: number;
+  topics: string[];
 }
 export interface ConnectionListView {
   connections: MeasuredConnection[];
@@ -604,6 +633,9 @@ export interface PartitionTransactionView {
   topic: string;
   transactionalId: string | null;
 }
+export interface PermissionsView {
+  operations: string[];
+}
 export interface Produce {
   headers?: NewHeader[];
   key?: Payload | null;
@@ -859,6 +891,7 @@ export interface TopicReader {
   group: string;
   lag: number | null;
   state: string;
+  unknownPartitions: number;
 }
 export interface TopicPartition {
   earliest: number | null;
@@ -895,6 +928,7 @@ export interface TransactionListView {
 }
 export interface TransactionView {
   coordinator: number;
+  mayAbort: boolean;
   partitionCount: number;
   partitions: string[];
   producerId: number;

@@ -5,6 +5,7 @@ import { type Query, useCluster } from '../api/query.ts';
 import type { Cluster, Session } from '../api/types.ts';
 import { Badge } from '../components/Badge.tsx';
 import { Note } from '../components/notes.tsx';
+import { Requires } from '../components/Requires.tsx';
 import { CONDITION_TONES, condition } from '../lib/health.ts';
 import { type ClusterIdentity, identity, windowTitle } from '../lib/identity.ts';
 import { useTexts } from '../lib/language.tsx';
@@ -13,21 +14,29 @@ import en from '../messages/en/shared.ts';
 import es from '../messages/es/shared.ts';
 import { Icon, type IconName } from './icons.tsx';
 import { Preferences } from './Preferences.tsx';
+import { type Operation, usePermissions } from './permissions.ts';
 import { logOut } from './session.ts';
 
-const MENU: { group: 'cluster' | 'data'; pages: { path: string; name: IconName }[] }[] = [
+interface MenuEntry {
+  path: string;
+  name: IconName;
+  /** The page requires one of these permissions on the cluster. */
+  needs?: Operation[];
+}
+
+const MENU: { group: 'cluster' | 'data'; pages: MenuEntry[] }[] = [
   {
     group: 'cluster',
     pages: [
       { path: '/', name: 'overview' },
       { path: '/brokers', name: 'brokers' },
-      { path: '/quorum', name: 'quorum' },
-      { path: '/balance', name: 'balance' },
-      { path: '/reassignments', name: 'reassignments' },
+      { path: '/quorum', name: 'quorum', needs: ['DESCRIBE'] },
+      { path: '/balance', name: 'balance', needs: ['DESCRIBE'] },
+      { path: '/reassignments', name: 'reassignments', needs: ['DESCRIBE'] },
       { path: '/mirrors', name: 'mirrors' },
-      { path: '/access', name: 'access' },
-      { path: '/connections', name: 'connections' },
-      { path: '/charts', name: 'charts' },
+      { path: '/access', name: 'access', needs: ['DESCRIBE', 'DESCRIBE_CONFIGS'] },
+      { path: '/connections', name: 'connections', needs: ['DESCRIBE'] },
+      { path: '/charts', name: 'charts', needs: ['DESCRIBE'] },
       { path: '/timeline', name: 'timeline' },
     ],
   },
@@ -48,12 +57,15 @@ export function Shell({ session, children }: { session: Session; children: React
   const [path] = useLocation();
   const [isOpen, setOpen] = useState(false);
   const cluster = useCluster();
+  const { allows } = usePermissions('CLUSTER');
+  const lacking = ({ needs = [] }: MenuEntry) => (needs.some(allows) ? undefined : needs[0]);
   const isHere = (page: string) =>
     page === '/' ? path === '/' : path === page || path.startsWith(`${page}/`);
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: another page closes the menu
   useEffect(() => setOpen(false), [path]);
   const page = MENU.flatMap(it => it.pages).find(it => isHere(it.path));
+  const lacked = page && lacking(page);
   const [group] = useUrlState('name');
   const pathPart = usePathPart(1);
   // The paths below /access are tabs of one page, not names of resources.
@@ -107,14 +119,16 @@ export function Shell({ session, children }: { session: Session; children: React
               <div key={group}>
                 <p className="menu-group">{t[group]}</p>
                 <ul>
-                  {pages.map(({ path, name }) => (
-                    <li key={path}>
-                      <Link href={path} aria-current={isHere(path) ? 'page' : undefined}>
-                        <Icon name={name} />
-                        {t[name]}
-                      </Link>
-                    </li>
-                  ))}
+                  {pages
+                    .filter(entry => !lacking(entry))
+                    .map(({ path, name }) => (
+                      <li key={path}>
+                        <Link href={path} aria-current={isHere(path) ? 'page' : undefined}>
+                          <Icon name={name} />
+                          {t[name]}
+                        </Link>
+                      </li>
+                    ))}
                 </ul>
               </div>
             ))}
@@ -139,7 +153,14 @@ export function Shell({ session, children }: { session: Session; children: React
         {cluster.error && cluster.error.status === 0 && (
           <Elsewhere session={session} cluster={cluster.data} />
         )}
-        {children}
+        {lacked ? (
+          <div className="page">
+            <h1>{t[page.name]}</h1>
+            <Requires operation={lacked}>{children}</Requires>
+          </div>
+        ) : (
+          children
+        )}
       </main>
     </div>
   );

@@ -2,7 +2,7 @@ import { send } from '../api/client.ts';
 import { useApi } from '../api/query.ts';
 import type { Session } from '../api/types.ts';
 
-/** Who is logged in, and whether buttons that change something make sense: `useSession().mayWrite`. */
+/** Who is logged in, and whether the console is read-only. */
 export function useSession(): Session | undefined {
   return useApi<Session>('/session').data;
 }

@@ -1,6 +1,6 @@
 import './Causes.css';
 import { integer } from '../lib/format.ts';
-import { type Cause, isQuorumLoss, isVoterMismatch } from '../lib/health.ts';
+import { type Cause, isBlockedGroup, isQuorumLoss, isVoterMismatch } from '../lib/health.ts';
 import { useLanguage, useTexts } from '../lib/language.tsx';
 import en from '../messages/en/health.ts';
 import es from '../messages/es/health.ts';
@@ -31,7 +31,7 @@ function Explained({ cause, hasQuorum }: { cause: Cause; hasQuorum: boolean }) {
           {known.meaning} <span className="remedy">{known.remedy}</span>
         </p>
       )}
-      <details open={!known || isVoterMismatch(cause)}>
+      <details open={!known || isVoterMismatch(cause) || isBlockedGroup(cause)}>
         <summary>{t.details}</summary>
         <ul className="small mono">
           {cause.messages.map(message => (

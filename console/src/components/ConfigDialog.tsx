@@ -4,6 +4,7 @@ import type { Config, ConfigChanges } from '../api/types.ts';
 import { useTexts } from '../lib/language.tsx';
 import en from '../messages/en/configs.ts';
 import es from '../messages/es/configs.ts';
+import { RecordDeletions, useConfigPreview } from './ConfigPreview.tsx';
 import { type ConfigText, ConfigValue } from './ConfigValue.tsx';
 import { Check, Input, Select } from './controls.tsx';
 import { Dialog } from './Dialog.tsx';
@@ -22,6 +23,9 @@ export interface ConfigScope {
   warning?: string;
 }
 
+/** By the end of a key, the unit of a number that has no shorter form. */
+const BASE_UNITS: Record<string, string> = { ms: 'ms', bytes: 'B' };
+
 interface Props {
   config: Config;
   scopes: ConfigScope[];
@@ -36,13 +40,19 @@ export function ConfigDialog({ config, scopes, onClose }: Props) {
   const [edit, setEdit] = useState<string | null>(null);
   const [wantsReset, setReset] = useState(false);
   const scope = scopes.find(it => it.path === path);
+  const { name, isSensitive } = config;
+  const reset = wantsReset ? scope?.afterReset : undefined;
+  const typed = edit ?? editable(scope?.current ?? config);
+  const changes: ConfigChanges = reset ? { unset: [name] } : { set: { [name]: typed } };
+  const isEdited = reset !== undefined || edit !== null;
+  const preview = useConfigPreview(path ?? '', changes, isEdited && !isSensitive);
   if (!scope) return null;
 
-  const { name, isSensitive } = config;
-  const reset = wantsReset ? scope.afterReset : undefined;
-  const typed = edit ?? editable(scope.current);
+  const baseUnit = BASE_UNITS[name.split('.').at(-1) ?? ''];
+  const withUnit = /^\d+$/.test(typed)
+    ? (preview.data?.readableValues[name] ?? (baseUnit && typed + baseUnit))
+    : undefined;
   const save = async () => {
-    const changes: ConfigChanges = reset ? { unset: [name] } : { set: { [name]: typed } };
     await send('PATCH', scope.path, changes);
     toast(t.saved(name));
   };
@@ -52,13 +62,17 @@ export function ConfigDialog({ config, scopes, onClose }: Props) {
       action={t.save}
       onAction={save}
       onClose={onClose}
-      isReady={reset !== undefined || edit !== null}
+      isReady={isEdited && !preview.isLoading}
+      isDangerous={Boolean(preview.data?.deletions?.length)}
       changes={[
         {
           what: scope.label,
           before: <ConfigValue of={scope.current} isSensitive={isSensitive} />,
           after: (
-            <ConfigValue of={reset ?? { value: typed, readableValue: null }} isSensitive={isSensitive} />
+            <ConfigValue
+              of={reset ?? { value: typed, readableValue: withUnit ?? null }}
+              isSensitive={isSensitive}
+            />
           ),
         },
       ]}
@@ -85,6 +99,7 @@ export function ConfigDialog({ config, scopes, onClose }: Props) {
       />
       {scope.afterReset && <Check label={t.reset} value={wantsReset} onChange={setReset} />}
       {scope.warning && <Note tone="warn" title={scope.warning} />}
+      <RecordDeletions of={preview} />
     </Dialog>
   );
 }

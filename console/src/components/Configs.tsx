@@ -1,6 +1,5 @@
 import { useState } from 'react';
 import type { Config } from '../api/types.ts';
-import { useSession } from '../app/session.ts';
 import { useTexts } from '../lib/language.tsx';
 import { useUrlState } from '../lib/url.ts';
 import en from '../messages/en/configs.ts';
@@ -19,6 +18,7 @@ interface Props<T> {
   scopesOf: (config: T) => ConfigScope[];
   /** Whether the list starts with all configs, or only with those that differ from their defaults. */
   initialFilter: 'all' | 'changed';
+  mayEdit: boolean;
 }
 
 /** The topic configs that are changed most often. */
@@ -36,11 +36,10 @@ const relevance = ({ isIgnored, isDefault, source, name }: Config) =>
   [Number(isIgnored), Number(isDefault), source, Number(!COMMON.includes(name))].join(' ');
 
 /** Settings of a broker or topic: their values, where they come from, what they mean. */
-export function Configs<T extends Config>({ configs, scopesOf, initialFilter }: Props<T>) {
+export function Configs<T extends Config>({ configs, scopesOf, initialFilter, mayEdit }: Props<T>) {
   const t = useTexts({ en, es });
   const [text, setText] = useUrlState('config');
   const [scope, setScope] = useUrlState('configs', initialFilter);
-  const mayWrite = useSession()?.mayWrite;
   const [edited, setEdited] = useState<T | null>(null);
   const editButton = (config: T) =>
     !config.isReadOnly && (
@@ -107,7 +106,7 @@ export function Configs<T extends Config>({ configs, scopesOf, initialFilter }: 
             isExtra: true,
             cell: it => <span className="soft">{t.sources[it.source] ?? it.source}</span>,
           },
-          ...(mayWrite ? [{ id: 'actions', header: t.actions, isNumber: true, cell: editButton }] : []),
+          ...(mayEdit ? [{ id: 'actions', header: t.actions, isNumber: true, cell: editButton }] : []),
         ]}
       />
       {edited && <ConfigDialog config={edited} scopes={scopesOf(edited)} onClose={() => setEdited(null)} />}

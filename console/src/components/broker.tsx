@@ -1,10 +1,12 @@
 import './broker.css';
+import { useCluster } from '../api/query.ts';
 import type { Broker, LogDir } from '../api/types.ts';
 import { bytes } from '../lib/format.ts';
 import { useLanguage, useTexts } from '../lib/language.tsx';
 import en from '../messages/en/brokers.ts';
 import es from '../messages/es/brokers.ts';
 import { Badge } from './Badge.tsx';
+import { Total } from './values.tsx';
 
 type Standing = 'up' | 'down' | 'silent' | 'draining';
 
@@ -19,6 +21,11 @@ export function BrokerState({ of }: { of: Broker }) {
   const state = standing(of);
   const tone = { up: 'ok', down: 'bad', silent: 'warn', draining: 'info' } as const;
   return <Badge tone={tone[state]}>{t.state[state]}</Badge>;
+}
+
+/** A broker's leaders or replicas. Those of topics that the user may not describe are not counted. */
+export function PartitionCount({ of }: { of: number }) {
+  return <Total of={of} isPartial={useCluster().data?.health.mayOmitTopics ?? false} />;
 }
 
 /** From here on a disk is called nearly full. */

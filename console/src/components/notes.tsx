@@ -33,19 +33,22 @@ export function Empty({ title, children }: { title: ReactNode; children?: ReactN
   );
 }
 
+/** The form of every denial. */
+export function Denied({ children }: { children: ReactNode }) {
+  const t = useTexts({ en, es });
+  return (
+    <Note tone="info" title={t.forbidden}>
+      {children}
+      <p>{t.forbiddenHint}</p>
+    </Note>
+  );
+}
+
 /** What went wrong, in the broker's words, with its hints. */
 export function ErrorNote({ error, onRetry }: { error: ApiError; onRetry?: () => void }) {
   const t = useTexts({ en, es });
-  const isForbidden = error.status === 403;
-  const title = isForbidden
-    ? t.forbidden
-    : error.status === 404
-      ? t.notFound
-      : error.status === 0
-        ? t.noAnswer
-        : t.failed;
-  return (
-    <Note tone={isForbidden ? 'info' : 'bad'} title={title}>
+  const details = (
+    <>
       {error.status !== 0 && (
         <p className="verbatim">
           {error.message}
@@ -57,8 +60,13 @@ export function ErrorNote({ error, onRetry }: { error: ApiError; onRetry?: () =>
           {hint}
         </p>
       ))}
-      {isForbidden && <p>{t.forbiddenHint}</p>}
-      {onRetry && !isForbidden && (
+    </>
+  );
+  if (error.status === 403) return <Denied>{details}</Denied>;
+  return (
+    <Note tone="bad" title={error.status === 404 ? t.notFound : error.status === 0 ? t.noAnswer : t.failed}>
+      {details}
+      {onRetry && (
         <p>
           <button type="button" className="button" onClick={onRetry}>
             {t.retry}

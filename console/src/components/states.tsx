@@ -14,6 +14,11 @@ export function PartitionState({ of }: { of: State }) {
   return <Badge tone={PARTITION[of] ?? 'warn'}>{t.states[of]}</Badge>;
 }
 
+const WORST_FIRST: State[] = ['offline', 'underMinIsr', 'atMinIsr', 'underReplicated', 'ok'];
+
+/** The sort key that lists the worst partitions or topics first. */
+export const stateRank = ({ state }: { state: State }) => WORST_FIRST.indexOf(state);
+
 const GROUP: Record<string, Tone> = { Stable: 'ok', Empty: 'quiet', Dead: 'quiet' };
 
 export function GroupState({ of }: { of: string }) {

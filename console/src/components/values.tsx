@@ -35,6 +35,30 @@ export function Count({ of }: { of: Known }) {
   );
 }
 
+/** A count that omits what is unknown or hidden if `isPartial`. */
+export function Total({ of, isPartial }: { of: Known; isPartial: boolean }) {
+  const t = useTexts({ en, es });
+  if (!isPartial) return <Count of={of} />;
+  return of ? (
+    <>
+      {t.atLeast} <Count of={of} />
+    </>
+  ) : (
+    <Unknown />
+  );
+}
+
+/** The lag in several partitions, of which `unknownCount` are missing from the sum. */
+export function TotalLag({ of, unknownCount }: { of: Known; unknownCount: number }) {
+  const t = useTexts({ en, es });
+  return (
+    <>
+      <Total of={of} isPartial={unknownCount > 0} />
+      {unknownCount > 0 && <span className="soft small"> ({t.unknownPartitions(unknownCount)})</span>}
+    </>
+  );
+}
+
 /** An offset has no separators: it is copied into commands. */
 export function Offset({ of }: { of: Known }) {
   return of === null || of === undefined ? <Unknown /> : <span className="numbers">{of}</span>;

@@ -17,6 +17,8 @@ const isWithheld = (reason: Reason) => reason.message.includes('AUTHORIZATION_FA
 export const isQuorumLoss = ({ code }: { code: string }) =>
   code === 'quorumLeaderless' || code === 'quorumUnreachable';
 
+export const isBlockedGroup = ({ code }: { code: string }) => code === 'shareGroupBlocked';
+
 export const CONDITION_TONES = {
   healthy: 'ok',
   /** Nothing is wrong in what this user may see, and the rest is unknown. */
@@ -31,6 +33,8 @@ export const CONDITION_TONES = {
   /** Some brokers do not respond, so the metadata about their partitions may be out of date. */
   unreachable: 'warn',
   degraded: 'warn',
+  /** The brokers are healthy, but a share group cannot write its dead letters. */
+  queueBlocked: 'warn',
   /** The latest request for the cluster's health has failed. */
   unknown: 'warn',
 } as const satisfies Record<string, Tone>;
@@ -39,7 +43,7 @@ export type ClusterCondition = keyof typeof CONDITION_TONES;
 
 /** The worst that is known about a cluster. The headline and the badge in the menu show it. */
 export function condition(health: Health): ClusterCondition {
-  if (health.isHealthy) return 'healthy';
+  if (health.isHealthy) return health.warnings.some(isBlockedGroup) ? 'queueBlocked' : 'healthy';
   const known = health.reasons.filter(reason => !isWithheld(reason));
   const has = (code: string) => known.some(reason => reason.code === code);
   if (known.length === 0) return 'partial';

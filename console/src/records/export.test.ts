@@ -30,10 +30,23 @@ const cells = (value: string, locale = 'en') =>
   toCsv('t', [record(null, text(value))], locale).split('\r\n')[1];
 
 test('a spreadsheet takes no value for a formula', () => {
-  const values = ['=1+1', '@SUM(A1)', '+cmd|" /C calc"!A0', '-2+3', '\t=1', '＝1'];
+  const values = ['=1+1', '@SUM(A1)', '+cmd|" /C calc"!A0', '-2+3', '\t1', '＝1'];
   for (const value of values) expect(cells(value)).toContain(`,"'${value.replaceAll('"', '""')}",`);
   expect(cells('-5')).toBe('t,1,7,2026-01-02T03:04:05.006Z,,-5,');
-  expect(cells('a;=1+1')).toContain('"a;=1+1"');
+  expect(cells('[1,-2]')).toContain('"[1,-2]"');
+  expect(cells('1;-2;3')).toContain('"1;-2;3"');
+});
+
+test.each([
+  ['en', ';'],
+  ['en', '\t'],
+  ['es', ','],
+  ['es', '\t'],
+])('an export in %s has no formula if it is split at %j', (locale, other) => {
+  const values = ['a|=1+1|b', 'a|"=1+1', '|@A1', 'a||-2+3', 'a\n=1', 'a\r\n+A1', 'a|-2', 'a|\n＝1'];
+  const records = values.map(value => record(null, text(value.replaceAll('|', other))));
+  const split = toCsv('t', records, locale).split(new RegExp(`[${other}\r\n]`));
+  expect(split.filter(cell => /^"*[=+\-@＝]/.test(cell))).toEqual([]);
 });
 
 test('text keeps its commas, quotes and lines, and its accents in Excel', () => {

@@ -81,7 +81,7 @@ export function toCsv(topic: string, records: KafkaRecord[], locale?: string): s
     record.headers.map(({ name, value }) => `${name}=${value?.text ?? ''}`).join('\n'),
   ]);
   const table = [['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'], ...lines];
-  return `\ufeff${table.map(line => `${line.map(cell).join(comma)}\r\n`).join('')}`;
+  return `\ufeff${table.map(line => `${line.map(text => cell(text, comma)).join(comma)}\r\n`).join('')}`;
 }
 
 /**
@@ -91,7 +91,14 @@ export function toCsv(topic: string, records: KafkaRecord[], locale?: string): s
 const FORMULA = /^[=+\-@\t\r\n＝＋－＠]/;
 const NUMBER = /^[+-]?\d+(?:\.\d+)?$/;
 
-function cell(text: string): string {
-  const safe = FORMULA.test(text) && !NUMBER.test(text) ? `'${text}` : text;
+/**
+ * A spreadsheet that splits at another separator ignores our quotes, so a cell also begins after that separator and
+ * after each line break. A plain number between two equal separators is harmless.
+ */
+const INNER_FORMULA = /([,;\t\r\n])(?="*[=+\-@＝＋－＠])(?![+-]\d+(?:\.\d+)?\1)/g;
+
+function cell(text: string, separator: string): string {
+  const inner = text.replace(INNER_FORMULA, found => (found === separator ? found : `${found}'`));
+  const safe = FORMULA.test(text) && !NUMBER.test(text) ? `'${inner}` : inner;
   return /[",;\t\r\n']/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }

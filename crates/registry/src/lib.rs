@@ -26,7 +26,7 @@ pub use change::{SubjectChange, SubjectChangeKind};
 pub use merge::RegistryMerge;
 pub use record::RegistryRecord;
 pub use state::RegistryState;
-pub use subject::is_subject_name;
+pub use subject::{is_subject_name, topic_of};
 
 /// The topic that keeps the state.
 pub const TOPIC: &str = types::SCHEMAS_TOPIC;

@@ -53,7 +53,7 @@ pub fn is_subject_name(name: &str) -> bool {
 }
 
 /// The topic whose access rules hold for a subject.
-pub(crate) fn topic_of(subject: &str) -> &str {
+pub fn topic_of(subject: &str) -> &str {
     let (_, name) = split(subject);
     let topic = name
         .strip_suffix("-value")

@@ -8,9 +8,7 @@ export default {
   edit: 'Edit',
   remove: 'Remove',
   noMatch: 'Nothing matches the filter',
-  needsToView: (operation: string) => `This tab requires the ${operation} permission on the cluster`,
-  needsToChange: (operation: string) => `Changes require the ${operation} permission on the cluster.`,
-  grantHint: 'An administrator can grant it with this command:',
+  neverMatch: (count: number) => `${count} ${count === 1 ? 'ACL' : 'ACLs'} can never match a request`,
   noAuthorizer: 'This cluster has no authorizer',
   noAuthorizerHint:
     'Every client may perform every operation. To enable ACLs, set super.users and the following key on every node, and restart the nodes:',

@@ -14,7 +14,7 @@ export default {
   controller: 'controller',
   downTitle: 'This broker is down',
   downHint:
-    'Other brokers lead its partitions. After a restart, its replicas catch up. Its configuration is unavailable until then.',
+    'Its partitions are offline unless another broker has an in-sync replica. After a restart, its replicas catch up. Its configuration is unavailable until then.',
   directory: 'Log directory',
   free: 'Free',
   all: 'All brokers',

@@ -16,6 +16,16 @@ export default {
   reset: 'Reset to default',
   save: 'Save',
   saved: (name: string) => `Changed ${name}`,
+  deletesRecords: 'This change will delete records',
+  deletionUnknown: 'It is unknown whether this change will delete records',
+  deletions: {
+    olderThan: (age: string) => `Records older than ${age}`,
+    beyondSize: (size: string) => `The oldest records of partitions larger than ${size}`,
+    compaction: () => 'Records whose key has a newer record',
+    tombstones: (age: string) => `Tombstones older than ${age}`,
+    remote: () => 'Records that are only in tiered storage',
+  },
+  inheritingTopics: 'all topics that inherit this default',
   noMatch: 'No configuration key matches',
   sources: {
     DEFAULT_CONFIG: 'default',

@@ -55,6 +55,10 @@ export default {
     'All records from the new start offset on are delivered again, even those that were accepted.',
   shareDeleteHint:
     'This deletes the group, its start offsets and its delivery state. No records are deleted.',
+  blocked: 'blocked',
+  blockedTitle: 'This share group is blocked',
+  blockedHint:
+    'Create or repair the dead-letter topic, or correct the group’s errors.deadletterqueue.topic.name. Delivery then resumes.',
   inFlight: 'Records in flight',
   noneInFlight: 'No records are in flight.',
   inFlightTruncated: 'Too many records are in flight to list them all.',

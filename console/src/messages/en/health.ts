@@ -26,6 +26,13 @@ const reasons: Record<
     meaning: 'Replication has paused in the last 30 seconds, which delays writes.',
     remedy: 'Check for packet loss, firewall rules, a wrong MTU and overload.',
   },
+  shareGroupBlocked: {
+    title: count => (count === '1' ? 'A share group is blocked' : 'Several share groups are blocked'),
+    meaning:
+      'Dead letters cannot be written. The records wait, and delivery stops when they reach the limit of record locks.',
+    remedy:
+      'Create or repair the dead-letter topic, or correct the group’s errors.deadletterqueue.topic.name.',
+  },
   diskSlow: {
     title: (_, nodes) => `The disk of broker ${nodes || '?'} is slow`,
     meaning: 'A synced write takes a second or longer.',

@@ -36,6 +36,7 @@ export default {
   single: 'not replicated',
   singleHint: 'With a replication factor of 1, a partition is offline whenever its broker is down.',
   more: (count: string) => `Partitions not shown: ${count}. See all topics`,
+  queueBlocked: 'The brokers are healthy, but a queue is blocked',
   noTopics: 'No topics yet',
   noTopicsHint:
     'Create a topic with a replication factor of 3, then stop a broker to watch the failover here:',

@@ -25,6 +25,8 @@ export default {
   logOut: 'Log out',
   loading: 'Loading…',
   unknown: 'unknown',
+  atLeast: 'at least',
+  unknownPartitions: (count: number) => `${count} ${count === 1 ? 'partition' : 'partitions'} unknown`,
   close: 'Close',
   cancel: 'Cancel',
   retry: 'Retry',
@@ -46,6 +48,8 @@ export default {
   unreachableHint: 'Data from unreachable brokers is missing on this page. The rest is up to date.',
   fenced: (node: number) => `Broker ${node} is down (fenced).`,
   forbidden: 'This user is not authorized',
+  requires: (operation: string, topic?: string) =>
+    `This page requires the ${operation} permission on ${topic ? `topic ${topic}` : 'the cluster'}.`,
   forbiddenHint:
     'The cluster’s ACLs do not allow this operation. An administrator can grant access with “kcli acl create”.',
   noAnswer: 'This broker is not responding',
@@ -68,6 +72,7 @@ export default {
     underMinIsr: 'Under min ISR',
     unreachable: 'Partly unknown',
     repairing: 'Repairing',
+    queueBlocked: 'Queue blocked',
     degraded: 'Needs attention',
     unknown: 'State unknown',
   },

@@ -83,6 +83,8 @@ export default {
     `Records of one key are blocking group ${it.group} in ${name} at offset ${it.offset}`,
   shareRecordsLost: (name, _, it) =>
     `Records of ${name} deleted before group ${it.group} finished them: ${it.count}`,
+  shareStateLost: (name, _, it) =>
+    `The state of group ${it.group} in ${name} was missing, so it starts again at offset ${it.offset}`,
   shareStartOffsetLowered: (name, _, it) =>
     `The start offset of group ${it.group} in ${name} was lowered from ${it.before} to ${it.after}`,
   tokenCreated: (_, __, it) => `A delegation token of ${it.owner} was created`,

@@ -39,7 +39,7 @@ export default {
   readers: 'Consumer groups',
   noReaders: 'No consumer group reads this topic. To start one, run:',
   group: 'Group',
-  noSettings: 'This user is not authorized to view the configuration',
+  noSettings: 'The configuration could not be read',
   create: 'Create topic',
   created: (name: string) => `Created topic ${name}`,
   nameHint: 'Use ASCII letters, digits, “.”, “_” and “-”.',

@@ -8,9 +8,7 @@ const es: typeof en = {
   edit: 'Editar',
   remove: 'Quitar',
   noMatch: 'Nada coincide con el filtro',
-  needsToView: operation => `Esta pestaña requiere el permiso ${operation} sobre el clúster`,
-  needsToChange: operation => `Los cambios requieren el permiso ${operation} sobre el clúster.`,
-  grantHint: 'Un administrador puede concederlo con este comando:',
+  neverMatch: count => `${count} ACL no ${count === 1 ? 'puede' : 'pueden'} coincidir con ninguna petición`,
   noAuthorizer: 'Este clúster no tiene autorizador',
   noAuthorizerHint:
     'Cualquier cliente puede realizar cualquier operación. Para activar las ACL, configura super.users y la siguiente clave en todos los nodos, y reinícialos:',

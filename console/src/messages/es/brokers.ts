@@ -16,7 +16,7 @@ const es: typeof en = {
   controller: 'controlador',
   downTitle: 'Este broker está caído',
   downHint:
-    'Otros brokers lideran sus particiones. Cuando vuelva a arrancar, sus réplicas se pondrán al día. Hasta entonces no se puede consultar su configuración.',
+    'Sus particiones quedan sin líder, salvo que otro broker tenga una réplica sincronizada. Cuando vuelva a arrancar, sus réplicas se pondrán al día. Hasta entonces no se puede consultar su configuración.',
   directory: 'Directorio de logs',
   free: 'Libre',
   all: 'Todos los brokers',

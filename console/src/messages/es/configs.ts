@@ -18,6 +18,16 @@ const es: typeof en = {
   reset: 'Restablecer el valor por defecto',
   save: 'Guardar',
   saved: name => `Se ha cambiado ${name}`,
+  deletesRecords: 'Este cambio borrará registros',
+  deletionUnknown: 'No se sabe si este cambio borrará registros',
+  deletions: {
+    olderThan: age => `Registros con más de ${age} de antigüedad`,
+    beyondSize: size => `Los registros más antiguos de las particiones de más de ${size}`,
+    compaction: () => 'Registros cuya clave tiene un registro más reciente',
+    tombstones: age => `Tombstones con más de ${age} de antigüedad`,
+    remote: () => 'Registros que solo están en el almacenamiento por niveles',
+  },
+  inheritingTopics: 'todos los topics que heredan este valor',
   noMatch: 'Ninguna clave coincide',
   sources: {
     DEFAULT_CONFIG: 'por defecto',

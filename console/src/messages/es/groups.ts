@@ -57,6 +57,10 @@ const es: typeof en = {
     'Se entregan de nuevo todos los registros a partir del nuevo offset de inicio, incluso los ya aceptados.',
   shareDeleteHint:
     'Se borran el grupo, sus offsets de inicio y su estado de entrega. No se borra ningún registro.',
+  blocked: 'bloqueado',
+  blockedTitle: 'Este share group está bloqueado',
+  blockedHint:
+    'Crea o repara el topic de la DLQ, o corrige errors.deadletterqueue.topic.name en el grupo. Después se reanuda la entrega.',
   inFlight: 'Registros en curso',
   noneInFlight: 'No hay registros en curso.',
   inFlightTruncated: 'Hay demasiados registros en curso para mostrarlos todos.',

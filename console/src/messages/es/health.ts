@@ -23,6 +23,13 @@ const es: typeof en = {
       meaning: 'La replicación se ha detenido en los últimos 30 segundos, lo que retrasa las escrituras.',
       remedy: 'Comprueba la pérdida de paquetes, el firewall, la MTU y la carga.',
     },
+    shareGroupBlocked: {
+      title: count =>
+        count === '1' ? 'Un share group está bloqueado' : 'Hay varios share groups bloqueados',
+      meaning:
+        'No se puede escribir en la DLQ. Los registros esperan, y la entrega se detiene cuando alcanzan el límite de registros en curso.',
+      remedy: 'Crea o repara el topic de la DLQ, o corrige errors.deadletterqueue.topic.name en el grupo.',
+    },
     diskSlow: {
       title: (_, nodes) => `El disco del broker ${nodes || '?'} es lento`,
       meaning: 'Una escritura sincronizada tarda un segundo o más.',

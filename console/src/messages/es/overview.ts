@@ -42,6 +42,7 @@ const es: typeof en = {
   single: 'sin replicación',
   singleHint: 'Con factor de replicación 1, la partición deja de estar disponible cuando cae su broker.',
   more: count => `Particiones no mostradas: ${count}. Ver todos los topics`,
+  queueBlocked: 'Los brokers están sanos, pero hay una cola bloqueada',
   noTopics: 'Aún no hay topics',
   noTopicsHint: 'Crea un topic con factor de replicación 3 y detén un broker para ver aquí el failover:',
   throughput: 'Tráfico',

@@ -27,6 +27,8 @@ const es: typeof en = {
   logOut: 'Cerrar sesión',
   loading: 'Cargando…',
   unknown: 'desconocido',
+  atLeast: 'al menos',
+  unknownPartitions: count => `${count} ${count === 1 ? 'partición' : 'particiones'} sin datos`,
   close: 'Cerrar',
   cancel: 'Cancelar',
   retry: 'Reintentar',
@@ -50,6 +52,8 @@ const es: typeof en = {
   unreachableHint: 'En esta página faltan los datos de los brokers inaccesibles. Lo demás está al día.',
   fenced: node => `El broker ${node} está caído (fenced).`,
   forbidden: 'Este usuario no está autorizado',
+  requires: (operation, topic) =>
+    `Esta página requiere el permiso ${operation} sobre el ${topic ? `topic ${topic}` : 'clúster'}.`,
   forbiddenHint:
     'Las ACL del clúster no permiten esta operación. Un administrador puede conceder el acceso con «kcli acl create».',
   noAnswer: 'Este broker no responde',
@@ -72,6 +76,7 @@ const es: typeof en = {
     underMinIsr: 'Bajo ISR mínimo',
     unreachable: 'Estado incierto',
     repairing: 'En reparación',
+    queueBlocked: 'Cola bloqueada',
     degraded: 'Requiere atención',
     unknown: 'Estado desconocido',
   },

@@ -81,6 +81,8 @@ const es: Record<keyof typeof en, Tell> = {
     `Los registros de una misma clave bloquean al grupo ${it.group} en ${name}, en el offset ${it.offset}`,
   shareRecordsLost: (name, _, it) =>
     `Registros de ${name} borrados antes de que el grupo ${it.group} los terminara: ${it.count}`,
+  shareStateLost: (name, _, it) =>
+    `Faltaba el estado del grupo ${it.group} en ${name}, por lo que vuelve a empezar en el offset ${it.offset}`,
   shareStartOffsetLowered: (name, _, it) =>
     `El offset de inicio del grupo ${it.group} en ${name} ha bajado de ${it.before} a ${it.after}`,
   tokenCreated: (_, __, it) => `Se crea un token de delegación de ${it.owner}`,

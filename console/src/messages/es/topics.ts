@@ -41,7 +41,7 @@ const es: typeof en = {
   readers: 'Grupos de consumidores',
   noReaders: 'Ningún grupo de consumidores lee este topic. Para iniciar uno, ejecuta:',
   group: 'Grupo',
-  noSettings: 'Este usuario no está autorizado a ver la configuración',
+  noSettings: 'No se pudo leer la configuración',
   create: 'Crear topic',
   created: name => `Se ha creado el topic ${name}`,
   nameHint: 'Usa letras sin tilde ni ñ, dígitos, «.», «_» y «-».',

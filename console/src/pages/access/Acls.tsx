@@ -11,7 +11,7 @@ import en from '../../messages/en/access.ts';
 import es from '../../messages/es/access.ts';
 import { AclResource, kafkaName, typeOptions } from './acl.tsx';
 import { CreateAcls, DeleteAcls } from './aclDialogs.tsx';
-import { ChangeButton, useMayChange } from './notes.tsx';
+import { AclWarnings, useMayChange } from './notes.tsx';
 
 /** The API's limit for one request. */
 const DELETIONS_MAX = 1000;
@@ -106,9 +106,11 @@ export function Acls({ list }: { list: AclListView }) {
               {t.deleteAcls(rows.length)}
             </Button>
           )}
-          <ChangeButton mayAlter={list.mayAlter} operation="Alter" onClick={() => setCreating(true)}>
-            {t.createAcls}
-          </ChangeButton>
+          {mayChange && (
+            <Button look="primary" onClick={() => setCreating(true)}>
+              {t.createAcls}
+            </Button>
+          )}
         </div>
       </div>
       {list.allowsWithoutAcl && (
@@ -116,6 +118,7 @@ export function Acls({ list }: { list: AclListView }) {
           {t.allowsWithoutAcl}
         </Note>
       )}
+      <AclWarnings of={list.warnings} />
       <Table
         label={t.tabs['']}
         rows={rows}

@@ -10,7 +10,7 @@ import type {
 } from '../../api/types.ts';
 import { Button, Check, Filter, Input, Select } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
-import { Empty, ErrorNote } from '../../components/notes.tsx';
+import { Answer, Empty, ErrorNote } from '../../components/notes.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
 import { useToast } from '../../components/Toast.tsx';
@@ -18,7 +18,7 @@ import { useTexts } from '../../lib/language.tsx';
 import { useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/access.ts';
 import es from '../../messages/es/access.ts';
-import { AuthorizedAnswer, ChangeButton, REFRESH_MS, useMayChange } from './notes.tsx';
+import { REFRESH_MS, useMayChange } from './notes.tsx';
 
 const PARTS = ['user', 'clientId', 'ip'] as const;
 const IP_KEY = 'connection_creation_rate';
@@ -41,11 +41,7 @@ const entityText = (entity: QuotaEntityView, t: typeof en) =>
 
 export function Quotas() {
   const quotas = useApi<QuotaListView>('/quotas', { every: REFRESH_MS });
-  return (
-    <AuthorizedAnswer of={quotas} operation="DescribeConfigs">
-      {list => <QuotaList list={list} />}
-    </AuthorizedAnswer>
-  );
+  return <Answer of={quotas}>{list => <QuotaList list={list} />}</Answer>;
 }
 
 function QuotaList({ list }: { list: QuotaListView }) {
@@ -97,9 +93,11 @@ function QuotaList({ list }: { list: QuotaListView }) {
       <div className="page-head">
         <Filter label={t.searchQuotas} value={text} onChange={setText} />
         <div className="actions">
-          <ChangeButton mayAlter={list.mayAlter} operation="AlterConfigs" onClick={() => setEdited({})}>
-            {t.setQuotas}
-          </ChangeButton>
+          {mayChange && (
+            <Button look="primary" onClick={() => setEdited({})}>
+              {t.setQuotas}
+            </Button>
+          )}
         </div>
       </div>
       <Table

@@ -6,7 +6,7 @@ import type { ScramPasswordRequest, ScramUserListView, ScramUserView } from '../
 import { useSession } from '../../app/session.ts';
 import { Button, Filter, Input, Select } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
-import { Empty, Note } from '../../components/notes.tsx';
+import { Answer, Empty, Note } from '../../components/notes.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
 import { useToast } from '../../components/Toast.tsx';
@@ -14,7 +14,7 @@ import { useTexts } from '../../lib/language.tsx';
 import { useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/access.ts';
 import es from '../../messages/es/access.ts';
-import { AuthorizedAnswer, ChangeButton, REFRESH_MS, useMayChange } from './notes.tsx';
+import { REFRESH_MS, useMayChange } from './notes.tsx';
 
 const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256'] as const;
 
@@ -23,11 +23,7 @@ const mechanismsOf = (user?: ScramUserView) =>
 
 export function Users() {
   const users = useApi<ScramUserListView>('/users', { every: REFRESH_MS });
-  return (
-    <AuthorizedAnswer of={users} operation="Describe">
-      {list => <UserList list={list} />}
-    </AuthorizedAnswer>
-  );
+  return <Answer of={users}>{list => <UserList list={list} />}</Answer>;
 }
 
 function UserList({ list }: { list: ScramUserListView }) {
@@ -69,9 +65,11 @@ function UserList({ list }: { list: ScramUserListView }) {
       <div className="page-head">
         <Filter label={t.searchUsers} value={text} onChange={setText} />
         <div className="actions">
-          <ChangeButton mayAlter={list.mayAlter} operation="Alter" onClick={() => setEdited({})}>
-            {t.createUser}
-          </ChangeButton>
+          {mayChange && (
+            <Button look="primary" onClick={() => setEdited({})}>
+              {t.createUser}
+            </Button>
+          )}
         </div>
       </div>
       {list.enabledMechanisms.length === 0 && <Note tone="warn" title={t.notEnabled('SASL/SCRAM')} />}

@@ -17,6 +17,7 @@ import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/access.ts';
 import es from '../../messages/es/access.ts';
 import { AclSummary, kafkaName, resourceType, typeOptions } from './acl.tsx';
+import { AclWarnings } from './notes.tsx';
 
 interface CreateProps {
   list: AclListView;
@@ -66,7 +67,7 @@ export function CreateAcls({ list, onClose, ...initial }: CreateProps) {
     resources,
   };
   const preview = usePreview<AclCreationResponse>('/acls', isComplete ? body : null);
-  const { created = [], existing = [] } = preview.data ?? {};
+  const { created = [], existing = [], warnings = [] } = preview.data ?? {};
   const create = async () => {
     const response = await send<AclCreationResponse>('POST', '/acls', body);
     toast(t.aclsCreated(response.created.length));
@@ -140,6 +141,7 @@ export function CreateAcls({ list, onClose, ...initial }: CreateProps) {
         </div>
       )}
       {!isCluster && <Check label={t.prefixed} value={isPrefixed} onChange={setPrefixed} />}
+      <AclWarnings of={warnings} />
       {preview.error && <ErrorNote error={preview.error} />}
     </Dialog>
   );

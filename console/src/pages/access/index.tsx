@@ -2,7 +2,9 @@ import '../topics/topics.css';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { AclListView, Events } from '../../api/types.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Answer } from '../../components/notes.tsx';
+import { Requires } from '../../components/Requires.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { usePathPart } from '../../lib/url.ts';
 import en from '../../messages/en/access.ts';
@@ -10,38 +12,41 @@ import es from '../../messages/es/access.ts';
 import { EventList } from '../timeline/EventList.tsx';
 import { AclCheck } from './AclCheck.tsx';
 import { Acls } from './Acls.tsx';
-import { AuthorizedAnswer, NoAuthorizer, REFRESH_MS } from './notes.tsx';
+import { NoAuthorizer, REFRESH_MS } from './notes.tsx';
 import { Quotas } from './Quotas.tsx';
 import { Users } from './Users.tsx';
 
 const EVENT_CODES = 'aclCreated,aclDeleted,userCreated,userChanged,userDeleted,quotaChanged';
 
+const operationOf = (tab: string) => (tab === 'quotas' ? 'DESCRIBE_CONFIGS' : 'DESCRIBE');
+
 /** ACLs, SASL/SCRAM users and quotas, with the history of their changes. */
 export default function Access() {
   const t = useTexts({ en, es });
-  const tab = usePathPart(1);
+  const { allows } = usePermissions('CLUSTER');
+  const tab = usePathPart(1) || (allows('DESCRIBE') ? '' : 'quotas');
   return (
     <div className="page">
       <h1>{t.title}</h1>
       <nav className="tabs" aria-label={t.title}>
-        {Object.entries(t.tabs).map(([path, words]) => (
-          <Link
-            key={path}
-            href={`/access${path && `/${path}`}`}
-            aria-current={path === tab ? 'page' : undefined}
-          >
-            {words}
-          </Link>
-        ))}
+        {Object.entries(t.tabs)
+          .filter(([path]) => path === 'history' || allows(operationOf(path)))
+          .map(([path, words]) => (
+            <Link
+              key={path}
+              href={`/access${path && `/${path}`}`}
+              aria-current={path === tab ? 'page' : undefined}
+            >
+              {words}
+            </Link>
+          ))}
       </nav>
-      {tab === 'users' ? (
-        <Users />
-      ) : tab === 'quotas' ? (
-        <Quotas />
-      ) : tab === 'history' ? (
+      {tab === 'history' ? (
         <History />
       ) : (
-        <AclTab isCheck={tab === 'check'} />
+        <Requires operation={operationOf(tab)}>
+          {tab === 'users' ? <Users /> : tab === 'quotas' ? <Quotas /> : <AclTab isCheck={tab === 'check'} />}
+        </Requires>
       )}
     </div>
   );
@@ -50,11 +55,11 @@ export default function Access() {
 function AclTab({ isCheck }: { isCheck: boolean }) {
   const acls = useApi<AclListView>('/acls', { every: REFRESH_MS });
   return (
-    <AuthorizedAnswer of={acls} operation="Describe">
+    <Answer of={acls}>
       {list =>
         !list.hasAuthorizer ? <NoAuthorizer /> : isCheck ? <AclCheck list={list} /> : <Acls list={list} />
       }
-    </AuthorizedAnswer>
+    </Answer>
   );
 }
 

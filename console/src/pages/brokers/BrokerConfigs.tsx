@@ -1,5 +1,6 @@
 import { useApi } from '../../api/query.ts';
 import type { BrokerConfig, BrokerDetail, ConfigSynonym, Events } from '../../api/types.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import type { ConfigScope } from '../../components/ConfigDialog.tsx';
 import { Configs } from '../../components/Configs.tsx';
 import { Answer } from '../../components/notes.tsx';
@@ -18,6 +19,7 @@ export function BrokerConfigs({ broker: { id, configs } }: { broker: BrokerDetai
   const events = useApi<Events>('/events', {
     params: { about: 'broker', kind: 'configChanged', since: 0, limit: 1000 },
   });
+  const mayEdit = usePermissions('CLUSTER').allowsChange('ALTER_CONFIGS');
   const subjects = [`broker/${id}`, 'broker/default'];
 
   const scopesOf = (config: BrokerConfig): ConfigScope[] => {
@@ -42,7 +44,7 @@ export function BrokerConfigs({ broker: { id, configs } }: { broker: BrokerDetai
 
   return (
     <>
-      <Configs configs={configs} scopesOf={scopesOf} initialFilter="changed" />
+      <Configs configs={configs} scopesOf={scopesOf} initialFilter="changed" mayEdit={mayEdit} />
       <section className="section">
         <h2>{t.history}</h2>
         <Answer of={events}>

@@ -2,7 +2,7 @@ import { Link } from 'wouter';
 import { part } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
 import type { BrokerDetail, LogDir } from '../../api/types.ts';
-import { BrokerState } from '../../components/broker.tsx';
+import { BrokerState, PartitionCount } from '../../components/broker.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
@@ -49,8 +49,8 @@ function Content({ broker }: { broker: BrokerDetail }) {
       )}
       <Facts
         of={[
-          [t.leads, <Count of={broker.leads} />, 'leader'],
-          [t.replicas, <Count of={broker.replicas} />, 'replica'],
+          [t.leads, <PartitionCount of={broker.leads} />, 'leader'],
+          [t.replicas, <PartitionCount of={broker.replicas} />, 'replica'],
           [t.address, <code>{address(broker)}</code>],
           [t.rack, broker.rack, 'rack'],
           [t.version, broker.version],
@@ -61,6 +61,9 @@ function Content({ broker }: { broker: BrokerDetail }) {
     </>
   );
 }
+
+/** A broker lists no replicas for a log directory that it cannot read. */
+const isUnread = (dir: LogDir) => dir.error !== null && dir.replicaCount === 0;
 
 function Disks({ dirs }: { dirs: LogDir[] }) {
   const t = useTexts({ en, es });
@@ -84,14 +87,14 @@ function Disks({ dirs }: { dirs: LogDir[] }) {
             header: t.replicas,
             isNumber: true,
             isExtra: true,
-            cell: it => <Count of={it.replicaCount} />,
+            cell: it => <Count of={isUnread(it) ? null : it.replicaCount} />,
           },
           {
             id: 'size',
             header: t.size,
             isNumber: true,
             sortBy: it => it.sizeBytes,
-            cell: it => <Bytes of={it.sizeBytes} />,
+            cell: it => <Bytes of={isUnread(it) ? null : it.sizeBytes} />,
           },
           {
             id: 'free',

@@ -2,11 +2,11 @@ import { Link } from 'wouter';
 import { useApi, useCluster } from '../../api/query.ts';
 import type { Broker, Brokers } from '../../api/types.ts';
 import { Badge } from '../../components/Badge.tsx';
-import { BrokerState, DiskBar, standing } from '../../components/broker.tsx';
+import { BrokerState, DiskBar, PartitionCount, standing } from '../../components/broker.tsx';
 import { Answer } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
-import { Count, Unknown } from '../../components/values.tsx';
+import { Unknown } from '../../components/values.tsx';
 import { address } from '../../lib/identity.ts';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/brokers.ts';
@@ -14,7 +14,8 @@ import shared_en from '../../messages/en/shared.ts';
 import es from '../../messages/es/brokers.ts';
 import shared_es from '../../messages/es/shared.ts';
 
-const used = (broker: Broker) => broker.logDirs?.reduce((sum, it) => sum + it.sizeBytes, 0) ?? null;
+const used = (broker: Broker) =>
+  broker.logDirs.length > 0 ? broker.logDirs.reduce((sum, it) => sum + it.sizeBytes, 0) : null;
 
 /** Which brokers are alive, what do they lead, how full are their disks? */
 export function BrokersPage() {
@@ -49,7 +50,7 @@ export function BrokersPage() {
       term: 'leader',
       sortBy: it => it.leads,
       isNumber: true,
-      cell: it => <Count of={it.leads} />,
+      cell: it => <PartitionCount of={it.leads} />,
     },
     {
       id: 'replicas',
@@ -58,7 +59,7 @@ export function BrokersPage() {
       sortBy: it => it.replicas,
       isNumber: true,
       isExtra: true,
-      cell: it => <Count of={it.replicas} />,
+      cell: it => <PartitionCount of={it.replicas} />,
     },
     {
       id: 'size',

@@ -3,7 +3,7 @@ import { Link } from 'wouter';
 import { groupPath } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
 import type { GroupDetail, GroupMember, GroupPartition } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
@@ -11,7 +11,7 @@ import { NodeChip } from '../../components/Replicas.tsx';
 import { GroupState } from '../../components/states.tsx';
 import { type Column, counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
-import { Count, Offset, Seconds } from '../../components/values.tsx';
+import { Offset, Seconds, Total } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { topicHref } from '../../lib/url.ts';
 import en from '../../messages/en/groups.ts';
@@ -19,11 +19,12 @@ import es from '../../messages/es/groups.ts';
 import { DeleteGroup, Reset } from './dialogs.tsx';
 import { InFlightRecords } from './InFlightRecords.tsx';
 import { LagCharts } from './LagCharts.tsx';
+import { useBlockedCauses } from './useBlockedCauses.ts';
 
 /** One group: how far it has read in each partition, whether it keeps up, and who is in it. */
 export function GroupPage({ name }: { name: string }) {
   const t = useTexts({ en, es });
-  const mayWrite = useSession()?.mayWrite;
+  const { allowsChange } = usePermissions('GROUP', name);
   const group = useApi<GroupDetail>(groupPath(name), { every: 3000 });
   const [action, setAction] = useState<'reset' | 'delete' | null>(null);
   const Open = action === 'reset' ? Reset : DeleteGroup;
@@ -36,13 +37,13 @@ export function GroupPage({ name }: { name: string }) {
         {group.data && <GroupState of={group.data.state} />}
         <div className="actions small">
           <Link href="/groups">{t.all}</Link>
-          {mayWrite && group.data && (
-            <>
-              <Button onClick={() => setAction('reset')}>{t.reset}</Button>
-              <Button look="danger" onClick={() => setAction('delete')}>
-                {t.delete}
-              </Button>
-            </>
+          {group.data && allowsChange('READ') && (
+            <Button onClick={() => setAction('reset')}>{t.reset}</Button>
+          )}
+          {group.data && allowsChange('DELETE') && (
+            <Button look="danger" onClick={() => setAction('delete')}>
+              {t.delete}
+            </Button>
           )}
         </div>
       </div>
@@ -58,6 +59,7 @@ function Content({ group }: { group: GroupDetail }) {
   const unread = (it: GroupPartition) =>
     `${topicHref(it.topic, 'records')}?partition=${it.partition}&from=offset:${it.committed ?? it.startOffset ?? 0}`;
   const isShare = group.type === 'share';
+  const blockedCauses = useBlockedCauses(isShare)(group.group);
   const tasks = (role: 'active' | 'standby' | 'warmup'): Column<GroupMember> => ({
     id: role,
     header: t.tasks[role],
@@ -73,10 +75,20 @@ function Content({ group }: { group: GroupDetail }) {
   const taskColumns = [tasks('active'), tasks('standby'), ...(hasWarmup ? [tasks('warmup')] : [])];
   return (
     <>
+      {blockedCauses.length > 0 && (
+        <Note tone="bad" title={t.blockedTitle}>
+          {blockedCauses.map(cause => (
+            <p key={cause} className="verbatim" lang="en">
+              <Text of={cause} />
+            </p>
+          ))}
+          <p className="verbatim">{t.blockedHint}</p>
+        </Note>
+      )}
       {group.unknownPartitions > 0 && <Note tone="info" title={t.incomplete(group.unknownPartitions)} />}
       <Facts
         of={[
-          ['Lag', <Count of={group.totalLag} />, 'lag'],
+          ['Lag', <Total of={group.totalLag} isPartial={group.unknownPartitions > 0} />, 'lag'],
           [t.behind, <Seconds of={group.lagSeconds} />, 'lagSeconds'],
           [t.members, group.members.length],
           [t.coordinator, <NodeChip id={group.coordinator} />, 'coordinator'],

@@ -1,22 +1,26 @@
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { GroupSummary, Groups } from '../../api/types.ts';
+import { Badge } from '../../components/Badge.tsx';
 import { Filter } from '../../components/controls.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { GroupState } from '../../components/states.tsx';
 import { type Column, counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
+import { TotalLag } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { groupHref, useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/groups.ts';
 import es from '../../messages/es/groups.ts';
+import { useBlockedCauses } from './useBlockedCauses.ts';
 
 /** Which groups read, and how far behind are they? */
 export function GroupsPage() {
   const t = useTexts({ en, es });
   const [text, setText] = useUrlState('text');
   const groups = useApi<Groups>('/groups', { every: 5000 });
+  const blockedCauses = useBlockedCauses(groups.data?.groups.some(it => it.type === 'share') ?? false);
   const isWanted = (it: GroupSummary) =>
     [it.group, ...it.topics].some(name => name.toLowerCase().includes(text.toLowerCase()));
   const columns: Column<GroupSummary>[] = [
@@ -36,7 +40,12 @@ export function GroupsPage() {
       header: t.state,
       term: 'groupState',
       sortBy: it => it.state,
-      cell: it => <GroupState of={it.state} />,
+      cell: it =>
+        blockedCauses(it.group).length > 0 ? (
+          <Badge tone="bad">{t.blocked}</Badge>
+        ) : (
+          <GroupState of={it.state} />
+        ),
     },
     {
       id: 'type',
@@ -66,7 +75,11 @@ export function GroupsPage() {
       cell: it => <NodeChip id={it.coordinator} />,
     },
     { ...counted('members', t.members), isExtra: true },
-    { ...counted('totalLag', 'Lag'), term: 'lag' },
+    {
+      ...counted('totalLag', 'Lag'),
+      term: 'lag',
+      cell: it => <TotalLag of={it.totalLag} unknownCount={it.unknownPartitions} />,
+    },
   ];
   return (
     <div className="page">

@@ -1,10 +1,9 @@
 import { Link } from 'wouter';
 import type { Broker } from '../../api/types.ts';
 import { Badge } from '../../components/Badge.tsx';
-import { BrokerState, DiskBar } from '../../components/broker.tsx';
+import { BrokerState, DiskBar, PartitionCount } from '../../components/broker.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { Term } from '../../components/Term.tsx';
-import { Count } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/overview.ts';
 import shared_en from '../../messages/en/shared.ts';
@@ -34,7 +33,7 @@ export function BrokerCards({ brokers, controller }: { brokers: Broker[]; contro
                 <Term of="leader">{t.leads}</Term>
               </dt>
               <dd>
-                <Count of={broker.leads} />
+                <PartitionCount of={broker.leads} />
               </dd>
             </div>
             <div>
@@ -42,7 +41,7 @@ export function BrokerCards({ brokers, controller }: { brokers: Broker[]; contro
                 <Term of="replica">{t.keeps}</Term>
               </dt>
               <dd>
-                <Count of={broker.replicas} />
+                <PartitionCount of={broker.replicas} />
               </dd>
             </div>
           </dl>

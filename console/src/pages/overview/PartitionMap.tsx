@@ -3,6 +3,7 @@ import { Link } from 'wouter';
 import { part } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
 import type { Broker, PartitionList, PartitionOfTopic } from '../../api/types.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Badge } from '../../components/Badge.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { Legend, Replicas } from '../../components/Replicas.tsx';
@@ -24,15 +25,17 @@ const COLUMN = 4;
 export function PartitionMap({ brokers }: { brokers: Broker[] }) {
   const t = useTexts({ en, es });
   const { language } = useLanguage();
-  const partitions = useApi<PartitionList>('/partitions', { params: { limit: SHOWN }, every: 2000 });
+  const { allows } = usePermissions('CLUSTER');
   const simulation = useSimulation();
+  const params = { limit: SHOWN, worstFirst: true, failing: simulation.down.join(',') };
+  const partitions = useApi<PartitionList>('/partitions', { params, every: 2000 });
   return (
     <section className={simulation.isActive ? 'panel is-simulated' : 'panel'}>
       <div className="panel-head">
         <h2>{t.partitions}</h2>
         <Legend />
       </div>
-      <SwitchOff brokers={brokers} simulation={simulation} />
+      {(allows('DESCRIBE') || simulation.isActive) && <SwitchOff brokers={brokers} simulation={simulation} />}
       <Answer of={partitions}>
         {({ partitions, total }) =>
           partitions.every(it => it.topic === SCHEMAS_TOPIC) ? (
@@ -118,9 +121,11 @@ function Row({ of, simulation: { down, forecast } }: { of: PartitionOfTopic; sim
   );
 }
 
+/** Topics keep the order of their worst partitions. */
 function byTopic(partitions: PartitionOfTopic[]): Map<string, PartitionOfTopic[]> {
   const topics = new Map<string, PartitionOfTopic[]>();
   for (const it of partitions) topics.set(it.topic, [...(topics.get(it.topic) ?? []), it]);
+  for (const ofTopic of topics.values()) ofTopic.sort((a, b) => a.partition - b.partition);
   topics.delete(SCHEMAS_TOPIC);
   return topics;
 }

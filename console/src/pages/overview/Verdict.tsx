@@ -22,6 +22,10 @@ export function Verdict({ health, isStale }: { health: Health; isStale: boolean 
       health.mayOmitTopics ? t.partly : t.healthy,
       t.healthyMeaning(count(health.brokersUp.length), count(health.partitions)),
     ],
+    queueBlocked: [
+      t.queueBlocked,
+      t.healthyMeaning(count(health.brokersUp.length), count(health.partitions)),
+    ],
     partial: [t.partly, t.partlyMeaning],
     noQuorum: [t.noQuorum, t.noQuorumMeaning],
     split: [t.split, t.splitMeaning],
@@ -40,7 +44,8 @@ export function Verdict({ health, isStale }: { health: Health; isStale: boolean 
         <div>
           <h2>{title}</h2>
           <p className="soft verbatim">
-            {meaning} {['healthy', 'partial', 'degraded'].includes(state) && <Margin of={health} />}
+            {meaning}{' '}
+            {['healthy', 'queueBlocked', 'partial', 'degraded'].includes(state) && <Margin of={health} />}
           </p>
         </div>
       </div>

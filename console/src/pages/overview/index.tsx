@@ -2,6 +2,7 @@ import './overview.css';
 import { Link } from 'wouter';
 import { useApi, useCluster } from '../../api/query.ts';
 import type { Events } from '../../api/types.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { FailoverStrip } from '../../components/FailoverStrip.tsx';
 import { Answer } from '../../components/notes.tsx';
 import { FAILOVER_CODES, failovers } from '../../lib/failover.ts';
@@ -20,6 +21,7 @@ import { Verdict } from './Verdict.tsx';
 export default function Overview() {
   const shared = useTexts({ en: shared_en, es: shared_es });
   const cluster = useCluster();
+  const { allows } = usePermissions('CLUSTER');
   return (
     <div className="page">
       <h1 className="unseen">{shared.overview}</h1>
@@ -31,7 +33,7 @@ export default function Overview() {
             {tieredStorage && <RecoveryPoint of={tieredStorage} />}
             <BrokerCards brokers={brokers} controller={controller} />
             <PartitionMap brokers={brokers} />
-            <Throughput />
+            {allows('DESCRIBE') && <Throughput />}
           </>
         )}
       </Answer>

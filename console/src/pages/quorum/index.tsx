@@ -7,7 +7,7 @@ import { Facts } from '../../components/Facts.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
-import { Count, Time } from '../../components/values.tsx';
+import { Count, Time, Total } from '../../components/values.tsx';
 import { causes, isVoterMismatch } from '../../lib/health.ts';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/quorum.ts';
@@ -26,6 +26,10 @@ export default function QuorumPage() {
     </div>
   );
 }
+
+/** The leader knows where a replica's log ends only after that replica has fetched from it. */
+const isUnheard = ({ role, logEnd, lastFetchMs }: QuorumReplica) =>
+  logEnd < 0 || (role !== 'leader' && lastFetchMs === null);
 
 function Content({ quorum }: { quorum: Quorum }) {
   const t = useTexts({ en, es });
@@ -48,7 +52,7 @@ function Content({ quorum }: { quorum: Quorum }) {
       sortBy: it => it.logEnd,
       isExtra: true,
       isNumber: true,
-      cell: it => <Count of={it.logEnd} />,
+      cell: it => <Count of={isUnheard(it) ? null : it.logEnd} />,
     },
     {
       id: 'lag',
@@ -56,7 +60,7 @@ function Content({ quorum }: { quorum: Quorum }) {
       term: 'followerLag',
       sortBy: it => it.lag,
       isNumber: true,
-      cell: it => <Count of={it.lag} />,
+      cell: it => <Count of={isUnheard(it) ? null : it.lag} />,
     },
     {
       id: 'heard',
@@ -84,7 +88,7 @@ function Content({ quorum }: { quorum: Quorum }) {
         of={[
           [t.epoch, <Count of={quorum.leaderEpoch} />, 'epoch'],
           [t.highWatermark, <Count of={quorum.highWatermark} />, 'highWatermark'],
-          [t.lag, <Count of={quorum.maxFollowerLag} />, 'followerLag'],
+          [t.lag, <Total of={quorum.maxFollowerLag} isPartial={replicas.some(isUnheard)} />, 'followerLag'],
         ]}
       />
       <section className="section">

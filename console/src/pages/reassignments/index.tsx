@@ -3,11 +3,12 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { ReassignmentListView, ReassignmentView } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { CopyProgress } from '../../components/CopyProgress.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
+import { Unknown } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { topicHref, useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/reassignments.ts';
@@ -17,11 +18,13 @@ import { Cancel, nameOf, Reassign } from './dialogs.tsx';
 /** Which partitions are being reassigned, and how far are they? `?topic=NAME` opens the dialog for a topic. */
 export default function Reassignments() {
   const t = useTexts({ en, es });
-  const mayWrite = useSession()?.mayWrite;
+  const mayWrite = usePermissions('CLUSTER').allowsChange('ALTER');
   const answer = useApi<ReassignmentListView>('/reassignments', { every: 2000 });
   const [topic, setTopic] = useUrlState('topic');
   const [isOpen, setOpen] = useState(false);
   const [cancelling, setCancelling] = useState<ReassignmentView | null>(null);
+  const isTargetDown = ({ from, to }: ReassignmentView) =>
+    answer.data?.unreachable.some(({ node }) => to.includes(node) && !from.includes(node));
   const columns: Column<ReassignmentView>[] = [
     {
       id: 'partition',
@@ -40,7 +43,12 @@ export default function Reassignments() {
       header: t.progress,
       width: '35%',
       sortBy: row => (row.totalBytes > 0 ? row.copiedBytes / row.totalBytes : null),
-      cell: row => <CopyProgress label={nameOf(row)} copied={row.copiedBytes} total={row.totalBytes} />,
+      cell: row =>
+        isTargetDown(row) ? (
+          <Unknown />
+        ) : (
+          <CopyProgress label={nameOf(row)} copied={row.copiedBytes} total={row.totalBytes} />
+        ),
     },
   ];
   const action: Column<ReassignmentView> = {

@@ -5,7 +5,7 @@ import { navigate, useSearch } from 'wouter/use-browser-location';
 import { ApiError, asApiError } from '../../api/client.ts';
 import { digits } from '../../api/exact.ts';
 import type { KafkaRecord, TopicDetail } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Badge } from '../../components/Badge.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Empty, ErrorNote, Note } from '../../components/notes.tsx';
@@ -34,7 +34,7 @@ const AGAIN_MS = 3000;
 export function Records({ topic }: { topic: TopicDetail }) {
   const t = useTexts({ en, es });
   const { language } = useLanguage();
-  const mayWrite = useSession()?.mayWrite && !topic.isInternal;
+  const mayWrite = usePermissions('TOPIC', topic.name).allowsChange('WRITE') && !topic.isInternal;
   const address = toAddress(fromAddress(new URLSearchParams(useSearch()))).toString();
   const search = useMemo(() => fromAddress(new URLSearchParams(address)), [address]);
   const [open, setOpen] = useUrlState('record');

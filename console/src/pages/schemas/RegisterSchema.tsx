@@ -26,11 +26,13 @@ interface Props {
   /** The subject and the version to start from. Without them, the user names the subject. */
   name?: string;
   from?: SubjectDetail;
+  /** The user may check a schema, but not register it. */
+  isCheckOnly?: boolean;
   onClose: () => void;
 }
 
 /** Checks a schema against its subject, shows the differences from the latest version, and registers it. */
-export function RegisterSchema({ name, from, onClose }: Props) {
+export function RegisterSchema({ name, from, isCheckOnly, onClose }: Props) {
   const t = useTexts({ en, es });
   const toast = useToast();
   const [, go] = useLocation();
@@ -56,9 +58,8 @@ export function RegisterSchema({ name, from, onClose }: Props) {
   };
   return (
     <Dialog
-      title={name === undefined ? t.register : t.newVersion}
-      action={t.registerAction}
-      onAction={register}
+      title={isCheckOnly ? t.check : name === undefined ? t.register : t.newVersion}
+      {...(!isCheckOnly && { action: t.registerAction, onAction: register })}
       onClose={onClose}
       isWide
       isReady={result?.reasons.length === 0 && result.version === null}

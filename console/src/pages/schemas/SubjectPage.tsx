@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { SubjectDetail } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Button, Select } from '../../components/controls.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer } from '../../components/notes.tsx';
@@ -25,7 +25,8 @@ export function SubjectPage({ name }: { name: string }) {
   const [against, setAgainst] = useUrlState('against');
   const params = { name, version: version || undefined, against: against || undefined };
   const subject = useApi<SubjectDetail>('/subject', { params, every: 10_000 });
-  const mayWrite = useSession()?.mayWrite;
+  const { allowsChange } = usePermissions('SUBJECT', name);
+  const isCheckOnly = !allowsChange('WRITE');
   // A dialog keeps the version that was shown when it opened, even if a newer one is registered in the meantime.
   const [dialog, setDialog] = useState<{ action: Action; shown: SubjectDetail } | null>(null);
   const close = () => setDialog(null);
@@ -52,18 +53,24 @@ export function SubjectPage({ name }: { name: string }) {
                   [t.compatibility, it.compatibility, 'compatibility'],
                 ]}
               />
-              {mayWrite && (
+              {allowsChange('DESCRIBE') && (
                 <div className="bar">
                   <Button look="primary" onClick={open('register')}>
-                    {t.newVersion}
+                    {isCheckOnly ? t.check : t.newVersion}
                   </Button>
-                  <Button onClick={open('compatibility')}>{t.setCompatibility}</Button>
-                  <Button look="danger" onClick={open('deleteVersion')}>
-                    {t.deleteVersion(it.version)}
-                  </Button>
-                  <Button look="danger" onClick={open('deleteSubject')}>
-                    {t.deleteSubject}
-                  </Button>
+                  {allowsChange('ALTER_CONFIGS') && (
+                    <Button onClick={open('compatibility')}>{t.setCompatibility}</Button>
+                  )}
+                  {allowsChange('DELETE') && (
+                    <>
+                      <Button look="danger" onClick={open('deleteVersion')}>
+                        {t.deleteVersion(it.version)}
+                      </Button>
+                      <Button look="danger" onClick={open('deleteSubject')}>
+                        {t.deleteSubject}
+                      </Button>
+                    </>
+                  )}
                 </div>
               )}
               <div className="schema-versions">
@@ -87,7 +94,9 @@ export function SubjectPage({ name }: { name: string }) {
           );
         }}
       </Answer>
-      {dialog?.action === 'register' && <RegisterSchema name={name} from={dialog.shown} onClose={close} />}
+      {dialog?.action === 'register' && (
+        <RegisterSchema name={name} isCheckOnly={isCheckOnly} from={dialog.shown} onClose={close} />
+      )}
       {dialog?.action === 'compatibility' && (
         <SetCompatibility name={name} level={dialog.shown.compatibility} onClose={close} />
       )}

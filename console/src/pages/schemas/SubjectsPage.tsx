@@ -2,7 +2,7 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { SubjectSummary, Subjects } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Button, Filter } from '../../components/controls.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
@@ -19,7 +19,8 @@ export function SubjectsPage() {
   const t = useTexts({ en, es });
   const [text, setText] = useUrlState('text');
   const answer = useApi<Subjects>('/subjects', { every: 10_000 });
-  const mayWrite = useSession()?.mayWrite;
+  const maySetDefault = usePermissions('CLUSTER').allowsChange('ALTER_CONFIGS');
+  const mayRegister = usePermissions('SUBJECT').allowsChange('WRITE');
   const level = answer.data?.defaultCompatibility;
   const [dialog, setDialog] = useState<'register' | 'compatibility' | null>(null);
   const close = () => setDialog(null);
@@ -63,13 +64,13 @@ export function SubjectsPage() {
         <h1>{t.title}</h1>
         <div className="actions">
           <Filter label={t.search} value={text} onChange={setText} />
-          {mayWrite && answer.data?.isOn && (
-            <>
-              <Button onClick={() => setDialog('compatibility')}>{t.defaultCompatibility}</Button>
-              <Button look="primary" onClick={() => setDialog('register')}>
-                {t.register}
-              </Button>
-            </>
+          {maySetDefault && answer.data?.isOn && (
+            <Button onClick={() => setDialog('compatibility')}>{t.defaultCompatibility}</Button>
+          )}
+          {mayRegister && answer.data?.isOn && (
+            <Button look="primary" onClick={() => setDialog('register')}>
+              {t.register}
+            </Button>
           )}
         </div>
       </div>

@@ -1,14 +1,14 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import type { TopicDetail } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { type Fact, Facts } from '../../components/Facts.tsx';
 import { Legend, Replicas } from '../../components/Replicas.tsx';
-import { GroupState, PartitionState } from '../../components/states.tsx';
+import { GroupState, PartitionState, stateRank } from '../../components/states.tsx';
 import { counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
-import { Bytes, Count, Duration, Offset } from '../../components/values.tsx';
+import { Bytes, Count, Duration, Offset, TotalLag } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { mayBeInBucket } from '../../lib/tiering.ts';
 import { groupHref, topicHref } from '../../lib/url.ts';
@@ -23,7 +23,13 @@ type Action = keyof typeof DIALOGS;
 /** Where a topic's partitions are, how far they reach, and which groups read them. */
 export function Partitions({ topic }: { topic: TopicDetail }) {
   const t = useTexts({ en, es });
-  const mayWrite = useSession()?.mayWrite && !topic.isInternal;
+  const onCluster = usePermissions('CLUSTER');
+  const onTopic = usePermissions('TOPIC', topic.name);
+  const isOffered: Record<Action, boolean> = {
+    grow: onTopic.allowsChange('ALTER'),
+    purge: onTopic.allowsChange('DELETE'),
+    delete: onTopic.allowsChange('DELETE') || onCluster.allowsChange('DELETE'),
+  };
   const [action, setAction] = useState<Action | null>(null);
   const Open = action && DIALOGS[action];
   const kept = topic.configs.find(it => it.name === 'retention.ms')?.value;
@@ -53,16 +59,24 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
         <div className="page-head">
           <h2>{t.partitions}</h2>
           <Legend />
-          {mayWrite && (
+          {!topic.isInternal && (
             <div className="actions">
-              <Link href={`/reassignments?topic=${encodeURIComponent(topic.name)}`} className="button">
-                {t.reassign}
-              </Link>
-              {(Object.keys(DIALOGS) as Action[]).map(it => (
-                <Button key={it} look={it === 'delete' ? 'danger' : undefined} onClick={() => setAction(it)}>
-                  {t[it]}
-                </Button>
-              ))}
+              {onCluster.allowsChange('ALTER') && (
+                <Link href={`/reassignments?topic=${encodeURIComponent(topic.name)}`} className="button">
+                  {t.reassign}
+                </Link>
+              )}
+              {(Object.keys(DIALOGS) as Action[])
+                .filter(it => isOffered[it])
+                .map(it => (
+                  <Button
+                    key={it}
+                    look={it === 'delete' ? 'danger' : undefined}
+                    onClick={() => setAction(it)}
+                  >
+                    {t[it]}
+                  </Button>
+                ))}
             </div>
           )}
         </div>
@@ -71,7 +85,7 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
           rows={topic.partitions}
           rowKey={it => it.partition}
           rowHref={it => records(it.partition)}
-          initialSort="partition"
+          initialSort="state"
           columns={[
             {
               id: 'partition',
@@ -102,7 +116,7 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
               header: t.state,
               term: 'partitionState',
               isExtra: true,
-              sortBy: it => it.state,
+              sortBy: stateRank,
               cell: it => <PartitionState of={it.state} />,
             },
             { ...counted('leaderEpoch', t.epoch), term: 'epoch', isExtra: true },
@@ -138,7 +152,11 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
               ),
             },
             { id: 'state', header: t.state, term: 'groupState', cell: it => <GroupState of={it.state} /> },
-            { ...counted('lag', 'Lag'), term: 'lag' },
+            {
+              ...counted('lag', 'Lag'),
+              term: 'lag',
+              cell: it => <TotalLag of={it.lag} unknownCount={it.unknownPartitions} />,
+            },
           ]}
         />
       </section>

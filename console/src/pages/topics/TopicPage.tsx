@@ -1,8 +1,10 @@
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { Events, TopicConfig, TopicDetail } from '../../api/types.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Configs } from '../../components/Configs.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
+import { Requires } from '../../components/Requires.tsx';
 import { PartitionState } from '../../components/states.tsx';
 import { Text } from '../../components/Text.tsx';
 import { useTexts } from '../../lib/language.tsx';
@@ -17,6 +19,11 @@ import { TieringBadge } from './tiering.tsx';
 /** One topic: its partitions and readers, its records, its settings, and what happened to it. */
 export function TopicPage({ name, tab }: { name: string; tab: string }) {
   const t = useTexts({ en, es });
+  const { allows } = usePermissions('TOPIC', name);
+  const isOffered: Record<string, boolean> = {
+    records: allows('READ'),
+    settings: allows('DESCRIBE_CONFIGS'),
+  };
   const topic = useApi<TopicDetail>(topicHref(name), { every: tab === '' ? 3000 : 30_000 });
   return (
     <div className="page">
@@ -31,11 +38,13 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
         </span>
       </div>
       <nav className="tabs" aria-label={t.views}>
-        {Object.entries(t.tabs).map(([path, words]) => (
-          <Link key={path} href={topicHref(name, path)} aria-current={path === tab ? 'page' : undefined}>
-            {words}
-          </Link>
-        ))}
+        {Object.entries(t.tabs)
+          .filter(([path]) => isOffered[path] ?? true)
+          .map(([path, words]) => (
+            <Link key={path} href={topicHref(name, path)} aria-current={path === tab ? 'page' : undefined}>
+              {words}
+            </Link>
+          ))}
       </nav>
       {/* A deleted topic still has a history, which tells who deleted it. */}
       {tab === 'history' ? (
@@ -44,9 +53,13 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
         <Answer of={topic}>
           {topic =>
             tab === 'records' ? (
-              <Records topic={topic} />
+              <Requires operation="READ" topic={name}>
+                <Records topic={topic} />
+              </Requires>
             ) : tab === 'settings' ? (
-              <Settings topic={topic} />
+              <Requires operation="DESCRIBE_CONFIGS" topic={name}>
+                <Settings topic={topic} />
+              </Requires>
             ) : (
               <Partitions topic={topic} />
             )
@@ -59,7 +72,8 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
 
 function Settings({ topic }: { topic: TopicDetail }) {
   const t = useTexts({ en, es });
-  if (topic.configs.length === 0) return <Note tone="info" title={t.noSettings} />;
+  const mayEdit = usePermissions('TOPIC', topic.name).allowsChange('ALTER_CONFIGS');
+  if (topic.configs.length === 0) return <Note tone="warn" title={t.noSettings} />;
   const scopesOf = (config: TopicConfig) => {
     const fallback = { value: config.defaultValue, readableValue: config.readableDefaultValue };
     return [
@@ -71,7 +85,7 @@ function Settings({ topic }: { topic: TopicDetail }) {
       },
     ];
   };
-  return <Configs configs={topic.configs} scopesOf={scopesOf} initialFilter="all" />;
+  return <Configs configs={topic.configs} scopesOf={scopesOf} initialFilter="all" mayEdit={mayEdit} />;
 }
 
 function History({ name }: { name: string }) {

@@ -2,10 +2,10 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { TopicSummary, Topics } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Button, Check, Filter } from '../../components/controls.tsx';
 import { Answer, Empty, ErrorNote } from '../../components/notes.tsx';
-import { PartitionState } from '../../components/states.tsx';
+import { PartitionState, stateRank } from '../../components/states.tsx';
 import { type Column, counted, Table } from '../../components/Table.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { mayBeInBucket } from '../../lib/tiering.ts';
@@ -25,7 +25,9 @@ export function TopicsPage() {
   const [traffic, setTraffic] = useUrlState('traffic');
   const { trafficColumns, trafficError } = useTrafficColumns(traffic !== '');
   const [isCreating, setCreating] = useState(false);
-  const mayWrite = useSession()?.mayWrite;
+  const mayCreate = [usePermissions('CLUSTER'), usePermissions('TOPIC')].some(({ allowsChange }) =>
+    allowsChange('CREATE'),
+  );
   const topics = useApi<Topics>('/topics', { params: { internal: internal !== '' }, every: 5000 });
   const isWanted = ({ name }: TopicSummary) =>
     (internal !== '' || name !== SCHEMAS_TOPIC) && name.toLowerCase().includes(text.toLowerCase());
@@ -49,7 +51,7 @@ export function TopicsPage() {
       id: 'state',
       header: t.state,
       term: 'partitionState',
-      sortBy: it => it.state,
+      sortBy: stateRank,
       cell: it => <PartitionState of={it.state} />,
     },
     { ...counted('partitions', t.partitions), term: 'partition', isExtra: true },
@@ -66,7 +68,7 @@ export function TopicsPage() {
           <Check label={t.internal} value={internal !== ''} onChange={is => setInternal(is ? '1' : '')} />
           <Check label={t.traffic} value={traffic !== ''} onChange={is => setTraffic(is ? '1' : '')} />
           <Filter label={t.search} value={text} onChange={setText} />
-          {mayWrite && (
+          {mayCreate && (
             <Button look="primary" onClick={() => setCreating(true)}>
               {t.create}
             </Button>

@@ -54,7 +54,8 @@ export function OpenTransactions({ matches }: { matches: (names: string[]) => bo
     id: 'action',
     header: t.action,
     cell: row =>
-      row.state === 'Ongoing' && (
+      row.state === 'Ongoing' &&
+      row.mayAbort && (
         <Button look="plain" label={t.abortOf(row.transactionalId)} onClick={() => setAborting(row)}>
           {t.abort}
         </Button>
@@ -76,7 +77,7 @@ export function OpenTransactions({ matches }: { matches: (names: string[]) => bo
             <Table
               label={t.open}
               rows={transactions.filter(row => matches([row.transactionalId, ...row.partitions]))}
-              columns={mayWrite ? [...columns, action] : columns}
+              columns={mayWrite && transactions.some(row => row.mayAbort) ? [...columns, action] : columns}
               rowKey={row => row.transactionalId}
               initialSort="-age"
               empty={

@@ -3,7 +3,7 @@ import { Link } from 'wouter';
 import { send } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
 import type { PartitionTransactionListView, PartitionTransactionView } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
+import { usePermissions } from '../../app/permissions.ts';
 import { Badge } from '../../components/Badge.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
@@ -25,7 +25,7 @@ const nameOf = (row: Row) => `${row.topic}/${row.partition}`;
 /** The transactions that the leaders of partitions hold open, including those that no coordinator tracks. */
 export function PartitionTransactions({ matches }: { matches: (names: string[]) => boolean }) {
   const t = useTexts({ en, es });
-  const mayWrite = useSession()?.mayWrite;
+  const mayWrite = usePermissions('CLUSTER').allowsChange('ALTER');
   // The search queries every partition, so it is repeated less often.
   const answer = useApi<PartitionTransactionListView>('/transactions/partitions', { every: 15_000 });
   const [aborting, setAborting] = useState<Row | null>(null);

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::{Path, Request};
-use axum::http::StatusCode;
+use axum::response::Response;
 use client::admin::{self, ConfigEntry, DescribedBroker, Resource, ResourceKind};
 use config::{ConfigKeyScope, UpdateMode};
 use futures_util::future::join_all;
@@ -17,6 +17,7 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 
 use super::config::{AlterConfigsBody, Config, alter_configs, with_hidden_keys};
+use super::config_preview::ConfigPreviewView;
 use super::unreached_broker::UnreachedBroker;
 use crate::routing::routes;
 use crate::user_session::SnapshotFreshness;
@@ -198,19 +199,19 @@ async fn broker(user: RequestUser, Path(id): Path<i32>) -> Result<Json<BrokerDet
 /// Sets or removes dynamic configs of one broker.
 #[utoipa::path(
     patch, path = "/brokers/{id}/configs", params(("id" = i32, Path)), request_body = AlterConfigsBody,
-    responses((status = NO_CONTENT))
+    responses((status = NO_CONTENT), (status = OK, body = ConfigPreviewView))
 )]
 async fn change_broker_configs(
     user: RequestUser,
     Path(id): Path<i32>,
     request: Request,
-) -> Result<StatusCode> {
+) -> Result<Response> {
     change_configs(&user, &resource(id), request).await
 }
 
 /// Sets or removes the dynamic default configs of all brokers.
-#[utoipa::path(patch, path = "/cluster/configs", request_body = AlterConfigsBody, responses((status = NO_CONTENT)))]
-async fn change_cluster_configs(user: RequestUser, request: Request) -> Result<StatusCode> {
+#[utoipa::path(patch, path = "/cluster/configs", request_body = AlterConfigsBody, responses((status = NO_CONTENT), (status = OK, body = ConfigPreviewView)))]
+async fn change_cluster_configs(user: RequestUser, request: Request) -> Result<Response> {
     let all_brokers = Resource {
         kind: ResourceKind::Broker,
         name: String::new(),
@@ -222,7 +223,7 @@ async fn change_configs(
     user: &RequestUser,
     resource: &Resource,
     request: Request,
-) -> Result<StatusCode> {
+) -> Result<Response> {
     let cluster = acl::ResourceKind::Cluster;
     let rights = user.rights()?;
     rights.authorize(Operation::AlterConfigs, cluster, acl::CLUSTER)?;

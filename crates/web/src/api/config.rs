@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use axum::Json;
 use axum::extract::Request;
 use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
 use client::Admin;
 use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource};
 use config::{ConfigKeyScope, UpdateMode};
@@ -14,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 use utoipa::ToSchema;
 
+use super::config_preview::ConfigPreviewView;
 use crate::changes::carry_out;
 use crate::json_body::{BODY_BYTES_MAX, CONFIG_COUNT_MAX, at_most, entries_at_most, read_json};
 use crate::{ApiError, RequestUser, Result};
@@ -110,6 +113,9 @@ pub(super) struct AlterConfigsBody {
     /// Validates the request without applying it.
     #[serde(default)]
     dry_run: bool,
+    /// Like `dryRun`, but responds with the effects of the changes.
+    #[serde(default)]
+    preview: bool,
 }
 
 /// Converts values such as `7d` and `1GiB` to the numbers that Kafka expects.
@@ -127,15 +133,19 @@ pub(super) async fn alter_configs(
     user: &RequestUser,
     resource: &Resource,
     request: Request,
-) -> Result<StatusCode> {
+) -> Result<Response> {
     let (body, _reservation) = read_json::<AlterConfigsBody>(user, request, BODY_BYTES_MAX).await?;
     let set = without_units(body.set)?.into_iter();
     let set = set.map(|(key, value)| (key, AlterOp::Set(value)));
     let unset = body.unset.into_iter().map(|key| (key, AlterOp::Delete));
     let changes: Vec<_> = set.chain(unset).collect();
-    let (changes, is_dry) = (&changes, body.dry_run);
+    let (changes, is_dry) = (&changes, body.dry_run || body.preview);
     let alter = |admin: Admin| async move { admin.alter_configs(resource, changes, is_dry).await };
     carry_out(user, alter).await?;
+    if body.preview {
+        let preview = ConfigPreviewView::of(user.admin(), resource, changes).await;
+        return Ok(Json(preview).into_response());
+    }
     // The page reloads at once, perhaps through a broker that has not replayed the change yet.
     let shown = async {
         while !is_dry
@@ -148,5 +158,5 @@ pub(super) async fn alter_configs(
         }
     };
     let _is_shown = timeout(SHOWN_WITHIN, shown).await;
-    Ok(StatusCode::NO_CONTENT)
+    Ok(StatusCode::NO_CONTENT.into_response())
 }

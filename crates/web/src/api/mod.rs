@@ -12,6 +12,7 @@ mod brokers;
 mod charts;
 mod cluster;
 mod config;
+mod config_preview;
 mod connections;
 mod events;
 mod group_name;

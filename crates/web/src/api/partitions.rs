@@ -1,5 +1,7 @@
 //! `/partitions`: leaders and replicas across topics.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::extract::Query;
 use inspect::PartitionHealth;
@@ -8,13 +10,14 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::unreached_broker::UnreachedBroker;
 use crate::user_session::SnapshotFreshness;
-use crate::{RequestUser, Result};
+use crate::{ApiError, RequestUser, Result};
 
 const LIMIT_DEFAULT: usize = 200;
 const LIMIT_MAX: usize = 10_000;
 
 /// Which partitions are wanted.
 #[derive(Debug, Deserialize, IntoParams)]
+#[serde(rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
 pub(super) struct PartitionListParams {
     /// Filters by a comma-separated list of topics.
@@ -23,11 +26,16 @@ pub(super) struct PartitionListParams {
     internal: Option<bool>,
     /// Returns only offline and under-replicated partitions.
     trouble: Option<bool>,
+    /// Sorts by state, from worst to best, before the limit applies.
+    worst_first: Option<bool>,
+    /// A comma-separated list of broker IDs. Lists those partitions first that would keep the fewest in-sync replicas
+    /// if these brokers failed.
+    failing: Option<String>,
     /// The maximum number of partitions: 200 by default, at most 10,000.
     limit: Option<usize>,
 }
 
-/// Partitions, sorted by topic name.
+/// Partitions, sorted by topic name unless the request selects another order.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PartitionList)]
 pub(super) struct PartitionListView {
@@ -76,6 +84,24 @@ pub(super) async fn partitions(
     });
     // The snapshot lists internal topics last, but this route is documented to sort by name.
     all.sort_by_key(|(topic, _, _)| *topic);
+    if params.worst_first == Some(true) {
+        all.sort_by_key(|(_, _, state)| *state);
+    }
+    if let Some(ids) = &params.failing {
+        let failing: Result<BTreeSet<i32>, _> = ids.split(',').map(str::parse).collect();
+        let failing = failing.map_err(|error| {
+            ApiError::bad_input(format!("`failing` must list broker IDs: {error}"))
+        })?;
+        all.sort_by_cached_key(|(_, partition, state)| {
+            let remaining = partition
+                .isr
+                .iter()
+                .filter(|id| !failing.contains(id))
+                .count();
+            let is_unaffected = *state == PartitionHealth::Ok && remaining == partition.isr.len();
+            (is_unaffected, remaining)
+        });
+    }
     let limit = params.limit.unwrap_or(LIMIT_DEFAULT).min(LIMIT_MAX);
     let listed = all
         .iter()

@@ -53,7 +53,7 @@ async fn lag_is_told_and_a_reset_shows_before_and_after() {
     let topic = http.expect(200, "GET /topics/t", Value::Null).await;
     assert_eq!(
         topic["groups"][0],
-        json!({ "group": "g", "state": "Empty", "lag": 7 })
+        json!({ "group": "g", "state": "Empty", "lag": 7, "unknownPartitions": 0 })
     );
     let stored = http
         .search("__consumer_offsets", "key=other&text=OffsetCommit&limit=1")

@@ -7,6 +7,7 @@ use client::Admin;
 use client::admin::{AclFilter, AclListing};
 use inspect::access::acls::{
     AclDraft, AclPreset, ResourceOperations, operations_of, parse_host, parse_principal,
+    why_never_matches,
 };
 use security::Principal;
 use security::acl::{ANY, Acl, CLUSTER, Host, Operation, PatternKind, Permission, ResourceKind};
@@ -55,6 +56,17 @@ pub(super) struct AclListView {
     may_alter: bool,
     acls: Vec<AclView>,
     resource_types: Vec<AclResourceTypeView>,
+    warnings: Vec<AclWarningView>,
+}
+
+/// An ACL that can never match a request.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct AclWarningView {
+    acl: AclView,
+    /// Why it cannot match.
+    message: String,
+    /// How to correct it.
+    hint: String,
 }
 
 /// A resource type with its operations.
@@ -107,6 +119,7 @@ pub(super) struct AclCreationResponse {
     created: Vec<AclView>,
     /// The ACLs that already existed.
     existing: Vec<AclView>,
+    warnings: Vec<AclWarningView>,
 }
 
 /// ACLs to delete. Each is matched exactly, and is ignored if it does not exist.
@@ -135,6 +148,7 @@ pub(super) async fn acls(
         allows_without_acl: config.is_some_and(|config| config.allows_without_acl),
         may_alter: config.is_some() && authorize(&user, Operation::Alter).is_ok(),
         acls: views(&listing.acls),
+        warnings: warnings(&listing.acls),
         resource_types: ResourceKind::ALL.iter().copied().map(type_view).collect(),
     }))
 }
@@ -163,11 +177,13 @@ pub(super) async fn create_acls(
             result?;
         }
     }
+    let warnings = warnings(&wanted);
     let (existing, created): (Vec<Acl>, Vec<Acl>) =
         wanted.into_iter().partition(|acl| current.contains(acl));
     Ok(Json(AclCreationResponse {
         created: views(&created),
         existing: views(&existing),
+        warnings,
     }))
 }
 
@@ -184,6 +200,17 @@ pub(super) async fn delete_acls(user: RequestUser, request: Request) -> Result<S
         result?;
     }
     Ok(StatusCode::NO_CONTENT)
+}
+
+fn warnings(acls: &[Acl]) -> Vec<AclWarningView> {
+    let warning = |acl| {
+        why_never_matches(acl).map(|why| AclWarningView {
+            acl: AclView::from(acl),
+            message: why.message,
+            hint: why.hint,
+        })
+    };
+    acls.iter().filter_map(warning).collect()
 }
 
 /// The name of a resource, which requests may omit for the cluster.

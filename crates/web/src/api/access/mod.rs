@@ -2,6 +2,7 @@
 
 mod acls;
 mod explanation;
+mod permissions;
 mod quotas;
 mod users;
 
@@ -19,6 +20,7 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(acls::acls, acls::create_acls, acls::delete_acls))
         .routes(routes!(explanation::explain_authorization))
+        .routes(routes!(permissions::permissions))
         .routes(routes!(
             users::users,
             users::create_user,

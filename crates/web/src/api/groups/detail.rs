@@ -38,7 +38,8 @@ pub(super) struct GroupDetail {
     /// Null for classic groups.
     #[schema(required)]
     assignment_epoch: Option<i32>,
-    /// The largest known time lag of any partition. Null rather than 0 if a partition has lag of unknown age.
+    /// The largest known time lag of any partition. Null rather than 0 if a partition has unknown lag, or lag of
+    /// unknown age.
     #[schema(required)]
     lag_seconds: Option<f64>,
     members: Vec<GroupMemberView>,
@@ -148,12 +149,13 @@ pub(super) async fn group(
         .iter()
         .filter_map(|it| it.lag_seconds)
         .reduce(f64::max);
-    let is_behind = group_lag.total_lag().known > Some(0);
+    let total = group_lag.total_lag();
+    let may_be_behind = total.known > Some(0) || total.unknown_count > 0;
     let members = group_lag.group.members.iter();
     let members = members.map(|one| member(one, group_lag.tasks.get(&one.member_id)));
     Ok(Json(GroupDetail {
         facts: GroupFacts::new(listed, Some(&group_lag)),
-        lag_seconds: largest.filter(|_| !is_behind || !unread.is_empty()),
+        lag_seconds: largest.filter(|_| !may_be_behind || !unread.is_empty()),
         members: members.collect(),
         assignor: group_lag.group.assignor,
         group_epoch: group_lag.group.group_epoch,

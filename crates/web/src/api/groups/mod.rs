@@ -1,5 +1,6 @@
 //! `/groups`: how far groups have read, and where they shall read next.
 
+mod blocked;
 mod change;
 mod detail;
 pub(super) mod find;
@@ -15,6 +16,7 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(list::groups))
         .routes(routes!(detail::group, change::delete_group))
+        .routes(routes!(blocked::list_blocked_groups))
         .routes(routes!(inflight::list_in_flight))
         .routes(routes!(change::reset_offsets))
 }

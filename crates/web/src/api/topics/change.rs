@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::extract::{Path, Request};
 use axum::http::StatusCode;
+use axum::response::Response;
 use client::admin;
 use client::metadata::Topic;
 use inspect::topics::wait_until;
@@ -18,6 +19,7 @@ use utoipa::ToSchema;
 
 use super::detail::resource;
 use crate::api::config::{AlterConfigsBody, SHOWN_WITHIN, alter_configs, without_units};
+use crate::api::config_preview::ConfigPreviewView;
 use crate::changes::{carry_out, only};
 use crate::json_body::{BODY_BYTES_MAX, CONFIG_COUNT_MAX, entries_at_most, read_json};
 use crate::{RequestUser, Result};
@@ -117,13 +119,13 @@ pub(super) async fn delete_topic(
 /// Sets configs of a topic, or resets them to their defaults.
 #[utoipa::path(
     patch, path = "/topics/{topic}/configs", params(("topic" = String, Path)), request_body = AlterConfigsBody,
-    responses((status = NO_CONTENT))
+    responses((status = NO_CONTENT), (status = OK, body = ConfigPreviewView))
 )]
 pub(super) async fn change_topic_configs(
     user: RequestUser,
     Path(name): Path<String>,
     request: Request,
-) -> Result<StatusCode> {
+) -> Result<Response> {
     let rights = user.rights()?;
     rights.authorize(Operation::AlterConfigs, ResourceKind::Topic, &name)?;
     alter_configs(&user, &resource(&name), request).await

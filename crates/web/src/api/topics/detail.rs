@@ -96,12 +96,15 @@ impl From<ConfigEntry> for TopicConfigView {
 
 /// A group that consumes a topic.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 struct TopicReader {
     group: String,
     state: String,
     /// The group's total lag in the partitions of this topic whose lag is known.
     #[schema(required)]
     lag: Option<i64>,
+    /// The number of partitions of this topic in which the lag is unknown.
+    unknown_partitions: usize,
 }
 
 /// Describes a topic with its partitions, its configs and the groups that read it.
@@ -179,8 +182,10 @@ async fn readers(survey: &ClusterSurvey, topic: &str) -> Vec<TopicReader> {
     let group_lags = survey.group_lags(&survey.groups().await).await;
     let readers = group_lags.into_values().flatten().filter_map(|group_lag| {
         let read = Some(group_lag.in_topic(topic)).filter(|it| !it.is_empty())?;
+        let total = TotalLag::from_iter(read);
         Some(TopicReader {
-            lag: TotalLag::from_iter(read).known,
+            lag: total.known,
+            unknown_partitions: total.unknown_count,
             group: group_lag.group.group_id,
             state: group_lag.group.state,
         })

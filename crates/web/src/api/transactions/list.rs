@@ -44,6 +44,8 @@ struct TransactionView {
     /// The first 20 partitions that have no marker yet, as `TOPIC/N`.
     partitions: Vec<String>,
     partition_count: usize,
+    /// Whether the user is authorized to abort the transaction.
+    may_abort: bool,
 }
 
 /// The open transactions in the partitions that the user may read.
@@ -114,10 +116,16 @@ pub(super) async fn open_transactions(user: RequestUser) -> Result<Json<Transact
     errors.truncate(NAMED_MAX);
     open.sort_by_key(|transaction| transaction.start_time_ms);
     let total = open.len();
+    let rights = user.rights()?;
     let views = open.into_iter().take(LISTED_MAX).map(|transaction| {
         let named = transaction.partitions.iter().take(NAMED_MAX);
         let named = named.map(|key| format!("{}/{}", key.topic, key.partition));
         TransactionView {
+            may_abort: rights.authorizer().authorize(
+                Operation::Write,
+                ResourceKind::TransactionalId,
+                &transaction.transactional_id,
+            ),
             partitions: named.collect(),
             partition_count: transaction.partitions.len(),
             producer_id: transaction.producer.id.0,

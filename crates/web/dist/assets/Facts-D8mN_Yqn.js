@@ -1,1 +1,0 @@
-import{n as e}from"./Term-CylT8cOi.js";import{s as t}from"./values-BlAGkhOw.js";import{$ as n}from"./index-DFRELWOJ.js";var r=n();function i({of:n}){return r.jsx(`dl`,{className:`panel facts`,children:n.map(([n,i,a])=>r.jsxs(`div`,{children:[r.jsx(`dt`,{children:a?r.jsx(e,{of:a,children:n}):n}),r.jsx(`dd`,{children:i??r.jsx(t,{})})]},n))})}export{i as t};
