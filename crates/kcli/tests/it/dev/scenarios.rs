@@ -103,6 +103,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         share_consume::acknowledges_what_it_prints,
     ),
     (
+        "a_blocked_share_group_is_reported_without_members",
+        share_consume::blocked_group_is_reported_without_members,
+    ),
+    (
         "a_share_group_survives_a_killed_leader",
         share_consume::survives_a_killed_leader,
     ),

@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use serde_json::json;
+use testkit::{eventually, ok_if};
+
 use crate::cluster::Cluster;
 
 pub(crate) fn acknowledges_what_it_prints(binary: &Path) {
@@ -93,4 +96,42 @@ pub(crate) fn survives_a_killed_leader(binary: &Path) {
     assert!(count("accepted") > 500 && count("released") > 0, "{share}");
     let groups = cluster.kcli("group list -o name").ok().stdout;
     assert_eq!(groups, "");
+}
+
+pub(crate) fn blocked_group_is_reported_without_members(binary: &Path) {
+    let cluster = Cluster::start(binary, 1);
+    fs::write(cluster.path("jobs.txt"), "a\n").expect("written");
+    for line in [
+        "topic create jobs -p 1",
+        "produce jobs jobs.txt",
+        "config set group/g share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dlq.g",
+        "consume jobs --share-group g -n 1 --acknowledge reject",
+    ] {
+        cluster.kcli(line).ok();
+    }
+    let await_cause = |cause: &str| {
+        eventually(testkit::TIMEOUT, || {
+            let described = cluster.kcli("group describe g").ok().stdout;
+            ok_if(described.contains(cause), described)
+        });
+    };
+    let is_warned = || {
+        let health = cluster.kcli("cluster health -o json").ok().json();
+        health["warnings"].to_string().contains("shareGroupBlocked")
+    };
+    await_cause("dlq.g: the topic does not exist");
+    assert!(is_warned());
+    let doctor = cluster.kcli("cluster doctor").stdout;
+    assert!(doctor.contains("share group g is blocked"), "{doctor}");
+
+    cluster.kcli("topic create dlq.g -p 1").ok();
+    await_cause("errors.deadletterqueue.group.enable");
+    cluster
+        .kcli("config set topic/dlq.g errors.deadletterqueue.group.enable=true")
+        .ok();
+    eventually(testkit::TIMEOUT, || {
+        ok_if(!is_warned(), "the group is blocked")
+    });
+    let described = cluster.kcli("group describe g -o json").ok().json();
+    assert_eq!(described[0]["blockedBy"], json!([]));
 }
