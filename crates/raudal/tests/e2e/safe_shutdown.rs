@@ -100,10 +100,10 @@ fn probe_until(server: &Server, path: &str, is_wanted: impl Fn(u16, &Value) -> b
     runtime.expect("a runtime").block_on(probing).json()
 }
 
-fn create_topic(client: &Client, replicas: &[i32]) {
+fn create_topic(client: &Client, name: &str, replicas: &[i32]) {
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
-            name: Str::from_static("orders"),
+            name: Str::from(name),
             num_partitions: -1,
             replication_factor: -1,
             assignments: vec![CreatableReplicaAssignment {
@@ -119,9 +119,9 @@ fn create_topic(client: &Client, replicas: &[i32]) {
 }
 
 /// Retries `NOT_LEADER_OR_FOLLOWER` as a client would, but fails on `NOT_ENOUGH_REPLICAS` and all other errors.
-fn produce(client: &Client, value: &str) {
+fn produce(client: &Client, topic: &'static str, value: &str) {
     eventually(TIMEOUT, || {
-        let produced = client.produce("orders", &[value]);
+        let produced = client.produce(topic, &[value]);
         produced.inspect_err(|code| assert_eq!(*code, ErrorCode::NotLeaderOrFollower.to_wire()))
     });
 }
@@ -157,11 +157,11 @@ fn a_node_that_catches_up_is_not_settled_and_delays_the_shutdown_of_the_next() {
     let nodes = configure(COMBINED);
     let [first, mut second, third] = start_settled(nodes.each_ref().map(NodeFiles::command));
     let client = Client::connect(first.port());
-    create_topic(&client, &[1, 2, 3]);
+    create_topic(&client, "orders", &[1, 2, 3]);
     assert_eq!(third.stop(), 0);
     let value = "x".repeat(900_000);
     for _ in 0..10 {
-        produce(&client, &value);
+        produce(&client, "orders", &value);
     }
     let throttle = |rate| {
         set_config(
@@ -198,12 +198,12 @@ fn a_node_that_catches_up_is_not_settled_and_delays_the_shutdown_of_the_next() {
         "orders-0 would be below min.insync.replicas=2",
     );
     probe(&second, SETTLED, 200);
-    produce(&client, "while it waits");
+    produce(&client, "orders", "while it waits");
 
     throttle("1000000000");
     second.wait_for(PERMITTED);
     second.wait_for("stopped");
-    produce(&client, "after it has stopped");
+    produce(&client, "orders", "after it has stopped");
     probe(&third, SETTLED, 200);
 }
 
@@ -212,7 +212,7 @@ fn safe_shutdown_stops_two_nodes_that_are_signalled_together_one_after_the_other
     let nodes = configure(COMBINED);
     let [first, second, third] = start_settled(nodes.each_ref().map(NodeFiles::command));
     let client = Client::connect(third.port());
-    create_topic(&client, &[3, 1, 2]);
+    create_topic(&client, "orders", &[3, 1, 2]);
     let (sender, stopped) = std::sync::mpsc::sync_channel(2);
     std::thread::scope(|scope| {
         for (node, mut server) in nodes.iter().zip([first, second]) {
@@ -230,7 +230,7 @@ fn safe_shutdown_stops_two_nodes_that_are_signalled_together_one_after_the_other
             let node = stopped.recv_timeout(TIMEOUT).unwrap();
             // These need a majority of the voters and two in-sync replicas.
             set_config(&client, TOPIC_RESOURCE, "orders", "retention.ms", "-1");
-            produce(&client, "one node is down");
+            produce(&client, "orders", "one node is down");
             restarted.push(Server::spawn(node.command()));
         }
     });
@@ -261,7 +261,7 @@ fn safe_shutdown_ends_with_its_timeout_or_a_second_signal_and_reports_to_systemd
     commands[3].env("KAFKA_RAUDAL_SAFE_SHUTDOWN_TIMEOUT_MS", "2000");
     let [first, mut second, third, mut fourth] = start_settled(commands);
     let client = Client::connect(first.port());
-    create_topic(&client, &[1, 3, 4]);
+    create_topic(&client, "orders", &[1, 3, 4]);
     assert_eq!(third.stop(), 0);
 
     second.signal("TERM");
@@ -281,7 +281,7 @@ fn safe_shutdown_ends_with_its_timeout_or_a_second_signal_and_reports_to_systemd
 fn safe_shutdown_permits_every_node_when_a_cluster_with_dedicated_controllers_stops() {
     let nodes = configure(["controller", "controller", "controller", "broker", "broker"]);
     let servers = start_settled(nodes.each_ref().map(NodeFiles::command));
-    create_topic(&Client::connect(servers[3].port()), &[4, 5]);
+    create_topic(&Client::connect(servers[3].port()), "orders", &[4, 5]);
     for server in &servers {
         server.signal("TERM");
     }
@@ -291,4 +291,35 @@ fn safe_shutdown_permits_every_node_when_a_cluster_with_dedicated_controllers_st
         let log = server.log.join("\n");
         assert!(!log.contains("controlled shutdown timed out"), "{log}");
     }
+}
+
+#[test]
+fn a_followers_throttle_delays_only_the_listed_replicas_of_a_restarted_node() {
+    let nodes = configure(COMBINED);
+    let [first, _second, third] = start_settled(nodes.each_ref().map(NodeFiles::command));
+    let client = Client::connect(first.port());
+    create_topic(&client, "listed", &[1, 2, 3]);
+    create_topic(&client, "unlisted", &[1, 2, 3]);
+    let throttle = |rate| {
+        let key = "follower.replication.throttled.rate";
+        set_config(&client, BROKER_RESOURCE, "", key, rate);
+    };
+    throttle("1");
+    let key = "follower.replication.throttled.replicas";
+    set_config(&client, TOPIC_RESOURCE, "listed", key, "*");
+    assert_eq!(third.stop(), 0);
+    let value = "x".repeat(900_000);
+    for _ in 0..20 {
+        produce(&client, "listed", "small");
+        produce(&client, "unlisted", &value);
+    }
+
+    let third = Server::spawn(nodes[2].command());
+    probe_until(&third, SETTLED, |_status, body| {
+        body["reason"] == "waiting to join the ISR of 1 partition"
+    });
+    produce(&client, "unlisted", "in sync");
+    probe(&third, SETTLED, 503);
+    throttle("1000000");
+    probe(&third, SETTLED, 200);
 }
