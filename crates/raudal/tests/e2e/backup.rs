@@ -5,10 +5,12 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Output;
 
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use storage::disk::{Disk as _, RealDisk};
 use tempfile::TempDir;
 use testkit::eventually;
 
+use crate::job_queue::{JobQueue, QUEUE};
 use crate::support::{Client, Server, run, write};
 
 const TEXT: &str = "listeners=PLAINTEXT://localhost:0\nlog.dirs=data\n";
@@ -99,6 +101,55 @@ fn records_set_aside_after_an_older_backup_are_back_with_the_newer_one() {
     let next = eventually(testkit::TIMEOUT, || client.produce("later", &["next"]));
     assert_eq!(next, 1);
     assert_eq!(server.stop(), 0);
+}
+
+/// Fills a queue, and restores a backup from before or after the cluster's first share group.
+fn restored_queue(dir: &Path, backup: &str) -> Server {
+    let quick = "offsets.topic.num.partitions=1\nshare.coordinator.state.topic.num.partitions=1\n\
+                 group.share.assignment.interval.ms=0\n";
+    let file = write(dir, &format!("{TEXT}{quick}"));
+    let back_up = |name| assert!(run(dir, &["backup", "-c", file, name]).status.success());
+    let server = Server::start(dir, &[file]);
+    let queue = JobQueue::at(server.port()).create();
+    // This creates `__consumer_offsets`.
+    let find = FindCoordinatorRequest {
+        coordinator_keys: vec!["any".into()],
+        ..FindCoordinatorRequest::default()
+    };
+    eventually(testkit::TIMEOUT, || {
+        let code = Client::connect(server.port()).ask(&find, 6).coordinators[0].error_code;
+        testkit::ok_if(code == 0, code)
+    });
+    back_up("before");
+    queue.begin();
+    back_up("after");
+    assert_eq!(server.stop(), 0);
+    let server = Server::start(dir, &[file]);
+    JobQueue::at(server.port()).proceed();
+    assert_eq!(server.stop(), 0);
+    fs::remove_dir_all(dir.join("data/quorum")).expect("is there");
+    let output = restore(dir, file, backup);
+    assert!(output.status.success(), "{}", said(&output));
+    Server::start(dir, &[file])
+}
+
+#[test]
+fn a_queue_delivers_only_its_open_jobs_after_a_metadata_restore() {
+    let dir = TempDir::new().expect("a folder");
+    let server = restored_queue(dir.path(), "after");
+    JobQueue::at(server.port()).assert_delivers(QUEUE, &[4, 7], &[7]);
+}
+
+#[test]
+fn a_queue_whose_state_a_metadata_restore_has_lost_starts_at_the_log_start() {
+    let dir = TempDir::new().expect("a folder");
+    let mut server = restored_queue(dir.path(), "before");
+    let lost = "the state of a share partition was lost";
+    while server.log.iter().filter(|line| line.contains(lost)).count() < 2 {
+        server.wait_for(lost);
+    }
+    let all = [0, 1, 2, 3, 4, 5, 6, 7];
+    JobQueue::at(server.port()).assert_delivers(QUEUE, &all, &all);
 }
 
 #[test]

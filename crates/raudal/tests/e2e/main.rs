@@ -9,6 +9,7 @@ mod forwarded;
 mod groups;
 mod http;
 mod inter_node;
+mod job_queue;
 mod large_fetches;
 mod locked;
 mod log;

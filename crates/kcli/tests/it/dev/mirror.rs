@@ -1,5 +1,8 @@
 //! `kcli mirror` and `kcli migrate` between two lone nodes. `make mirror` has Apache Kafka and MirrorMaker 2 beside them.
 
+#[path = "../../../../raudal/tests/e2e/job_queue.rs"]
+mod job_queue;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::ops::Range;
@@ -9,11 +12,13 @@ use std::process::Child;
 use serde_json::{Value, json};
 use testkit::{eventually, ok_if};
 
+use self::job_queue::JobQueue;
 use super::fields;
 use crate::cluster::{Cluster, Outcome};
 
 const QUICK: &str = "-c group.initial.rebalance.delay.ms=0 -c offsets.topic.num.partitions=1 \
                      -c transaction.state.log.num.partitions=1 -c super.users=User:ANONYMOUS \
+                     -c share.coordinator.state.topic.num.partitions=1 -c group.share.assignment.interval.ms=0 \
                      -c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const FLOW: &str = "A->B.enabled = true\nrefresh.topics.interval.seconds = 1\nemit.checkpoints.interval.seconds = 1\n\
                     sync.topic.configs.interval.seconds = 1\n";
@@ -127,6 +132,22 @@ fn setting(cluster: &Cluster, topic: &str, key: &str) -> String {
     value.unwrap_or_default().to_owned()
 }
 
+fn queue(cluster: &Cluster) -> JobQueue {
+    JobQueue::at(cluster.base_port())
+}
+
+/// Begins the queue after an aborted transaction, so that its jobs have other offsets in a copy.
+fn begin_queue(cluster: &Cluster) {
+    let created = queue(cluster).create();
+    produce(cluster, "queue --abort", 0..3);
+    created.begin();
+}
+
+/// Only the start offsets move to another cluster, so the finished jobs after the open job 4 are repeated.
+fn assert_queue_has_moved(cluster: &Cluster, topic: &str) {
+    queue(cluster).assert_delivers(topic, &[4, 5, 6, 7], &[7]);
+}
+
 pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_each_once(
     binary: &Path,
 ) {
@@ -144,6 +165,7 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
     );
     b.kcli("mirror status mm2").exits(10);
 
+    begin_queue(&a);
     let mut mirror = Running::start(&b, "mirror run mm2");
     wait_for_copy(&a, &b, "t");
     for (round, struck) in [(1, &a), (2, &b)] {
@@ -151,6 +173,7 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
         struck.kcli("dev kill 1").ok();
         struck.kcli("dev restart 1").ok();
     }
+    queue(&a).proceed();
     // Before the position of these records is written down.
     wait_for_copy(&a, &b, "t");
     produce(&a, "t", 3000..4000).ok();
@@ -190,7 +213,9 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
     // A file in which the source is where nothing listens shows what the checkpoints say.
     let planned = |file: &str| {
         let rows = b
-            .kcli(&format!("mirror failover {file} -g g --dry-run -o json"))
+            .kcli(&format!(
+                "mirror failover {file} --all-groups --dry-run -o json"
+            ))
             .json();
         let rows = rows.as_array().into_iter().flatten();
         rows.map(|row| row["from"].clone()).collect::<Vec<_>>()
@@ -213,6 +238,7 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
     read.extend(read_on(&b, "A.t", "-e"));
     read.sort_unstable();
     assert_eq!(read, (0..4100).collect::<Vec<_>>());
+    assert_queue_has_moved(&b, "A.queue");
     assert!(b.kcli("mirror status mm2 -o json").exits(10).json()[0]["sourceError"].is_string());
     drop(mirror);
 }
@@ -241,6 +267,31 @@ pub(crate) fn a_broker_mirrors_topics_that_come_change_and_go(binary: &Path) {
         let lag = b.kcli("group lag g -o json");
         lag.status == 0 && lag.json()[0]["partitions"][0]["lag"] == 70
     });
+
+    // The share group has not started in partition 1, and partition 2 is added while it has no members.
+    for line in [
+        "topic create jobs -p 2",
+        "config set group/s raudal.share.ordering=key",
+        "group reset s --share --topics jobs:0 --to start --yes",
+        "topic add-partitions jobs --to 3",
+    ] {
+        a.kcli(line).ok();
+    }
+    produce(&a, "jobs -p 2", 0..1).ok();
+    wait_for_copy(&a, &b, "jobs");
+    wait_for("the share group", || {
+        b.kcli("group describe s").stdout.contains("A.jobs")
+    });
+    let ordering = b.kcli("config get group/s raudal.share.ordering --no-header");
+    assert_eq!(ordering.stdout.split_whitespace().nth(1), Some("key"));
+    let fail_over = |from: &str| {
+        let rows = b.kcli(&format!("mirror failover mm2 -g s --from {from} -o json"));
+        let rows = rows.ok().json();
+        [0, 1, 2].map(|index| rows[index]["to"].as_i64().expect("an offset"))
+    };
+    assert_eq!(fail_over("A"), [0, -1, 0]);
+    b.kcli("consume A.jobs --share-group s -n 1").ok();
+    assert_eq!(fail_over("B")[2], 1);
 
     b.kcli("topic delete A.t --yes").ok();
     wait_for_copy(&a, &b, "t");
@@ -345,6 +396,7 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
     b.kcli("topic delete later --yes").ok();
     b.kcli(&format!("migrate plan {all} --topics later")).ok();
     b.kcli(&format!("migrate reopen {from} --yes")).ok();
+    migrate_a_queue(&a, &b);
     assert_eq!(setting(&a, "t", "max.message.bytes"), "99999");
     b.kcli(&format!("{cut_over} --yes")).ok();
     b.kcli("dev kill 1").ok();
@@ -354,4 +406,28 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
         .json();
     assert_eq!(alone, json!({"opened": 1, "withoutLimit": ["t"]}));
     produce(&a, "t", 0..1).ok();
+}
+
+fn migrate_a_queue(a: &Cluster, b: &Cluster) {
+    begin_queue(a);
+    a.kcli("dev restart 1").ok();
+    queue(a).proceed();
+    a.kcli("group reset workers.redrive --topics dlq.queue --to 1 --yes")
+        .ok();
+    let from = format!(
+        "--from {} --topics .*queue --groups workers,reset",
+        address(a)
+    );
+    b.kcli("group reset workers --topics t --to start --yes")
+        .ok();
+    let refused = b.kcli(&format!("migrate plan {from}")).exits(1).stderr;
+    assert!(refused.contains("workers has another type"), "{refused}");
+    b.kcli("group delete workers --yes").ok();
+    b.kcli(&format!(
+        "migrate run {from} --cut-over --quiet-for 0s --leave-open --yes"
+    ))
+    .ok();
+    let progress = b.kcli("group lag workers.redrive -o json").ok().json();
+    assert_eq!(progress[0]["partitions"][0]["committed"], 1);
+    assert_queue_has_moved(b, "queue");
 }

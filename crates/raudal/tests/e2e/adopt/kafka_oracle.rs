@@ -14,6 +14,7 @@ use testkit::eventually;
 use types::TopicPartition;
 
 use super::{CLUSTER_ID, adopt, assert_says, files};
+use crate::job_queue::JobQueue;
 use crate::support::{Server, TIMEOUT, run, write};
 
 const WITNESS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/e2e/adopt/Witness.java");
@@ -40,6 +41,7 @@ share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
 share.coordinator.state.topic.num.partitions=1
 group.initial.rebalance.delay.ms=0
+group.share.assignment.interval.ms=0
 group.share.heartbeat.interval.ms=500
 group.share.min.heartbeat.interval.ms=500
 log.cleaner.backoff.ms=100
@@ -168,12 +170,15 @@ fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
     assert_says(&format.current_dir(dir).output().expect("java"), 0, &[]);
     let kafka = Java::kafka(&target, dir);
     witness.ask("create");
+    let queue = || JobQueue::at(ports[0].number());
+    queue().create().begin();
     assert_says(&adopt(dir, &[]), 5, &["is using it; stop Kafka first"]);
     kafka.stop();
     assert_says(&adopt(dir, &["--check"]), 0, &["closed by Kafka"]);
     let ancient = dir.join("data/ancient-0");
     witness.ask(&format!("old-segments {}", ancient.display()));
     let kafka = Java::kafka(&target, dir);
+    queue().proceed();
     witness.ask("write");
     let kafkas = witness.ask("tell");
     let kafkas_ancient = read_ancient(&ports[0]);
@@ -186,7 +191,7 @@ fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
         "Kafka was killed",
         "3: classic, consumer, exactly-once",
         "open transactions  2: abandoned, open",
-        "share groups       1: share",
+        "share groups       3: reset, share, workers",
     ];
     assert_says(&adopt(dir, &["--check", "--killed"]), 0, &report);
     assert_eq!(files(dir), before);
@@ -224,5 +229,10 @@ fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
         "share [released again]",
     ];
     assert_eq!(witness.ask("go-on"), went_on);
+    assert_eq!(server.stop(), 0);
+
+    // The queue's groups have been idle since the adoption.
+    let server = Server::start(dir, &[config]);
+    queue().assert_delivers("queue", &[4, 7], &[7]);
     assert_eq!(server.stop(), 0);
 }

@@ -17,6 +17,7 @@ use types::{
 
 use super::{SETTINGS, STOP_UPLOADS, assert_has, new_dir, restore, url};
 use crate::http::support::Http;
+use crate::job_queue::{DEAD_LETTERS, JobQueue, QUEUE};
 use crate::share_delivery::member::{
     ACCEPT, GROUP, Member, append, configure, eventually, initialize,
 };
@@ -131,6 +132,21 @@ fn a_share_group_skips_no_new_record_after_a_restore() {
         Member::connect(node.server.port(), "after").take(9),
         [(1, 3, 1)]
     );
+}
+
+#[test]
+fn a_queue_delivers_only_its_open_jobs_after_a_restore_from_the_bucket() {
+    let node = TieredServer::start(&SETTINGS);
+    JobQueue::at(node.server.port()).create().begin();
+    let node = node.restart(&SETTINGS);
+    JobQueue::at(node.server.port()).proceed();
+    node.configure(QUEUE, &TIERED);
+    node.configure(DEAD_LETTERS, &TIERED);
+    node.await_bucket(&[QUEUE, DEAD_LETTERS, OFFSETS_TOPIC, SHARE_STATE_TOPIC]);
+
+    let (node, _) = node.lose_and_restore(&[]);
+    assert_eq!(node.restored_values(DEAD_LETTERS), ["3", "6"]);
+    JobQueue::at(node.server.port()).assert_delivers(QUEUE, &[4, 7], &[7]);
 }
 
 #[test]
