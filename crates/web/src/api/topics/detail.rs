@@ -8,6 +8,7 @@ use config::ConfigKeyScope;
 use futures_util::future::join5;
 use inspect::groups::TotalLag;
 use inspect::offsets::known;
+use inspect::reassignments::regular_replicas;
 use inspect::remote_partitions::TieringSummary;
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use inspect::topics::TopicLogReports;
@@ -131,6 +132,8 @@ pub(super) async fn topic(
         readers(&survey, &name),
     ))
     .await;
+    let regular = Box::pin(regular_replicas(admin, survey.cluster())).await;
+    let regular = regular.topics.get(&topic.name).unwrap_or(&topic);
     let described = described.and_then(only).map(|it| it.partitions);
     let mut eligible = described.unwrap_or_default().into_iter().map(|it| it.elr);
     let remote = remote.as_ref();
@@ -145,7 +148,7 @@ pub(super) async fn topic(
             in_sync_replicas: it.isr.clone(),
             eligible_leader_replicas: eligible.next().flatten().unwrap_or_default(),
             offline_replicas: it.offline_replicas.clone(),
-            state: state(it, min_isr),
+            state: state(regular.partition(it.index).unwrap_or(it), min_isr),
             earliest: known(&logs.starts, &key),
             latest: known(&logs.ends, &key),
             size_bytes: logs.size_bytes(&key),
@@ -153,7 +156,7 @@ pub(super) async fn topic(
         }
     });
     Ok(Json(TopicDetailView {
-        facts: TopicFactsView::new(&topic, &logs, remote, &configs),
+        facts: TopicFactsView::new(regular, &logs, remote, &configs),
         min_in_sync_replicas: min_isr,
         partitions: partitions.collect(),
         configs: configs.into_iter().map(TopicConfigView::from).collect(),
