@@ -6,7 +6,7 @@ use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
 use client::{Admin, IsolationLevel};
-use protocol::records::BatchBuilder;
+use protocol::records::{BatchBuilder, HEADER_LEN};
 use types::{Offset, TopicPartition};
 
 use super::dead_letter::{DeadLetter, DeadLetterSet, SourceTransaction};
@@ -143,7 +143,8 @@ impl<'a> RedrivePass<'a> {
                     record.value.as_deref(),
                     &record.headers,
                 );
-                if self.round_bytes + size > ROUND_BYTES {
+                if HEADER_LEN + self.round_bytes + size > self.round_bytes_max(&letter.id.partition)
+                {
                     capacity -= self.round.len();
                     self.complete_round(part).await?;
                 }
@@ -188,6 +189,13 @@ impl<'a> RedrivePass<'a> {
         }
         self.sources.insert(partition.clone(), source);
         verdict.unwrap_or_else(RedriveVerdict::Deferred)
+    }
+
+    /// The producer would split a larger batch, and its second half could overtake a rejected first half.
+    fn round_bytes_max(&self, partition: &TopicPartition) -> usize {
+        let source = self.sources.get(partition);
+        let limit = source.and_then(|source| source.as_ref().ok()?.as_ref()?.batch_bytes_max);
+        limit.map_or(ROUND_BYTES, |limit| limit.min(ROUND_BYTES))
     }
 
     fn limit_cached_sources(&mut self, used: &TopicPartition) {

@@ -43,6 +43,8 @@ pub(super) struct RedriveSource<'a> {
     last_stable_offset: Offset,
     /// `None` if the user may not describe the topic's configs.
     is_compacted: Option<bool>,
+    /// The topic's `max.message.bytes`, if it is known.
+    pub(super) batch_bytes_max: Option<usize>,
     /// The latest read with each isolation level, because dead letters often have neighbouring offsets.
     reads: [(Range<Offset>, Vec<ConsumerRecord>); 2],
     /// The latest offset and value of each key from `scanned_from` on. Keys and values are hashed.
@@ -75,19 +77,17 @@ impl<'a> RedriveSource<'a> {
             .list_offsets(&latest, ReadCommitted)
             .await?
             .remove(partition);
-        let policy = config_value(
-            admin,
-            ResourceKind::Topic,
-            &partition.topic,
-            "cleanup.policy",
-        );
+        let value_of = |key| config_value(admin, ResourceKind::Topic, &partition.topic, key);
+        let policy = if_authorized(value_of("cleanup.policy").await)?;
+        let bytes_max = if_authorized(value_of("max.message.bytes").await)?;
         Ok(Some(Self {
             admin,
             config,
             partition: partition.clone(),
             topic_id: topic.id,
             last_stable_offset: stable.transpose()?.map_or(log.start, |found| found.offset),
-            is_compacted: if_authorized(policy.await)?.map(|policy| policy.contains("compact")),
+            is_compacted: policy.map(|policy| policy.contains("compact")),
+            batch_bytes_max: bytes_max.and_then(|text| text.parse().ok()),
             reads: Default::default(),
             latest_values: HashMap::new(),
             scanned_from: log.end,
