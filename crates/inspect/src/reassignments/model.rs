@@ -32,6 +32,7 @@ pub struct BrokerInventory {
     pub settings: BalanceSettings,
     replicas: BTreeMap<(TopicPartition, i32), ReplicaModel>,
     leader_racks: BTreeMap<String, Vec<Arc<str>>>,
+    min_isr: BTreeMap<String, usize>,
 }
 
 /// Describes the brokers for a plan that empties those in `leaving`. Brokers that are down, draining or being
@@ -137,6 +138,12 @@ impl BrokerInventory {
         });
     }
 
+    /// Reads `min.insync.replicas`, so that a plan has the moves that the controller makes while a replica is absent.
+    pub async fn read_min_isr(&mut self, admin: &Admin, now: &PlacementSnapshot) {
+        let topics: Vec<_> = now.cluster.topics.keys().map(ToString::to_string).collect();
+        self.min_isr = crate::min_isr::of_topics(admin, &topics).await;
+    }
+
     /// Reads `raudal.leader.racks` of the topics whose configs the user may describe.
     ///
     /// # Errors
@@ -216,8 +223,9 @@ impl BrokerInventory {
         let replicas: Vec<_> = replicas.collect();
         PartitionModel {
             index: partition.index,
-            // The strictest value, so that no plan relies on a move that would wait for a lagging replica.
-            min_isr: replicas.len(),
+            // If it is unknown, the strictest value, so that no plan relies on a move that would wait for a lagging replica.
+            min_isr: (self.min_isr.get(&*name.topic))
+                .map_or(replicas.len(), |min| replicas.len().min(*min)),
             leader: partition.has_leader().then_some(NodeId(partition.leader)),
             bytes: replicas
                 .iter()

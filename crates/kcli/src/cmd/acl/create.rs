@@ -87,7 +87,7 @@ pub(crate) async fn run(create: AclCreateArgs, context: &CommandContext) -> Resu
     let acls = create.acls()?;
     acls.iter()
         .filter_map(never_matches_warning)
-        .for_each(|warning| context.remark(&warning));
+        .for_each(|warning| crate::output::note(&warning));
     let admin = context.admin().await?;
     let filter = AclFilter {
         resource: create.kind,

@@ -275,7 +275,8 @@ async fn plan(
     let mut planned = LocalPlan::default();
     if !held.staying.is_empty() {
         let cluster = admin.describe_cluster().await?;
-        let inventory = rebalance::brokers(admin, &cluster, ids).await;
+        let mut inventory = rebalance::brokers(admin, &cluster, ids).await;
+        inventory.read_min_isr(admin, &now).await;
         // Other partitions count towards the load, unless the planner would also move them off an unlisted broker.
         let is_listed = |id: &i32| cluster.brokers.iter().any(|listed| listed.broker.id == *id);
         let model = inventory.model(&now, |name| {

@@ -123,7 +123,9 @@ pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) 
         let keys = ops.iter().map(|(key, _)| key.as_str());
         return Err(target.explain(&admin, keys, error).await);
     }
-    warnings.iter().for_each(|warning| context.remark(warning));
+    warnings
+        .iter()
+        .for_each(|warning| crate::output::note(warning));
     let is_idle = |key: &str, op: &AlterOp| match (&target, &before) {
         (ConfigTarget::Resource(resource), Some(before)) => {
             *op == AlterOp::Delete && !is_set(before, key, resource)

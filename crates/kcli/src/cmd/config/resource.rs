@@ -17,8 +17,8 @@ pub(crate) fn parse(text: &str) -> Result<Resource, String> {
             "{text:?}: expected topic/NAME, broker/ID, broker/default (all brokers), group/NAME or broker-logger/ID"
         )
     };
-    // A bare number could be the name of a topic or group.
-    if text.starts_with(char::is_alphabetic)
+    // `1` or `node-1` could be the name of a topic or group.
+    if text.contains(SEPARATORS)
         && let Ok(id) = node_id(text)
     {
         return Ok(Resource {
@@ -122,6 +122,7 @@ mod tests {
         }
         for text in [
             "cities",
+            "node-1",
             "topic/",
             "broker/x",
             "broker/2147483648",

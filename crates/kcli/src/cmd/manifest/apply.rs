@@ -79,7 +79,14 @@ pub(crate) async fn apply(args: ManifestApplyArgs, context: &CommandContext) -> 
         remarks,
         ..
     } = plan;
-    remarks.iter().for_each(|remark| context.remark(remark));
+    for remark in &remarks {
+        // `--quiet` must not hide that records will be deleted.
+        if remark.starts_with("warning:") {
+            note(remark);
+        } else {
+            context.remark(remark);
+        }
+    }
     if !args.check {
         let progress = progress("validated", changes.len(), context);
         change::validate(&admin, &mut changes, progress).await?;

@@ -188,7 +188,9 @@ impl Planner<'_> {
             }
         }
         for name in existing.keys().filter(|name| !desired.contains_key(*name)) {
-            if name.starts_with("mm2-") && name.ends_with(".internal") {
+            if name.ends_with("internal")
+                && (name.starts_with("mm2") || name.contains("checkpoints"))
+            {
                 self.plan.remarks.push(format!(
                     "note: topic {name} is kept: it holds the state of a mirror"
                 ));

@@ -53,11 +53,7 @@ pub(crate) struct TxnAbortArgs {
 }
 
 /// Asks, and aborts.
-pub(crate) async fn run(mut abort: TxnAbortArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
-    if let Some(selector) = &mut abort.partition {
-        *selector = selector.resolved(admin.client()).await;
-    }
+pub(crate) async fn run(abort: TxnAbortArgs, context: &CommandContext) -> Result {
     if abort.start_offset.is_some()
         && abort
             .partition
@@ -68,6 +64,7 @@ pub(crate) async fn run(mut abort: TxnAbortArgs, context: &CommandContext) -> Re
             "--start-offset requires a single partition: specify -p TOPIC/N",
         ));
     }
+    let admin = context.admin().await?;
     if !abort.ids.is_empty() {
         return fence(&admin, &abort.ids, context).await;
     }

@@ -92,13 +92,10 @@ pub(crate) struct PlannedOffset {
 }
 
 /// Plans the new offsets, shows them, asks, and commits them.
-pub(crate) async fn run(mut reset: GroupResetArgs, context: &CommandContext) -> Result {
+pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Result {
     let group = names::one(reset.group.as_ref(), reset.kafkas.as_ref())?;
     let target = reset.place.target(context.now_ms())?;
     let admin = context.admin().await?;
-    for selector in &mut reset.topics {
-        *selector = selector.resolved(admin.client()).await;
-    }
     let may_be_new =
         !reset.topics.is_empty() || matches!(target, ResetTarget::File(_) | ResetTarget::Group(_));
     let group_type = type_if_without_members(&admin, &group, may_be_new).await?;
