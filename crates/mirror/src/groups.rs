@@ -22,6 +22,8 @@ const LISTINGS_MAX: usize = 3;
 /// The start offset of a share group that has not fetched from a partition yet. It is the same in both clusters.
 pub(crate) const NOT_STARTED: Offset = -1;
 
+type ShareOffsets =
+    BTreeMap<String, client::Result<BTreeMap<TopicPartition, client::Result<ShareOffset>>>>;
 type GroupOffsets = BTreeMap<TopicPartition, CommittedOffset>;
 
 /// A group with its committed offsets.
@@ -221,7 +223,7 @@ pub(crate) async fn fetch_offsets(
         return Ok(all);
     }
     // An offline share coordinator must not hold up the other groups.
-    let started = Box::pin(side.admin.share_offsets(&shares))
+    let started = Box::pin(share_offsets(side, &shares))
         .await
         .unwrap_or_else(|error| {
             let failed = shares
@@ -240,6 +242,39 @@ pub(crate) async fn fetch_offsets(
         all.insert(name, offsets_of(side, fetched, as_committed));
     }
     Ok(all)
+}
+
+/// Kafka's stored start offset trails the last acknowledgement. If the lag is 0, the end offset therefore replaces it. The
+/// lag is read again after the end offset, so that it covers every record below that.
+async fn share_offsets(side: &AliasedCluster, groups: &[&str]) -> client::Result<ShareOffsets> {
+    let mut offsets = side.admin.share_offsets(groups).await?;
+    let partitions: BTreeSet<_> = without_lag(&mut offsets)
+        .map(|(key, _)| key.clone())
+        .collect();
+    if partitions.is_empty() {
+        return Ok(offsets);
+    }
+    let asked = Vec::from_iter(partitions.into_iter().map(|key| (key, OffsetSpec::Latest)));
+    let ends = side
+        .admin
+        .list_offsets(&asked, IsolationLevel::ReadCommitted)
+        .await?;
+    offsets = side.admin.share_offsets(groups).await?;
+    for (partition, start_offset) in without_lag(&mut offsets) {
+        if let Some(Ok(end)) = ends.get(partition) {
+            *start_offset = end.offset.max(*start_offset);
+        }
+    }
+    Ok(offsets)
+}
+
+/// The start offsets in the partitions whose records are all finished.
+fn without_lag(offsets: &mut ShareOffsets) -> impl Iterator<Item = (&TopicPartition, &mut Offset)> {
+    let partitions = offsets.values_mut().flatten().flatten();
+    partitions.filter_map(|(partition, found)| {
+        let found = found.as_mut().ok().filter(|found| found.lag == Some(0))?;
+        Some((partition, found.start_offset.as_mut()?))
+    })
 }
 
 fn offsets_of<T>(
