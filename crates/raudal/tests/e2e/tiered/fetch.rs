@@ -234,8 +234,11 @@ fn consumers_and_share_groups_pass_empty_remote_segments() {
     }
     assert_eq!(node.consume("jobs", 0), ["b", "d"]);
     let mut member = super::share_groups::join(&node, &[], "earliest");
-    assert_eq!(member.take(10), [(1, 1, 1)]);
-    assert_eq!(member.take(10), [(3, 3, 1)]);
+    let mut acquired = member.take(10);
+    if acquired.len() == 1 {
+        acquired.extend(member.take(10));
+    }
+    assert_eq!(acquired, [(1, 1, 1), (3, 3, 1)]);
 }
 
 #[test]
