@@ -35,7 +35,7 @@ pub struct FailoverOutcome {
     pub source_error: Option<Error>,
     /// Each group by name, with its new offsets or why it has not moved.
     pub groups: BTreeMap<String, Result<Vec<MovedOffset>>>,
-    /// The group configs that were not copied, and the dead-letter topics that are missing.
+    /// The group configs that differ, the dead-letter topics that are missing, and the records that a failback leaves behind.
     pub warnings: Vec<String>,
 }
 
@@ -60,6 +60,7 @@ pub struct MovedOffset {
 struct TranslatedGroups {
     offsets: BTreeMap<String, Result<TimedCheckpoints>>,
     configs: ConfigsByGroup,
+    warnings: Vec<String>,
 }
 
 /// The checkpoints of a group, each with its time if it was read from a topic.
@@ -80,6 +81,7 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
             let mut all = of_checkpoints(order.flow, choice, &target).await?;
             all.offsets.extend(translated.offsets);
             all.configs.extend(translated.configs);
+            all.warnings.extend(translated.warnings);
             (all, coordinator_error)
         }
         Err(error) if is_down(&error, &order.flow.source.alias) => (
@@ -107,7 +109,8 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         rules: &order.flow.rules,
         is_dry_run: order.is_dry_run,
     };
-    let warnings = writer.write_all(&configs).await;
+    let mut warnings = translated.warnings;
+    warnings.extend(writer.write_all(&configs).await);
     Ok(FailoverOutcome {
         source_error,
         groups: outcome,
@@ -152,6 +155,7 @@ async fn translate_all(
     let (there, back) = (Way::open(there).await?, Way::open(back).await?);
     let unreadable = survey.unreadable.into_iter();
     let mut offsets: BTreeMap<_, _> = unreadable.map(|(name, error)| (name, Err(error))).collect();
+    let mut warnings = Vec::new();
     for group in survey.groups {
         let mut checkpoints = Vec::new();
         for (partition, committed) in &group.offsets {
@@ -161,7 +165,19 @@ async fn translate_all(
                 &back,
             ) {
                 (Some(there), _) => Some(there.forward(partition, from).await?),
-                (None, Some(back)) => back.backward(partition, from).await?,
+                (None, Some(back)) => {
+                    let moved = back.backward(partition, from).await?;
+                    if let Some((original, to)) = &moved
+                        && group.is_share
+                        && from != NOT_STARTED
+                    {
+                        let start = OffsetAnchor::new(*to, from);
+                        warnings.extend(
+                            Box::pin(back.left_behind(&group.name, original, start)).await?,
+                        );
+                    }
+                    moved
+                }
                 (None, None) => None,
             };
             checkpoints.extend(moved.map(|(partition, to)| GroupCheckpoint {
@@ -185,7 +201,11 @@ async fn translate_all(
     let names = Vec::from_iter(offsets.keys().cloned());
     let configs = group_configs::read(&source, &order.flow.rules, &names).await;
     Ok((
-        TranslatedGroups { offsets, configs },
+        TranslatedGroups {
+            offsets,
+            configs,
+            warnings,
+        },
         survey.coordinator_error,
     ))
 }
@@ -306,6 +326,25 @@ impl Way {
         let translated = translate::upstream(&logs, offset, &anchors).await?;
         Ok(Some((partition, translated)))
     }
+
+    /// A warning if the copy has records from a share group's start offset on that the original lacks.
+    async fn left_behind(
+        &self,
+        group: &str,
+        original: &TopicPartition,
+        start: OffsetAnchor,
+    ) -> Result<Option<String>> {
+        let logs = PartitionLogs::open(&self.pair, original).await?;
+        let first = logs.first_without_original(start).await?;
+        let (source, target) = (&self.pair.source.alias, &self.pair.target.alias);
+        Ok(first.map(|offset| {
+            format!(
+                "share group {group} may leave unfinished records behind: {} has records that {source} lacks, such as \
+                 redriven ones, the first at offset {offset}; let the group finish them in {target}, and fail back again",
+                self.pair.remote(original)
+            )
+        }))
+    }
 }
 
 /// What the last checkpoints say.
@@ -337,7 +376,11 @@ async fn of_checkpoints(
         }
         offsets.insert(name, Ok(checkpoints));
     }
-    Ok(TranslatedGroups { offsets, configs })
+    Ok(TranslatedGroups {
+        offsets,
+        configs,
+        warnings: Vec::new(),
+    })
 }
 
 /// `existing` is the target's group of the same name.

@@ -97,13 +97,24 @@ impl<'a> GroupConfigWriter<'a> {
         }
     }
 
-    /// Sets the configs of all groups, and returns a warning for each failure.
+    /// Sets the configs of all groups, and returns a warning for each failure and for each key that only the target has.
     pub(crate) async fn write_all(&self, all: &ConfigsByGroup) -> Vec<String> {
         let (mut warnings, mut unread) = (Vec::new(), Vec::new());
         for (name, values) in all {
             match values {
-                Ok(values) => warnings.extend(self.write(name, values).await),
+                Ok(values) => {
+                    warnings.extend(self.write(name, values, &GroupConfigValues::new()).await)
+                }
                 Err(error) => unread.push(error),
+            }
+        }
+        let (names, alias) = (Vec::from_iter(all.keys().cloned()), &self.target.alias);
+        for (name, existing) in read(self.target, self.rules, &names).await {
+            if let (Some(Ok(values)), Ok(existing)) = (all.get(&name), existing) {
+                let extra = existing.keys().filter(|key| !values.contains_key(*key));
+                warnings.extend(extra.map(|key| {
+                    format!("{key} of group {name} is set only in {alias}, and is kept")
+                }));
             }
         }
         warnings.extend(unread.first().map(|error| {
@@ -113,10 +124,16 @@ impl<'a> GroupConfigWriter<'a> {
         warnings
     }
 
-    /// Sets the configs of one group, and returns a warning for each failure. Keys that only the target has are kept.
-    pub(crate) async fn write(&self, group: &str, values: &GroupConfigValues) -> Vec<String> {
+    /// Sets the configs of one group, and returns a warning for each failure. Keys that only the target has are kept,
+    /// unless they are among those that were `synced` before.
+    pub(crate) async fn write(
+        &self,
+        group: &str,
+        values: &GroupConfigValues,
+        synced: &GroupConfigValues,
+    ) -> Vec<String> {
         let mut warnings = Vec::new();
-        if values.is_empty() {
+        if values.is_empty() && synced.is_empty() {
             return warnings;
         }
         if let Some(topic) = dead_letter_topic(values)
@@ -130,9 +147,11 @@ impl<'a> GroupConfigWriter<'a> {
             .await
             .remove(group);
         let existing = existing.and_then(Result::ok).unwrap_or_default();
+        let unset = synced.keys().filter(|key| !values.contains_key(*key));
         let changes: Vec<_> = (values.iter())
             .filter(|(key, value)| existing.get(*key) != Some(*value))
             .map(|(key, value)| (key.clone(), AlterOp::Set(value.clone())))
+            .chain(unset.map(|key| (key.clone(), AlterOp::Delete)))
             .collect();
         // Some values are valid only together. If the target rejects one key, it still gets the others.
         if !changes.is_empty() && self.alter(group, &changes).await.is_err() {

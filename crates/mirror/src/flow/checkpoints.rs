@@ -11,7 +11,7 @@ use crate::formats::{self, GroupCheckpoint, GroupConfigValues};
 use crate::group_configs::{self, ConfigsByGroup, GroupConfigWriter};
 use crate::groups::{self, ExistingOffsetPolicy, OffsetTranslator};
 use crate::journal::{self, HistoryRetention, StateTopicWriter};
-use crate::{ClusterPair, Error, Result};
+use crate::{ClusterPair, Result};
 
 /// How often group configs are read if topic configs are not synced. Otherwise both have the same interval.
 const CONFIGS_INTERVAL: Duration = Duration::from_secs(30);
@@ -56,7 +56,15 @@ struct CheckpointWriter {
     configs: ConfigsByGroup,
     configs_read_at: Instant,
     /// What this process has set in the target. It sets only changes, so that two opposite flows do not undo one.
-    synced_configs: HashMap<String, GroupConfigValues>,
+    synced_configs: HashMap<String, SyncedGroupConfigs>,
+}
+
+#[derive(Default)]
+struct SyncedGroupConfigs {
+    /// During retries, also the keys that are still to be deleted.
+    values: GroupConfigValues,
+    /// The failures of the last attempt, if it is to be retried.
+    warnings: Vec<String>,
 }
 
 impl CheckpointWriter {
@@ -121,7 +129,7 @@ impl CheckpointWriter {
         Ok(Arc::clone(self.topics.insert(Arc::new(topics))))
     }
 
-    /// Stores the configs of new groups, and periodically those that have changed. Unreadable configs are an error only for
+    /// Stores the configs of new groups, and periodically those that have changed. Unreadable configs are a warning only for
     /// a share group: other groups rarely have any, and MirrorMaker 2 needs no permission to read them.
     async fn store_configs(
         &mut self,
@@ -139,19 +147,24 @@ impl CheckpointWriter {
         let read = group_configs::read(source, rules, &names).await;
         let mut records = Vec::new();
         for (name, values) in &read {
-            let stored = self.configs.remove(name).and_then(Result::ok);
+            let stored = self.configs.remove(name);
+            if let Err(error) = values
+                && stored.as_ref().is_none_or(Result::is_ok)
+                && groups.get(name).is_some_and(|all| groups::are_share(all))
+            {
+                self.flow_state.warn(format!(
+                    "the configs of share group {name} are not copied: {error}"
+                ));
+            }
             if let Ok(values) = values
-                && stored.as_ref() != Some(values)
+                && stored.and_then(Result::ok).as_ref() != Some(values)
             {
                 records.push(formats::group_configs_record(&source.alias, name, values));
             }
         }
         topic.write(records).await?;
         self.configs.extend(read);
-        let mut of_shares = (self.configs.iter())
-            .filter(|(name, _)| groups.get(*name).is_some_and(|all| groups::are_share(all)));
-        let error = of_shares.find_map(|(_, values)| values.as_ref().err());
-        error.cloned().map_or(Ok(()), Err)
+        Ok(())
     }
 
     /// Syncs the groups that have no members in the target. The target's offsets are fetched in each round, because it may
@@ -172,7 +185,7 @@ impl CheckpointWriter {
             .retain(|name, _| self.written.contains_key(name));
         let mut outcome = Ok(());
         for (name, is_share) in &idle {
-            outcome = outcome.and(self.sync_configs(name, *is_share).await);
+            self.sync_configs(name, *is_share).await;
             let mut checkpoints = self.written.get(name).cloned().unwrap_or_default();
             let synced = async {
                 let offsets = fetched.remove(name).transpose()?.unwrap_or_default();
@@ -192,22 +205,24 @@ impl CheckpointWriter {
         outcome
     }
 
-    /// A failure is an error for a share group, and is retried. For another group it is one warning.
-    async fn sync_configs(&mut self, group: &str, is_share: bool) -> Result<()> {
+    /// A failure is one warning, and is retried for a share group.
+    async fn sync_configs(&mut self, group: &str, is_share: bool) {
         let Some(Ok(values)) = self.configs.get(group) else {
-            return Ok(());
+            return;
         };
-        if self.synced_configs.get(group) == Some(values) {
-            return Ok(());
+        let synced = self.synced_configs.entry(group.to_owned()).or_default();
+        if synced.values == *values && synced.warnings.is_empty() {
+            return;
         }
         let writer = GroupConfigWriter::of(&self.pair, false);
-        for warning in writer.write(group, values).await {
-            if is_share {
-                return Err(Error::State(warning));
-            }
-            self.flow_state.warn(warning);
+        let warnings = writer.write(group, values, &synced.values).await;
+        for warning in warnings.iter().filter(|it| !synced.warnings.contains(it)) {
+            self.flow_state.warn(warning.clone());
         }
-        self.synced_configs.insert(group.to_owned(), values.clone());
-        Ok(())
+        synced.warnings = if is_share { warnings } else { Vec::new() };
+        if synced.warnings.is_empty() {
+            synced.values.clear();
+        }
+        synced.values.extend(values.clone());
     }
 }

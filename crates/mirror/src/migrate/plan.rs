@@ -437,6 +437,9 @@ impl ClusterMigration {
             "share groups resume at the first unfinished record of each partition, and receive the finished records after it \
              again: {names}"
         ));
+        plan.remarks.push(
+            "before the cut-over, redrive the dead letters that have no copy of their record: their offsets are not translated".to_owned(),
+        );
         Ok(())
     }
 

@@ -292,6 +292,7 @@ pub(crate) fn a_broker_mirrors_topics_that_come_change_and_go(binary: &Path) {
     assert_eq!(fail_over("A"), [0, -1, 0]);
     b.kcli("consume A.jobs --share-group s -n 1").ok();
     assert_eq!(fail_over("B")[2], 1);
+    assert_failover_reports_differences(&a, &b);
 
     b.kcli("topic delete A.t --yes").ok();
     wait_for_copy(&a, &b, "t");
@@ -430,4 +431,34 @@ fn migrate_a_queue(a: &Cluster, b: &Cluster) {
     let progress = b.kcli("group lag workers.redrive -o json").ok().json();
     assert_eq!(progress[0]["partitions"][0]["committed"], 1);
     assert_queue_has_moved(b, "queue");
+}
+
+/// The share group `s` of the topic `jobs` is being synced.
+fn assert_failover_reports_differences(a: &Cluster, b: &Cluster) {
+    let warnings = |from: &str| {
+        let line = format!("mirror failover mm2 -g s --from {from} --dry-run");
+        b.kcli(&line).ok().stderr
+    };
+    produce(a, "jobs -p 2", 1..2).ok();
+    wait_for_copy(a, b, "jobs");
+    assert!(!warnings("B").contains("behind"));
+    produce(b, "A.jobs -p 2", 0..1).ok();
+    assert!(warnings("B").contains("the first at offset 2"));
+
+    b.kcli("config set group/s share.delivery.count.limit=3 --yes")
+        .ok();
+    // The missing dead-letter topic makes each sync fail in part.
+    a.kcli("config set group/s errors.deadletterqueue.topic.name=dlq.late --yes")
+        .ok();
+    a.kcli("config unset group/s raudal.share.ordering --yes")
+        .ok();
+    wait_for("the deleted config", || {
+        !warnings("A").contains("raudal.share.ordering")
+    });
+    assert!(warnings("A").contains("share.delivery.count.limit of group s is set only in B"));
+    a.kcli("topic create dlq.late -p 1 -c errors.deadletterqueue.group.enable=true")
+        .ok();
+    wait_for("the retry", || {
+        b.kcli("topic describe dlq.late").status == 0
+    });
 }

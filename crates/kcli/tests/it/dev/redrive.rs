@@ -10,9 +10,14 @@ use tokio::runtime::Runtime;
 use super::group_types::{connect, fields, produce, records, wait_for_value};
 use crate::cluster::Cluster;
 
+const AUTHORIZER: &str = "-c allow.everyone.if.no.acl.found=true \
+                          -c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
 fn queue(binary: &Path) -> Cluster {
-    let cluster = Cluster::start(binary, 1);
+    let cluster = Cluster::new(1);
+    let start = format!("{} {AUTHORIZER}", cluster.start_line(binary));
     for line in [
+        start.as_str(),
         "topic create jobs -p 1",
         "topic create dlq.jobs -p 1 -c errors.deadletterqueue.group.enable=true",
         "group reset workers --share --topics jobs --to start --yes",
@@ -34,15 +39,21 @@ fn reject(cluster: &Cluster, count: usize) {
     wait_for_value(&json!(total), || json!(letter_count()));
 }
 
-/// The number of produced records, and the kept and the aborted offsets.
+/// The number of produced records, and the kept and the aborted offsets; then the Kafka error of an error document.
 #[track_caller]
 fn redrive(cluster: &Cluster, arguments: &str, status: i32) -> Value {
     let outcome = cluster.kcli(&format!("group redrive {arguments} --yes -o json"));
-    fields(
-        &outcome.exits(status).json(),
-        &["records", "keptOffsets", "abortedOffsets"],
-    )[0]
-    .clone()
+    let stdout = outcome.exits(status).stdout;
+    let mut summary = Vec::new();
+    for document in serde_json::Deserializer::from_str(&stdout).into_iter::<Value>() {
+        let document = document.expect("JSON");
+        if let Some(row) = document.get(0) {
+            summary
+                .extend(["records", "keptOffsets", "abortedOffsets"].map(|key| row[key].clone()));
+        }
+        summary.extend(document.pointer("/error/kafkaError").cloned());
+    }
+    json!(summary)
 }
 
 pub(crate) fn keeps_only_the_records_that_fail(binary: &Path) {
@@ -64,8 +75,11 @@ pub(crate) fn keeps_only_the_records_that_fail(binary: &Path) {
     cluster
         .kcli("config set topic/jobs cleanup.policy=compact max.message.bytes=5000 --yes")
         .ok();
-    assert_eq!(redrive(&cluster, "workers", 1), json!([3, [1, 2], []]));
-    assert_eq!(redrive(&cluster, "workers", 1), json!([0, [1, 2], []]));
+    assert_eq!(
+        redrive(&cluster, "workers", 1),
+        json!([3, [1, 2], [], "INVALID_RECORD"])
+    );
+    assert_eq!(redrive(&cluster, "workers", 1), json!(["INVALID_RECORD"]));
     let keys = fields(&records(&cluster, "jobs"), &["key"]);
     assert_eq!(
         json!(keys.as_array().expect("a list")[6..]),
@@ -79,13 +93,13 @@ pub(crate) fn keeps_only_the_records_that_fail(binary: &Path) {
         .ok();
     assert_eq!(
         redrive(&cluster, "workers --overwrite-keys", 1),
-        json!([1, [1], []])
+        json!([1, [1], [], "INVALID_RECORD"])
     );
     assert_eq!(
         redrive(&cluster, "workers --skip-rejected", 0),
         json!([0, [], []])
     );
-    assert_eq!(redrive(&cluster, "workers", 0), Value::Null);
+    assert_eq!(redrive(&cluster, "workers", 0), json!([]));
     assert_eq!(
         fields(&records(&cluster, "jobs"), &["value"]),
         json!([["old"]])
@@ -180,4 +194,59 @@ pub(crate) fn reports_a_record_that_was_lost_before_its_dead_letter(binary: &Pat
         json!([0, 1].map(|index| letters[index]["headers"].as_array()?.last()?.get("value")))
     });
     assert_eq!(redrive(&cluster, "workers", 1), json!([1, [], []]));
+}
+
+pub(crate) fn recognizes_dead_letters_of_another_cluster(binary: &Path) {
+    let cluster = queue(binary);
+    produce(&cluster, "jobs", &[json!({ "value": "local" })]);
+    reject(&cluster, 1);
+    let letters = records(&cluster, "dlq.jobs");
+    let kafka_headers = &letters[0]["headers"].as_array().expect("a list")[1..7];
+    for topic in ["dlq.migrated", "A.dlq.jobs", "A.jobs"] {
+        cluster.kcli(&format!("topic create {topic} -p 1")).ok();
+    }
+    produce(
+        &cluster,
+        "dlq.migrated",
+        &[json!({ "value": null, "headers": kafka_headers })],
+    );
+    let migrated = "workers --from dlq.migrated";
+    assert_eq!(redrive(&cluster, migrated, 1), json!([0, [0], []]));
+    let assumed = format!("{migrated} --assume-same-offsets");
+    assert_eq!(redrive(&cluster, &assumed, 0), json!([1, [], []]));
+
+    produce(
+        &cluster,
+        "A.dlq.jobs",
+        &[json!({ "value": "remote", "headers": kafka_headers })],
+    );
+    redrive(&cluster, "workers --from A.dlq.jobs", 0);
+    let values = |topic| fields(&records(&cluster, topic), &["value"]);
+    assert_eq!(values("A.jobs"), json!([["remote"]]));
+    assert_eq!(values("jobs"), json!([["local"], ["local"]]));
+}
+
+pub(crate) fn explains_keys_that_it_cannot_check(binary: &Path) {
+    let cluster = queue(binary);
+    cluster
+        .kcli("config set topic/jobs cleanup.policy=compact,delete --yes")
+        .ok();
+    produce(
+        &cluster,
+        "jobs",
+        &["a", "b"].map(|key| json!({ "key": key, "value": "job" })),
+    );
+    reject(&cluster, 2);
+    cluster.kcli("topic trim jobs --before 1 --yes").ok();
+    let preview = || cluster.kcli("group redrive workers --dry-run");
+    let reason = preview().exits(1).stderr;
+    assert!(reason.contains("retention or a tombstone"), "{reason}");
+
+    cluster
+        .kcli("acl create ANONYMOUS write,describe-configs topic jobs --yes")
+        .ok();
+    wait_for_value(&json!(true), || {
+        json!(preview().stderr.contains("may replace newer values"))
+    });
+    assert_eq!(redrive(&cluster, "workers", 0), json!([2, [], []]));
 }

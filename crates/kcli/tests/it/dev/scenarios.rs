@@ -91,6 +91,14 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         super::redrive::reports_a_record_that_was_lost_before_its_dead_letter,
     ),
     (
+        "a_redrive_recognizes_dead_letters_of_another_cluster",
+        super::redrive::recognizes_dead_letters_of_another_cluster,
+    ),
+    (
+        "a_redrive_explains_keys_that_it_cannot_check",
+        super::redrive::explains_keys_that_it_cannot_check,
+    ),
+    (
         "a_redrive_never_revives_an_aborted_record",
         super::redrive::never_revives_an_aborted_record,
     ),

@@ -16,7 +16,7 @@ use client::Admin;
 use client::admin::{Resource, ResourceKind};
 use inspect::RAUDAL_VERSION;
 use inspect::groups::committed;
-use types::{Offset, TopicPartition};
+use types::{ErrorCode, Offset, TopicPartition};
 
 use self::pass::RedrivePass;
 use self::progress::RedriveProgress;
@@ -76,6 +76,9 @@ struct RedriveOptions {
     /// Produce a transactional record even if its topic no longer shows whether it was committed
     #[arg(long)]
     assume_committed: bool,
+    /// Trust the offset in a Kafka dead letter without a copy, even if it was mirrored or migrated
+    #[arg(long)]
+    assume_same_offsets: bool,
 }
 
 /// The dead letters to redrive.
@@ -88,6 +91,10 @@ struct RedriveScope {
     partitions: Vec<DeadLetterPartition>,
     /// Whether the copy in a dead letter includes the record's headers. Apache Kafka omits them.
     copies_have_headers: bool,
+    /// The prefix of a remote dead-letter topic, such as `A.`, which its source topics have too. Otherwise empty.
+    remote_prefix: String,
+    /// Whether topic names show that a mirror has written to this cluster.
+    is_mirror_target: bool,
     options: RedriveOptions,
 }
 
@@ -171,6 +178,24 @@ async fn dead_letter_topic(admin: &Admin, group: &str) -> Result<String> {
     })
 }
 
+/// What precedes the name of the group's dead-letter topic in `topic`.
+async fn remote_prefix(admin: &Admin, group: &str, topic: &str) -> Result<String> {
+    let configured = match config_value(admin, ResourceKind::Group, group, TOPIC_KEY).await {
+        Err(failure) if failure.code() == Some(ErrorCode::GroupAuthorizationFailed) => {
+            note(&format!(
+                "warning: {topic} is treated as a local topic, not a mirrored one, because you may not describe \
+                 the configs of group {group}"
+            ));
+            String::new()
+        }
+        configured => configured?,
+    };
+    let prefix = topic
+        .strip_suffix(&configured)
+        .filter(|_| !configured.is_empty());
+    Ok(prefix.unwrap_or_default().to_owned())
+}
+
 async fn scope(
     admin: &Admin,
     group: String,
@@ -206,11 +231,19 @@ async fn scope(
         });
     }
     let features = admin.api_versions(None).await?.finalized_features;
+    let remote_prefix = remote_prefix(admin, &group, &topic.name).await?;
+    let all = admin.client().all_topics().await?;
+    let has_checkpoints = all
+        .topics
+        .keys()
+        .any(|name| name.ends_with("checkpoints.internal"));
     Ok(RedriveScope {
         group,
         progress_group,
         partitions,
         copies_have_headers: features.contains_key(RAUDAL_VERSION),
+        is_mirror_target: has_checkpoints || !remote_prefix.is_empty(),
+        remote_prefix,
         options,
     })
 }

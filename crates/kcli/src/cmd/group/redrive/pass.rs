@@ -5,6 +5,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
+use client::consumer::ConsumerRecord;
 use client::{Admin, IsolationLevel};
 use protocol::records::{BatchBuilder, HEADER_LEN};
 use types::{Offset, TopicPartition};
@@ -95,7 +96,7 @@ impl<'a> RedrivePass<'a> {
             self.check_interrupt()?;
             part.progress.on_read(record.offset, record.leader_epoch);
             if part.progress.is_finished(record.offset)
-                && let Some(letter) = DeadLetter::parse(record, &self.scope.group)
+                && let Some(letter) = self.parse(record)
             {
                 self.finished.insert(letter);
             }
@@ -110,7 +111,7 @@ impl<'a> RedrivePass<'a> {
             self.check_interrupt()?;
             let offset = record.offset;
             part.progress.on_read(offset, record.leader_epoch);
-            let Some(letter) = DeadLetter::parse(record, &self.scope.group) else {
+            let Some(letter) = self.parse(record) else {
                 continue;
             };
             let span = next..offset + 1;
@@ -161,6 +162,14 @@ impl<'a> RedrivePass<'a> {
             part.progress.finish(next..part.log.end);
         }
         self.commit(part).await
+    }
+
+    /// The dead letter, with the name that its source topic has in this cluster.
+    fn parse(&self, record: ConsumerRecord) -> Option<DeadLetter> {
+        let mut letter = DeadLetter::parse(record, &self.scope.group)?;
+        let topic = &mut letter.id.partition.topic;
+        *topic = format!("{}{topic}", self.scope.remote_prefix).into();
+        Some(letter)
     }
 
     async fn check(&mut self, letter: &DeadLetter) -> RedriveVerdict {

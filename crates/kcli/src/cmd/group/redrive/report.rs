@@ -29,7 +29,7 @@ pub(super) struct RedriveCounts {
     /// Why records were kept or skipped.
     reasons: BTreeMap<String, Vec<Offset>>,
     warnings: BTreeMap<&'static str, Vec<Offset>>,
-    /// The failure of the first kept record, which decides the exit code.
+    /// The failure of the first kept record, which decides the exit code. A failed request takes precedence.
     failure: Option<CommandFailure>,
 }
 
@@ -73,6 +73,8 @@ impl RedriveCounts {
                     .or_default()
                     .push(offset);
                 self.kept.push(offset);
+                self.failure
+                    .take_if(|first| !is_request_failure(first) && is_request_failure(&failure));
                 self.failure.get_or_insert(failure);
                 return false;
             }
@@ -117,7 +119,14 @@ impl RedriveCounts {
     }
 }
 
+/// Whether a request has failed, as opposed to a check of the redrive itself.
+fn is_request_failure(failure: &CommandFailure) -> bool {
+    failure.kafka.is_some() || failure.exit != ExitReason::Failed
+}
+
 /// Prints a row for each source partition. Fails if a record is missing or kept.
+///
+/// Scripts rely on the JSON error document of a failed request, which stands alone if no dead letter was handled.
 pub(super) fn report(counts: &CountsBySource, result: &str, context: &CommandContext) -> Result {
     let sources: Vec<_> = counts.iter().collect();
     let rows = RowFields::new(|(key, _): &(&TopicPartition, &RedriveCounts)| key.to_string())
@@ -144,7 +153,14 @@ pub(super) fn report(counts: &CountsBySource, result: &str, context: &CommandCon
                 "skipped"
             })
         });
-    context.output.print(&rows.report(&sources))?;
+    let failures = counts.values().filter_map(|counts| counts.failure.as_ref());
+    let failure = failures.min_by_key(|failure| !is_request_failure(failure));
+    let has_results = counts
+        .values()
+        .any(|it| it.redriven + it.duplicates + it.missing.len() > 0);
+    if has_results || !failure.is_some_and(is_request_failure) {
+        context.output.print(&rows.report(&sources))?;
+    }
     if counts.is_empty() {
         context.remark("there are no new dead letters");
     } else if counts.values().any(|counts| counts.redriven > 0) {
@@ -153,7 +169,7 @@ pub(super) fn report(counts: &CountsBySource, result: &str, context: &CommandCon
     for (source, counts) in counts {
         counts.explain(source);
     }
-    if let Some(failure) = counts.values().find_map(|counts| counts.failure.as_ref()) {
+    if let Some(failure) = failure {
         let kept: usize = counts.values().map(|counts| counts.kept.len()).sum();
         let plural = if kept == 1 {
             "letter is"
@@ -163,6 +179,9 @@ pub(super) fn report(counts: &CountsBySource, result: &str, context: &CommandCon
         note(&format!(
             "error: {kept} dead {plural} kept for the next run"
         ));
+        if is_request_failure(failure) {
+            return Err(failure.clone());
+        }
         for hint in &failure.hints {
             note(&format!("  hint: {hint}"));
         }

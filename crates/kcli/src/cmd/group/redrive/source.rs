@@ -101,6 +101,12 @@ impl<'a> RedriveSource<'a> {
         letter: &DeadLetter,
         scope: &RedriveScope,
     ) -> Result<RedriveVerdict> {
+        if may_have_stale_offset(letter, scope) && !scope.options.assume_same_offsets {
+            return Ok(rejected(
+                "their dead letters have no copy, and a mirror or a migration may have put other records at their offsets",
+                "--assume-same-offsets",
+            ));
+        }
         let is_committed = letter.transaction == SourceTransaction::Committed;
         let stored = if !letter.has_copy || !scope.copies_have_headers {
             self.original(letter).await?
@@ -140,11 +146,12 @@ impl<'a> RedriveSource<'a> {
         if original.key.is_some() && !scope.options.overwrite_keys {
             if self.is_compacted.is_none() {
                 warnings.push("replace newer values if the topic is compacted, but you may not describe its configs");
-            } else if self.is_compacted == Some(true) && !self.is_latest(letter, original).await? {
-                return Ok(rejected(
-                    "the topic is compacted, and their keys have since been changed or deleted",
-                    "--overwrite-keys",
-                ));
+            } else if self.is_compacted == Some(true) {
+                match if_authorized(self.key_conflict(letter, original).await)? {
+                    Some(Some(reason)) => return Ok(rejected(reason, "--overwrite-keys")),
+                    Some(None) => {}
+                    None => warnings.push("may replace newer values, because the topic is compacted and you may not read it"),
+                }
             }
         }
         Ok(RedriveVerdict::Produce(
@@ -190,8 +197,13 @@ impl<'a> RedriveSource<'a> {
         Ok(index.ok().map(|index| records[index].clone()))
     }
 
-    /// Whether the record's key still has its value. Records above the last stable offset count, because they may be committed.
-    async fn is_latest(&mut self, letter: &DeadLetter, original: &ConsumerRecord) -> Result<bool> {
+    /// The reason to keep the record, unless its key still has its value. Records above the last stable offset count,
+    /// because they may be committed.
+    async fn key_conflict(
+        &mut self,
+        letter: &DeadLetter,
+        original: &ConsumerRecord,
+    ) -> Result<Option<&'static str>> {
         let from = if self.has_offset_of(letter) {
             letter.id.offset
         } else {
@@ -211,13 +223,28 @@ impl<'a> RedriveSource<'a> {
             }
             self.scanned_from = from;
         }
-        let latest = self.latest_values.get(&hash_of(&original.key));
-        Ok(latest.is_some_and(|(_, value)| *value == hash_of(&original.value)))
+        Ok(match self.latest_values.get(&hash_of(&original.key)) {
+            Some((_, value)) if *value == hash_of(&original.value) => None,
+            Some(_) => {
+                Some("the topic is compacted, and their keys have since been changed or deleted")
+            }
+            None => Some(
+                "the compacted topic no longer has their keys, and does not show whether retention or a tombstone removed them",
+            ),
+        })
     }
 
     fn reader(&self, range: Range<Offset>, level: IsolationLevel) -> RangeReader {
         RangeReader::new(self.admin, self.config, &self.partition, range, level)
     }
+}
+
+/// Whether only an offset identifies the record, and that offset may be another cluster's. Kafka writes dead letters
+/// without a producer ID, whereas Raudal's mirror has one. MirrorMaker 2 may have none, but leaves its topics.
+fn may_have_stale_offset(letter: &DeadLetter, scope: &RedriveScope) -> bool {
+    !letter.has_copy
+        && letter.id.topic_id.is_none()
+        && (letter.record.producer_id >= 0 || scope.is_mirror_target)
 }
 
 fn rejected(reason: &str, option: &str) -> RedriveVerdict {
