@@ -103,7 +103,7 @@ impl<'a> GroupConfigWriter<'a> {
         for (name, values) in all {
             match values {
                 Ok(values) => {
-                    warnings.extend(self.write(name, values, &GroupConfigValues::new()).await)
+                    warnings.extend(self.write(name, values, &GroupConfigValues::new()).await);
                 }
                 Err(error) => unread.push(error),
             }
