@@ -82,7 +82,7 @@ fn troubled_clusters() -> impl Strategy<Value = TestCluster> {
                                 .replicas
                                 .iter()
                                 .filter(|replica| !replica.is_adding)
-                                .count()
+                                .count();
                         }
                         (3 | 4, Some(replica)) => {
                             (replica.is_in_sync, replica.is_eligible) = (false, die == 4);
