@@ -82,7 +82,7 @@ fn a_command_line_that_makes_no_sense_exits_with_2_and_a_hint() {
         ("group reset g --to 1 --to-latest", "cannot be used with"),
         ("group lag", "kcli group list"),
         ("group list --state asleep", "stable, empty"),
-        ("group delete-offsets g --topic t:x", "TOPIC:0,1"),
+        ("group delete-offsets g --topic t:x", "TOPIC/PARTITION"),
         ("--timeout soon topic list", "duration"),
     ] {
         let text = stderr(&mut kcli(line), 2);
