@@ -97,7 +97,7 @@ impl SharePartition {
                 .min(self.ranges.members.allowance(member, self.config.max_locks)),
             room: self.config.window_limit() - self.unfinished(),
             next: 0,
-            throttle: Throttle::Unused,
+            throttle: RedeliveryThrottle::Unused,
             run: None,
             acquired: Vec::new(),
             partition: self,
@@ -178,7 +178,7 @@ fn covered_end(read: &ShareLogRead<'_>) -> Offset {
 }
 
 /// Keeps records that are near the delivery limit apart from all others in one delivery.
-pub(super) enum Throttle {
+pub(super) enum RedeliveryThrottle {
     /// The delivery has no records yet.
     Unused,
     /// Its records are far from the limit.
@@ -187,7 +187,7 @@ pub(super) enum Throttle {
     Limited { cohort: Span, left: i64 },
 }
 
-impl Throttle {
+impl RedeliveryThrottle {
     /// Shortens `span` to the records that may join the delivery. Breaks if the delivery is complete without them.
     pub(super) fn admit(
         &mut self,
@@ -229,7 +229,7 @@ struct Acquisition<'a> {
     room: i64,
     /// All lower offsets were dealt with.
     next: Offset,
-    throttle: Throttle,
+    throttle: RedeliveryThrottle,
     /// Adjacent records that were taken, with their entry from before. They change the map once, in `flush`.
     run: Option<(Span, RangeEntry)>,
     acquired: Vec<AcquiredRange>,

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use types::{Offset, TimestampMs};
 
 use super::SharePartition;
-use super::acquire::{Throttle, truncate};
+use super::acquire::{RedeliveryThrottle, truncate};
 use crate::{ShareFetchPlan, ShareReadCursor};
 
 impl SharePartition {
@@ -35,7 +35,7 @@ impl SharePartition {
             read_bytes: 0,
         };
 
-        let (mut next, mut count, mut throttle) = (plan.offset, 0, Throttle::Unused);
+        let (mut next, mut count, mut throttle) = (plan.offset, 0, RedeliveryThrottle::Unused);
         while let Some((mut span, entry)) = self.ranges.available_from(next)
             && span.start < unknown.min(end)
         {
@@ -47,7 +47,7 @@ impl SharePartition {
             (next, count) = (span.end, count + (span.end - span.start));
             cursor.spans.push_back(span);
         }
-        if matches!(throttle, Throttle::Limited { .. }) {
+        if matches!(throttle, RedeliveryThrottle::Limited { .. }) {
             return cursor;
         }
 

@@ -37,9 +37,7 @@ pub(crate) struct RemoteFlushArgs {
 pub(super) async fn run(args: &RemoteFlushArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let (remote, _) = brokers::with_bucket(&admin).await?;
-    let bucket = remote
-        .statuses()
-        .find_map(|(_, status)| status.bucket.clone());
+    let bucket = remote.bucket().map(str::to_owned);
     let result = if context.is_dry_run {
         "would be flushed"
     } else {
