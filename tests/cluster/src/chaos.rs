@@ -12,6 +12,7 @@ use lab::load::LoadSpec;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::admin::{active_controller, leader};
+use crate::control::with_marker_timeout;
 use crate::fault::{Dice, Marks, Plan};
 use crate::load::group::{GroupSpec, Program, Protocol};
 use crate::load::transactions::brisk;
@@ -165,7 +166,8 @@ async fn start_transactions<'a>(
     plan: &Plan,
     dice: &mut Dice,
 ) -> Result<&'a mut Run> {
-    let run = run.insert(Run::start(target, brisk(plan.layout.clone())).await?);
+    let layout = with_marker_timeout(brisk(plan.layout.clone()), target.kind);
+    let run = run.insert(Run::start(target, layout).await?);
     run.add_load(LoadSpec {
         producer_count: 1,
         rate: 50,

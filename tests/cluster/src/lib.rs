@@ -11,6 +11,7 @@
 pub mod admin;
 pub mod bench;
 pub mod chaos;
+mod control;
 pub mod fault;
 pub mod load;
 pub mod run;

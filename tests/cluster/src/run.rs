@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep};
 use types::TopicPartition;
 
 use crate::admin::create_topic;
+use crate::control::history_to_check;
 use crate::load::group::{Group, GroupSpec, Protocol};
 use crate::load::transactions::{self, Transactions};
 use crate::threads;
@@ -300,11 +301,10 @@ impl Run {
         let steady = specs.iter().filter(|spec| spec.producer_count > 0);
         let steady: Vec<HistoryPartition> = steady.flat_map(LoadSpec::tps).collect();
         let history = self.recorder.events();
+        let figures = figures(&history, |tp| steady.contains(tp));
+        let history = history_to_check(history, self.cluster.target().kind);
         findings.extend(check::check(&history));
-        Ok(Verdict {
-            findings,
-            figures: figures(&history, |tp| steady.contains(tp)),
-        })
+        Ok(Verdict { findings, figures })
     }
 
     async fn compare_files(&self, admin: &Admin, spec: &LoadSpec) -> Result<Vec<AnomalyFinding>> {

@@ -5,6 +5,7 @@ use lab::cluster::{ClusterLayout, ServerInstallation};
 use tokio::time::sleep;
 
 use crate::admin::{coordinator, leader, transaction_coordinator};
+use crate::control::with_marker_timeout;
 use crate::load::group::Protocol;
 use crate::load::transactions::{Blow, GROUP, INPUT, SEAT_COUNT, TIMEOUT, brisk};
 use crate::run::{RESUMES_WITHIN, Run};
@@ -18,7 +19,8 @@ pub(super) async fn begin<'a>(
     target: &ServerInstallation,
     protocol: Protocol,
 ) -> Result<&'a mut Run> {
-    let run = run.insert(Run::start(target, brisk(ClusterLayout::default().with_racks())).await?);
+    let layout = with_marker_timeout(brisk(ClusterLayout::default().with_racks()), target.kind);
+    let run = run.insert(Run::start(target, layout).await?);
     run.add_transactions(protocol).await?;
     Ok(run)
 }
