@@ -5,7 +5,7 @@ import pathlib
 import re
 
 from . import scenes
-from .intended import INTENDED
+from .intended import INTENDED, INTENDED_AT_LAST_EPOCH
 from .tools import Problem
 
 TABLE = pathlib.Path(__file__).resolve().parent.parent / "kafka-answers.txt"
@@ -79,19 +79,21 @@ def read():
 def compare(table, report, is_kafka):
     """A row of the report for each section. An intended difference that is gone fails too."""
     kafka, met = read(), set()
+    has_exhaustion = any(section.endswith(tuple(scenes.EXHAUSTION)) for section in table)
+    intended = INTENDED | (INTENDED_AT_LAST_EPOCH if has_exhaustion else {})
     for section, rows in table.items():
         if [step for step, _ in rows] != [step for step, _ in kafka.get(section, [])]:
             report.add("answers", section, "the steps have changed: run `make answers`")
             continue
         unintended = []
         for difference in differences(section, rows, kafka[section]):
-            reasons = {reason for reason, pattern in INTENDED.items() if re.fullmatch(pattern, difference)}
+            reasons = {reason for reason, pattern in intended.items() if re.fullmatch(pattern, difference)}
             met |= reasons
             if is_kafka or not reasons:
                 unintended.append(difference)
         report.add("answers", section, "\n     ".join(unintended) or None)
     if not is_kafka:
-        report.add("answers", "intended differences", "; ".join(f"gone: {one}" for one in INTENDED.keys() - met) or None)
+        report.add("answers", "intended differences", "; ".join(f"gone: {one}" for one in intended.keys() - met) or None)
 
 
 def differences(section, rows, kafka_rows):

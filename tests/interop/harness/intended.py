@@ -22,3 +22,10 @@ INTENDED = {
         r"|level 2, reading: step 40, .*; here: ok high 10 stable 10 aborted \[P from 1\] \[1 P/0\]"
     ),
 }
+
+# The same for the scenes that use up all epochs, which not every run has.
+INTENDED_AT_LAST_EPOCH: dict[str, str] = {
+    "A new producer id starts at epoch 0, even if InitProducerId has first aborted a transaction": (
+        r"level 2, last epoch, fencing: step [34], .*: Kafka: (ok|Empty) Q/1(.*); here: \1 Q/0\2"
+    ),
+}
