@@ -1,6 +1,6 @@
 //! The checks that keep an edit safe and protect earlier goals, and the choice of a target that passes them.
 
-use super::disks::{is_empty, needed_bytes};
+use super::disks::{PlannedDisk, is_empty, needed_bytes};
 use super::layout::{Layout, ReplicaSite};
 use super::obstacles::Obstacle;
 use crate::model::PartitionMobility;
@@ -180,9 +180,13 @@ impl Layout<'_> {
             return Err(Obstacle::Cordoned);
         }
         let (disk, model) = (&self.disks[disk], self.partitions[partition].model);
-        // Without this margin, later goals would refill a disk as soon as it is relieved.
-        let keeps_margin = (disk.needs_relief && goal > BalanceGoal::Evacuation)
-            || (goal > BalanceGoal::DiskSpace && !is_empty(model));
+        // Without this margin, a little growth would make the target give its new replicas back.
+        let keeps_margin = match goal {
+            BalanceGoal::Evacuation => false,
+            _ if disk.needs_relief => true,
+            BalanceGoal::DiskSpace => self.disks_of(partition).all(|own| own.used <= own.limit),
+            _ => !is_empty(model),
+        };
         let limit = if keeps_margin {
             disk.relieved
         } else {
@@ -192,7 +196,7 @@ impl Layout<'_> {
         let regrown = disk.used + disk.regrowth + self.regrown_size_on(partition, site.broker);
         if disk.used + needed.max(self.size_on(partition, site.broker)) > limit {
             Err(Obstacle::NoRoom)
-        } else if regrown > disk.limit && !self.is_urgent(partition, goal) {
+        } else if regrown > limit && !self.is_urgent(partition, goal) {
             Err(Obstacle::Regrowth)
         } else if disk.peak + needed > disk.limit && self.is_new(partition, site) {
             Err(Obstacle::SpaceNotReleased)
@@ -203,10 +207,15 @@ impl Layout<'_> {
 
     /// Whether a move may use room that other partitions are likely to need again.
     fn is_urgent(&self, partition: usize, goal: BalanceGoal) -> bool {
-        let sites = self.partitions[partition].sites.iter();
-        let mut disks = sites.filter_map(|site| self.disk_of(*site));
         goal == BalanceGoal::Evacuation
-            || (goal == BalanceGoal::DiskSpace && disks.any(|disk| self.disks[disk].is_critical()))
+            || (goal == BalanceGoal::DiskSpace
+                && self.disks_of(partition).any(PlannedDisk::is_critical))
+    }
+
+    /// The known disks of the partition's replicas.
+    fn disks_of(&self, partition: usize) -> impl Iterator<Item = &PlannedDisk<'_>> {
+        let sites = self.partitions[partition].sites.iter();
+        sites.filter_map(|site| Some(&self.disks[self.disk_of(*site)?]))
     }
 
     /// One site for each log directory, or a single one if the directories are unknown.

@@ -126,7 +126,7 @@ fn explain(goal: BalanceGoal, obstacle: Obstacle, subject: &str, disk_percent: u
             UnmetGoal::NO_ROOM
         ),
         Obstacle::Regrowth => {
-            "the target would pass the disk limit if its partitions returned to their recent peak sizes"
+            "the target would be too full if its partitions returned to their recent peak sizes"
         }
         Obstacle::SpaceNotReleased => "other moves or deletions must release disk space first",
         Obstacle::NoLeader => "the partition has no leader",

@@ -305,15 +305,48 @@ fn disk_relief_gives_up_a_rack_only_as_a_last_resort() {
 
 #[test]
 fn rack_repair_leaves_room_for_growth_and_for_recent_peaks() {
-    for (percent, replicas, obstacle) in [(100, 7, "only to 70 %"), (50, 8, "recent peak")] {
+    for (percent, obstacle) in [(100, "only to 70 %"), (50, "recent peak")] {
         let mut cluster = TestCluster::new("aab")
             .disks(&[900, 900, 100])
             .with(10, &[&[1, 2][..]; 10]);
         cluster.scale(&[percent]);
         cluster.settle(&rules(RackSpread, None));
-        assert_eq!(cluster.sums(|_, _| 1)[2], replicas);
+        assert_eq!(cluster.sums(|_, _| 1)[2], 7);
         assert_blocked(&cluster.plan(RackSpread), obstacle);
     }
+}
+
+/// Runs a retention cycle, and returns the copied bytes. At the peak, each disk briefly holds a deleted segment too.
+fn retention_cycle(cluster: &mut TestCluster) -> u64 {
+    let rules = rules(RackSpread, None);
+    cluster.scale(&[75]);
+    let mut copied = cluster.settle(&rules);
+    cluster.scale(&[100]);
+    for broker in 0..cluster.0.brokers.len() {
+        cluster.0.brokers[broker].directories[0].used_bytes = MB;
+        copied += cluster.settle(&rules);
+        cluster.0.brokers[broker].directories[0].used_bytes = 0;
+    }
+    copied
+}
+
+#[test]
+fn rack_repair_and_disk_relief_come_to_rest_despite_deleted_segments() {
+    let mut cluster = TestCluster::new("aab")
+        .disks(&[900, 900, 100])
+        .with(4, &[&[1, 2][..]; 25]);
+    assert!(retention_cycle(&mut cluster) > 0);
+    assert_eq!(retention_cycle(&mut cluster), 0);
+}
+
+#[test]
+fn two_nearly_full_disks_do_not_relieve_each_other_in_turns() {
+    let mut cluster = TestCluster::new("--")
+        .disks(&[100; 2])
+        .with(2, &[&[1][..]; 40])
+        .with(2, &[&[2][..]; 35]);
+    assert!(retention_cycle(&mut cluster) > 0);
+    assert_eq!(retention_cycle(&mut cluster), 0);
 }
 
 #[test]
