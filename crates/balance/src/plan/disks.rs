@@ -1,12 +1,12 @@
 //! The space of file systems. Sums are `i128`, so that no reported size can overflow them.
 //!
 //! ```text
-//! 70 % relieved   relief stops, and only evacuation and the relief of a disk above the limit add data
+//! 70 % relieved   relief stops, and only evacuation and the relief of a disk above the limit or of a fenced broker add data
 //! 80 % limit      relief starts, and no goal adds data
-//! 90 % critical   relief takes any room that it can get
+//! 90 % critical   relief takes any room below the limit
 //! ```
 //!
-//! A target must also stay within its share if its partitions return to their recent peak sizes. Otherwise each trough
+//! These bounds must also hold if a target's partitions return to their recent peak sizes. Otherwise each trough
 //! would bring back the replicas that each peak drives away. Only evacuation and critical relief are exempt.
 
 use crate::model::{DirectoryModel, PartitionModel};

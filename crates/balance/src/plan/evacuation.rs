@@ -249,7 +249,7 @@ fn search(layout: &mut Layout<'_>, replicas: &[(usize, usize)], tries: &mut usiz
         .spare_brokers(partition)
         .flat_map(|broker| layout.target_sites(partition, broker));
     let mut sites: Vec<_> = sites
-        .filter(|site| layout.check_room(partition, *site, GOAL).is_ok())
+        .filter(|site| layout.check_room(partition, None, *site, GOAL).is_ok())
         .collect();
     sites.sort_by_cached_key(|site| layout.target_rank(partition, Some(from), *site));
     for site in sites {

@@ -162,10 +162,11 @@ impl Layout<'_> {
         self.check_movable(partition, BalanceGoal::ReplicaCounts)
     }
 
-    /// Checks that a site accepts the partition and stays within the disk limit.
+    /// Checks that a site accepts the partition and stays within the disk limit. Only relief needs the source `from`.
     pub(super) fn check_room(
         &self,
         partition: usize,
+        from: Option<usize>,
         site: ReplicaSite,
         goal: BalanceGoal,
     ) -> Result<(), Obstacle> {
@@ -180,11 +181,15 @@ impl Layout<'_> {
             return Err(Obstacle::Cordoned);
         }
         let (disk, model) = (&self.disks[disk], self.partitions[partition].model);
+        let source = from
+            .filter(|_| goal == BalanceGoal::DiskSpace)
+            .and_then(|from| self.replica_disk(partition, from));
         // Without this margin, a little growth would make the target give its new replicas back.
         let keeps_margin = match goal {
             BalanceGoal::Evacuation => false,
+            _ if source.is_some_and(|source| source.used > source.limit) => false,
             _ if disk.needs_relief => true,
-            BalanceGoal::DiskSpace => self.disks_of(partition).all(|own| own.used <= own.limit),
+            BalanceGoal::DiskSpace => !from.is_some_and(|from| self.brokers[from].is_full()),
             _ => !is_empty(model),
         };
         let limit = if keeps_margin {
@@ -192,11 +197,13 @@ impl Layout<'_> {
         } else {
             disk.limit
         };
+        let ignores_peaks =
+            goal == BalanceGoal::Evacuation || source.is_some_and(PlannedDisk::is_critical);
         let needed = needed_bytes(model, self.rules);
         let regrown = disk.used + disk.regrowth + self.regrown_size_on(partition, site.broker);
         if disk.used + needed.max(self.size_on(partition, site.broker)) > limit {
             Err(Obstacle::NoRoom)
-        } else if regrown > limit && !self.is_urgent(partition, goal) {
+        } else if regrown > limit && !ignores_peaks {
             Err(Obstacle::Regrowth)
         } else if disk.peak + needed > disk.limit && self.is_new(partition, site) {
             Err(Obstacle::SpaceNotReleased)
@@ -205,17 +212,11 @@ impl Layout<'_> {
         }
     }
 
-    /// Whether a move may use room that other partitions are likely to need again.
-    fn is_urgent(&self, partition: usize, goal: BalanceGoal) -> bool {
-        goal == BalanceGoal::Evacuation
-            || (goal == BalanceGoal::DiskSpace
-                && self.disks_of(partition).any(PlannedDisk::is_critical))
-    }
-
-    /// The known disks of the partition's replicas.
-    fn disks_of(&self, partition: usize) -> impl Iterator<Item = &PlannedDisk<'_>> {
-        let sites = self.partitions[partition].sites.iter();
-        sites.filter_map(|site| Some(&self.disks[self.disk_of(*site)?]))
+    /// The disk of the broker's replica, if it is known.
+    fn replica_disk(&self, partition: usize, broker: usize) -> Option<&PlannedDisk<'_>> {
+        let mut sites = self.partitions[partition].sites.iter();
+        let site = sites.find(|site| site.broker == broker)?;
+        Some(&self.disks[self.disk_of(*site)?])
     }
 
     /// One site for each log directory, or a single one if the directories are unknown.
@@ -246,6 +247,7 @@ impl Layout<'_> {
     pub(super) fn emptiest_site(
         &self,
         partition: usize,
+        from: Option<usize>,
         sites: impl Iterator<Item = ReplicaSite>,
         goal: BalanceGoal,
     ) -> Result<ReplicaSite, Obstacle> {
@@ -256,7 +258,7 @@ impl Layout<'_> {
         };
         let mut obstacle = Obstacle::EarlierGoal;
         let roomy = sites.filter(|site| {
-            self.check_room(partition, *site, goal)
+            self.check_room(partition, from, *site, goal)
                 .inspect_err(|found| obstacle = obstacle.max(*found))
                 .is_ok()
         });
@@ -304,7 +306,7 @@ impl Layout<'_> {
         let mut obstacle = self.too_few_brokers(partition, self.partitions[partition].sites.len());
         let sites = self.spare_brokers(partition).filter_map(|broker| {
             let site = if is_rack_suitable(broker) {
-                self.emptiest_site(partition, self.target_sites(partition, broker), goal)
+                self.emptiest_site(partition, from, self.target_sites(partition, broker), goal)
             } else {
                 Err(Obstacle::RackSpread)
             };
@@ -353,7 +355,7 @@ impl Layout<'_> {
             self.disk_of(*site)
                 .is_some_and(|other| other != disk && is_target(other))
         });
-        let Ok(site) = self.emptiest_site(partition, sites, goal) else {
+        let Ok(site) = self.emptiest_site(partition, Some(broker), sites, goal) else {
             return false;
         };
         self.relocate(partition, broker, site);

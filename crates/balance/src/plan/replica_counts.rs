@@ -201,7 +201,7 @@ impl CountLevelling {
             }
             let allowed = layout.check_levelling(partition, from, to);
             match allowed.and_then(|()| {
-                layout.emptiest_site(partition, layout.target_sites(partition, to), GOAL)
+                layout.emptiest_site(partition, None, layout.target_sites(partition, to), GOAL)
             }) {
                 Ok(site) => best = Some((rank, (partition, site))),
                 Err(

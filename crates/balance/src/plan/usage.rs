@@ -146,7 +146,7 @@ fn destination(
     let sites = layout
         .target_sites(partition, to.broker)
         .filter(|site| to.kind.holder(layout, *site) == Some(to.holder));
-    layout.emptiest_site(partition, sites, GOAL).ok()
+    layout.emptiest_site(partition, None, sites, GOAL).ok()
 }
 
 /// Shifts load from one broker or disk to another.

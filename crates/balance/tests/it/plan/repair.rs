@@ -350,6 +350,42 @@ fn two_nearly_full_disks_do_not_relieve_each_other_in_turns() {
 }
 
 #[test]
+fn a_disk_whose_relief_has_stalled_takes_replicas_from_one_above_the_limit() {
+    let mut cluster = TestCluster::new("--")
+        .disks(&[100; 2])
+        .with(2, &[&[1][..]; 37])
+        .with(2, &[&[2][..]; 42]);
+    let mut rules = rules(DiskSpace, None);
+    let imbalances = cluster.plan(DiskSpace).imbalances;
+    rules.active_imbalances = Some(imbalances.iter().map(|found| found.key).collect());
+    cluster.settle(&rules);
+    assert_eq!(cluster.sums(|partition, _| partition.bytes / MB), [78, 80]);
+}
+
+#[test]
+fn a_broker_that_is_fenced_below_the_limit_may_use_the_margin_of_a_target() {
+    let mut cluster = TestCluster::new("--")
+        .disks(&[100; 2])
+        .with(2, &[&[1][..]; 38])
+        .with(2, &[&[2][..]; 36])
+        .role(1, Full);
+    cluster.settle(&rules(DiskSpace, None));
+    assert_eq!(cluster.sums(|partition, _| partition.bytes / MB), [70, 78]);
+}
+
+#[test]
+fn only_the_source_disk_justifies_using_the_margin_of_a_target() {
+    let mut cluster = TestCluster::new("---")
+        .disks(&[100; 3])
+        .with(2, &[&[1, 3][..]; 41])
+        .with(2, &[&[2][..]; 35])
+        .role(3, Away);
+    cluster.settle(&rules(DiskSpace, None));
+    let megabytes = cluster.sums(|partition, _| partition.bytes / MB);
+    assert_eq!(megabytes, [80, 72, 82]);
+}
+
+#[test]
 fn a_move_needs_room_for_growth_and_cannot_use_space_that_is_not_yet_released() {
     let cluster = TestCluster::new("---")
         .disks(&[100; 3])
