@@ -252,7 +252,7 @@ mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over
 	"$$(tests/tools confluent-kafka)/python" tests/bench/mirror $(MIRROR)
 
 .PHONY: soak
-soak: build ## an hour of topics, groups and clients that come and go; fails if memory keeps growing; SOAK='--rate 2' (tests/bench/README.md)
+soak: build ## 20 minutes of topics, groups and clients that come and go; fails if memory keeps growing; SOAK='--rate 2' (tests/bench/README.md)
 	"$$(tests/tools confluent-kafka)/python" tests/bench/soak target/release/raudal $(SOAK)
 
 .PHONY: scale
