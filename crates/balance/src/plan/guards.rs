@@ -214,9 +214,8 @@ impl Layout<'_> {
 
     /// The disk of the broker's replica, if it is known.
     fn replica_disk(&self, partition: usize, broker: usize) -> Option<&PlannedDisk<'_>> {
-        let mut sites = self.partitions[partition].sites.iter();
-        let site = sites.find(|site| site.broker == broker)?;
-        Some(&self.disks[self.disk_of(*site)?])
+        let site = self.partitions[partition].site_on(broker)?;
+        Some(&self.disks[self.disk_of(site)?])
     }
 
     /// One site for each log directory, or a single one if the directories are unknown.
