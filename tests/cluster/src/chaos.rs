@@ -12,10 +12,9 @@ use lab::load::LoadSpec;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::admin::{active_controller, leader};
-use crate::control::with_marker_timeout;
 use crate::fault::{Dice, Marks, Plan};
 use crate::load::group::{GroupSpec, Program, Protocol};
-use crate::load::transactions::brisk;
+use crate::load::transactions::with_short_timeouts;
 use crate::run::{LOST, RESUMES_WITHIN, Run, Verdict, keeps_all};
 
 /// The time limit for finding the leaders: in a broken cluster no broker answers.
@@ -166,7 +165,7 @@ async fn start_transactions<'a>(
     plan: &Plan,
     dice: &mut Dice,
 ) -> Result<&'a mut Run> {
-    let layout = with_marker_timeout(brisk(plan.layout.clone()), target.kind);
+    let layout = with_short_timeouts(plan.layout.clone(), target.kind);
     let run = run.insert(Run::start(target, layout).await?);
     run.add_load(LoadSpec {
         producer_count: 1,

@@ -5,9 +5,8 @@ use lab::cluster::{ClusterLayout, ServerInstallation};
 use tokio::time::sleep;
 
 use crate::admin::{coordinator, leader, transaction_coordinator};
-use crate::control::with_marker_timeout;
 use crate::load::group::Protocol;
-use crate::load::transactions::{Blow, GROUP, INPUT, SEAT_COUNT, TIMEOUT, brisk};
+use crate::load::transactions::{Blow, GROUP, INPUT, SEAT_COUNT, TIMEOUT, with_short_timeouts};
 use crate::run::{RESUMES_WITHIN, Run};
 
 /// The coordinator of each seat's transactions, the coordinator of the chain's group, and a leader.
@@ -19,7 +18,7 @@ pub(super) async fn begin<'a>(
     target: &ServerInstallation,
     protocol: Protocol,
 ) -> Result<&'a mut Run> {
-    let layout = with_marker_timeout(brisk(ClusterLayout::default().with_racks()), target.kind);
+    let layout = with_short_timeouts(ClusterLayout::default().with_racks(), target.kind);
     let run = run.insert(Run::start(target, layout).await?);
     run.add_transactions(protocol).await?;
     Ok(run)

@@ -18,13 +18,14 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use client::{Address, Admin};
-use lab::cluster::ClusterLayout;
+use lab::cluster::{ClusterLayout, ServerSoftware};
 use lab::history::{HistoryEventKind, HistoryRecorder, TransactionEvent};
 use lab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
 use types::TopicPartition;
 
 use super::group::Protocol;
+use crate::control::with_marker_timeout;
 use request::Clock;
 pub use request::WorkerSpec;
 pub use seat::Blow;
@@ -55,9 +56,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// The same layout, with sessions as short as [`TIMEOUT`] and with few partitions for coordinators.
 #[must_use]
-pub fn brisk(layout: ClusterLayout) -> ClusterLayout {
+pub fn with_short_timeouts(layout: ClusterLayout, software: ServerSoftware) -> ClusterLayout {
     let session = TIMEOUT.as_millis().to_string();
-    layout
+    with_marker_timeout(layout, software)
         .with("group.initial.rebalance.delay.ms", "100")
         .with("group.min.session.timeout.ms", &session)
         .with("group.consumer.session.timeout.ms", &session)

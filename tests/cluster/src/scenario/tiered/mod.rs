@@ -19,7 +19,7 @@ use super::transactions::until_committed;
 use crate::admin::leader;
 use crate::fault::Fault;
 use crate::load::group::Protocol;
-use crate::load::transactions::{self, Blow, INPUT, SEAT_COUNT, brisk};
+use crate::load::transactions::{self, Blow, INPUT, SEAT_COUNT, with_short_timeouts};
 use crate::run::{RESUMES_WITHIN, Run};
 pub(super) use replacement::a_replaced_broker_copies_at_most_a_tenth_of_a_tiered_topic;
 use storage::{REQUESTS, RESPONSES, ScenarioBucket};
@@ -121,7 +121,7 @@ async fn begin<'a>(
     bucket: &ScenarioBucket,
     further_load: Option<LoadSpec>,
 ) -> Result<(&'a mut Run, Vec<LoadSpec>)> {
-    let layout = brisk(ClusterLayout::default().with_racks().proxied());
+    let layout = with_short_timeouts(ClusterLayout::default().with_racks().proxied(), target.kind);
     let layout = bucket
         .configure(layout)
         .with("raudal.remote.roll.ms", "1000");
