@@ -122,8 +122,8 @@ tidy: setup ## generated code, and the repository's own rules
 .PHONY: lints
 lints: tidy ## tidy and clippy; also checks the fuzz targets and oracles, which are outside the workspace
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
-	$(CARGO) check --quiet --manifest-path fuzz/Cargo.toml --target-dir target
-	$(CARGO) clippy --quiet --manifest-path tests/oracles/Cargo.toml --target-dir target -- -D warnings
+	$(CARGO) check --quiet --locked --manifest-path fuzz/Cargo.toml --target-dir target
+	$(CARGO) clippy --quiet --locked --manifest-path tests/oracles/Cargo.toml --target-dir target -- -D warnings
 
 .PHONY: rustdoc
 rustdoc: setup ## the API documentation in target/doc; fails on a broken link
@@ -160,7 +160,7 @@ fuzz: ## every fuzz target for FUZZ_SECONDS each (needs a nightly toolchain)
 
 .PHONY: oracles
 oracles: setup ## RUNS generated schemas and records from SEED on, compared with other libraries (tests/oracles)
-	$(CARGO) run --manifest-path tests/oracles/Cargo.toml --target-dir target/oracles -- $(SEED) $(RUNS)
+	$(CARGO) run --locked --manifest-path tests/oracles/Cargo.toml --target-dir target/oracles -- $(SEED) $(RUNS)
 
 .PHONY: installed
 installed: quick ## packages, the service, containers, the course on two VMs, and three machines that become a cluster (root, Debian)
