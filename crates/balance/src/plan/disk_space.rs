@@ -154,7 +154,10 @@ impl DiskRelief {
             .iter()
             .any(|other| other.rack == rack && other.model.role == PlacementRole::Away);
         let expects_space = self.blocked.iter().any(|(_, obstacle)| {
-            matches!(obstacle, Obstacle::SpaceNotReleased | Obstacle::Regrowth)
+            matches!(
+                obstacle,
+                Obstacle::SpaceNotReleased | Obstacle::Regrowth | Obstacle::SmallGain
+            )
         });
         if disk.is_critical() || !(expects_broker || expects_space) {
             self.keeps_racks = false;

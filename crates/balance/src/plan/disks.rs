@@ -14,6 +14,8 @@ use crate::steps::PlanRules;
 
 /// A disk is relieved until it is this many percentage points below the limit.
 const RELIEF_PERCENT: u8 = 10;
+/// The target of relief stays this many percentage points below a source that is above the limit.
+const GAIN_PERCENT: i128 = 2;
 /// A smaller partition counts as empty.
 const EMPTY_BYTES: u64 = 64 << 10;
 
@@ -70,6 +72,15 @@ impl<'a> PlannedDisk<'a> {
     /// Whether the usage is closer to the capacity than to the limit.
     pub(super) const fn is_critical(&self) -> bool {
         self.used - self.limit > self.capacity - self.used
+    }
+
+    /// Whether relief that can wait would leave `target` almost as full as this disk is. A few deleted segments would
+    /// then send the replica back.
+    pub(super) fn gains_too_little(&self, target: &Self, bytes: i128) -> bool {
+        let after = ((target.used + bytes) * 1_000_000).checked_div(target.capacity);
+        self.used > self.limit
+            && !self.is_critical()
+            && after.is_some_and(|after| after + GAIN_PERCENT * 10_000 > self.share_with(0))
     }
 
     /// `peak` as a share of the capacity, rounded up.

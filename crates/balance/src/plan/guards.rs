@@ -184,12 +184,13 @@ impl Layout<'_> {
         let source = from
             .filter(|_| goal == BalanceGoal::DiskSpace)
             .and_then(|from| self.replica_disk(partition, from));
+        let is_fenced = from.is_some_and(|from| self.brokers[from].is_full());
         // Without this margin, a little growth would make the target give its new replicas back.
         let keeps_margin = match goal {
             BalanceGoal::Evacuation => false,
             _ if source.is_some_and(|source| source.used > source.limit) => false,
             _ if disk.needs_relief => true,
-            BalanceGoal::DiskSpace => !from.is_some_and(|from| self.brokers[from].is_full()),
+            BalanceGoal::DiskSpace => !is_fenced,
             _ => !is_empty(model),
         };
         let limit = if keeps_margin {
@@ -201,8 +202,11 @@ impl Layout<'_> {
             goal == BalanceGoal::Evacuation || source.is_some_and(PlannedDisk::is_critical);
         let needed = needed_bytes(model, self.rules);
         let regrown = disk.used + disk.regrowth + self.regrown_size_on(partition, site.broker);
-        if disk.used + needed.max(self.size_on(partition, site.broker)) > limit {
+        let added = needed.max(self.size_on(partition, site.broker));
+        if disk.used + added > limit {
             Err(Obstacle::NoRoom)
+        } else if !is_fenced && source.is_some_and(|source| source.gains_too_little(disk, added)) {
+            Err(Obstacle::SmallGain)
         } else if regrown > limit && !ignores_peaks {
             Err(Obstacle::Regrowth)
         } else if disk.peak + needed > disk.limit && self.is_new(partition, site) {

@@ -22,6 +22,7 @@ pub(super) enum Obstacle {
     TooHot,
     Cordoned,
     NoRoom,
+    SmallGain,
     Regrowth,
     SpaceNotReleased,
     OtherFiles,
@@ -125,6 +126,7 @@ fn explain(goal: BalanceGoal, obstacle: Obstacle, subject: &str, disk_percent: u
             "{} (the disk limit is {disk_percent} %)",
             UnmetGoal::NO_ROOM
         ),
+        Obstacle::SmallGain => "the target would be almost as full as this disk",
         Obstacle::Regrowth => {
             "the target would be too full if its partitions returned to their recent peak sizes"
         }

@@ -350,6 +350,31 @@ fn two_nearly_full_disks_do_not_relieve_each_other_in_turns() {
 }
 
 #[test]
+fn disks_within_one_partition_of_the_limit_do_not_trade_a_replica() {
+    for (megabytes, count) in [(1, 80), (2, 40), (8, 10)] {
+        let mut cluster = TestCluster::new("--")
+            .disks(&[100; 2])
+            .with(megabytes, &vec![&[1][..]; count])
+            .with(megabytes, &vec![&[2][..]; count - 1]);
+        assert_eq!(retention_cycle(&mut cluster), 0, "{megabytes} MB");
+    }
+}
+
+#[test]
+fn relief_that_gains_too_little_waits_for_growth_and_keeps_the_racks() {
+    let mut cluster = TestCluster::new("aabb")
+        .disks(&[100, 100, 900, 900])
+        .with(2, &[&[1, 3][..]; 40])
+        .with(2, &[&[2, 3][..]; 39]);
+    cluster.0.brokers[0].directories[0].used_bytes = MB;
+    assert_blocked(&cluster.plan(DiskSpace), "almost as full");
+    let fenced = cluster.clone().role(1, Full);
+    assert_eq!(targets(&fenced.plan(DiskSpace)), [[2, 3]]);
+    cluster.0.brokers[0].directories[0].used_bytes = 2 * MB;
+    assert_eq!(targets(&cluster.plan(DiskSpace)), [[2, 3]]);
+}
+
+#[test]
 fn a_disk_whose_relief_has_stalled_takes_replicas_from_one_above_the_limit() {
     let mut cluster = TestCluster::new("--")
         .disks(&[100; 2])
