@@ -79,12 +79,14 @@ impl DiskRelief {
     /// The smallest replica that is enough, or else the largest. Racks are given up only down to the limit.
     fn next_candidate(&self, layout: &Layout<'_>) -> Option<(i128, usize)> {
         let disk = &layout.disks[self.disk];
-        let excess = disk.used
-            - if self.keeps_racks {
-                disk.relieved
-            } else {
-                disk.limit
-            };
+        let aim = if !self.keeps_racks {
+            disk.limit
+        } else if layout.brokers[disk.broker].is_full() {
+            disk.relieved
+        } else {
+            disk.relieved + disk.deletion_allowance()
+        };
+        let excess = disk.used - aim;
         let enough = self.candidates.range((excess, 0)..).next();
         enough
             .or_else(|| self.candidates.last())

@@ -74,6 +74,12 @@ impl<'a> PlannedDisk<'a> {
         self.used - self.limit > self.capacity - self.used
     }
 
+    /// How much earlier relief stops while partitions are below their peaks. Their deleted segments may still be part
+    /// of `used`, and replicas that left for this space would return once it is released.
+    pub(super) fn deletion_allowance(&self) -> i128 {
+        self.regrowth.min((self.limit - self.relieved) / 2)
+    }
+
     /// Whether relief that can wait would leave `target` almost as full as this disk is. A few deleted segments would
     /// then send the replica back.
     pub(super) fn gains_too_little(&self, target: &Self, bytes: i128) -> bool {

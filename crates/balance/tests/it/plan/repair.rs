@@ -340,6 +340,35 @@ fn rack_repair_and_disk_relief_come_to_rest_despite_deleted_segments() {
 }
 
 #[test]
+fn relief_just_after_retention_moves_no_replica_that_would_return() {
+    for (count, percent) in [(21, 75), (22, 75), (21, 90), (21, 60)] {
+        let mut cluster = TestCluster::new("ab")
+            .disks(&[100, 900])
+            .with(4, &vec![&[1][..]; count]);
+        cluster.0.topics[0].leader_racks = vec!["a".into()];
+        let rules = rules(LeaderRacks, None);
+        cluster.scale(&[percent]);
+        let deleted = cluster.sums(|partition, _| partition.regrowth_bytes)[0];
+        cluster.0.brokers[0].directories[0].used_bytes = deleted;
+        assert!(cluster.settle(&rules) > 0);
+        assert!(cluster.sums(|partition, _| partition.bytes)[0] + deleted <= 75 * MB);
+        cluster.0.brokers[0].directories[0].used_bytes = 0;
+        assert_eq!(cluster.settle(&rules), 0, "{count} at {percent} %");
+    }
+}
+
+#[test]
+fn a_fenced_broker_is_fully_relieved_just_after_retention() {
+    let mut cluster = TestCluster::new("--")
+        .disks(&[100, 900])
+        .with(4, &[&[1][..]; 25])
+        .role(1, Full);
+    cluster.scale(&[75]);
+    cluster.settle(&rules(DiskSpace, None));
+    assert_eq!(cluster.sums(|partition, _| partition.bytes / MB), [69, 6]);
+}
+
+#[test]
 fn two_nearly_full_disks_do_not_relieve_each_other_in_turns() {
     let mut cluster = TestCluster::new("--")
         .disks(&[100; 2])
