@@ -87,12 +87,20 @@ pub(super) fn check_exact(
     }
 }
 
-/// The copy has or had every committed record of the source; if compacted, it has the newest value of each key.
-pub(super) fn check_complete(source: &SimulatedLog, copy: &SimulatedLog) -> InvariantResult {
+/// The copy has or had every committed record of the source; if compacted, it has the newest record of each key.
+/// An equal value suffices only if the mirror cannot tell the records apart.
+pub(super) fn check_complete(
+    source: &SimulatedLog,
+    copy: &SimulatedLog,
+    has_equal_records: bool,
+) -> InvariantResult {
     if source.is_compacted {
         let newest = |log: &SimulatedLog| -> BTreeMap<_, _> {
-            let records = log.records().map(|item| item.record.clone());
-            records.map(|record| (record.key, record.value)).collect()
+            let keyed = log.records().map(|item| {
+                let serial = (!has_equal_records).then_some(item.timestamp_ms);
+                (item.record.key.clone(), (item.record.value.clone(), serial))
+            });
+            keyed.collect()
         };
         let (copies, mut originals) = (newest(copy), newest(source).into_iter());
         return match originals.find(|(key, value)| copies.get(key) != Some(value)) {

@@ -453,7 +453,7 @@ impl<'f> MirrorScenario<'f> {
             .and_then(|position| position.anchor());
         let (source, copy) = (self.source(), self.log(TARGET));
         let copy = copy.ok_or("progress: the copy does not exist")?;
-        check_complete(&source, &copy)?;
+        check_complete(&source, &copy, self.has_equal_records)?;
         let end = source.bounds(ReadCommitted).end;
         Ok(stored.is_some_and(|stored| stored.upstream == end))
     }
