@@ -38,19 +38,28 @@ pub(crate) async fn downstream_in(
         AnchorLookup::After(anchor) => Some(anchor),
         AnchorLookup::Nothing => None,
     };
-    let earlier = earlier.filter(|it| it.upstream <= upstream && it.downstream <= there.end);
-    let anchor = nearest
+    // A result at the start of the copy may have been raised to it, so counting on from there would skip records.
+    let earlier = earlier.filter(|it| {
+        it.upstream <= upstream && there.start < it.downstream && it.downstream <= there.end
+    });
+    let mut anchor = nearest
         .into_iter()
         .chain(earlier)
         .max_by_key(|it| it.downstream);
     let from = anchor.unwrap_or(OffsetAnchor::ORIGIN);
     let next = anchors.first_after(OffsetAnchor::new(upstream, from.downstream));
     let end = next.map_or(there.end, |next| next.downstream.min(there.end));
-    // From an anchor the records are counted, so copies that have been deleted need not be found.
-    let first = match anchor {
-        Some(anchor) => anchor.upstream,
-        None => logs.comparison_start(from).await?,
+    let compared = PartitionLogs {
+        here: here.start..upstream.min(here.end),
+        there: there.start..end,
+        ..*logs
     };
+    let first = compared.comparison_start(from).await?;
+    // From an anchor the records are counted, including those whose copies have been deleted.
+    if let Some(anchor) = &mut anchor {
+        let count = logs.originals(anchor.upstream..first).count().await?;
+        *anchor = OffsetAnchor::new(first, anchor.downstream + count.cast_signed());
+    }
     let start = from.downstream.max(there.start);
     let (originals, copies) = (logs.originals(first..upstream), logs.copies(start..end));
     let found = walk(anchor, originals, (start, copies)).await?;

@@ -56,6 +56,8 @@ pub(super) struct ResumeInput {
 pub(super) struct ResumePoint {
     pub(super) anchor: OffsetAnchor,
     pub(super) writer: ProducerSequence,
+    /// The offset after the writer's last batch, or the end of the target if the writer is new.
+    pub(super) writer_end: Offset,
     /// The leader epoch of the source's record before the anchor; -1 if the comparison did not find
     /// that record.
     pub(super) leader_epoch: i32,
@@ -84,7 +86,10 @@ pub(super) async fn resume(
     let is_doubtful =
         resume_input.is_compacted && compared.earlier_count + compared.other_count > 0;
     let reached = compared.reached.filter(|_| !is_doubtful).unwrap_or(anchor);
-    let writer = target.into_batches().writer;
+    let target_end = resume_input.target_end;
+    let found_writer = target.into_batches().writer;
+    let (writer, writer_end) =
+        found_writer.unwrap_or_else(|| (family.beginning_at(target_end), target_end));
     let is_found = compared.reached == Some(reached) && reached.upstream >= resume_input.copied_end;
     Ok(ResumePoint {
         found_count: if is_doubtful { 0 } else { compared.same_count },
@@ -93,15 +98,16 @@ pub(super) async fn resume(
             true => OffsetAnchor::new(resume_input.copied_end, reached.downstream),
             false => reached,
         },
-        writer: writer.unwrap_or_else(|| family.beginning_at(resume_input.target_end)),
+        writer,
+        writer_end,
     })
 }
 
-/// The target's batches, and the producer of the last one that a mirror of this source wrote.
+/// The target's batches, and the producer and the end of the last one that a mirror of this source wrote.
 struct Watched<B> {
     batches: B,
     family: MirrorProducerIds,
-    writer: Option<ProducerSequence>,
+    writer: Option<(ProducerSequence, Offset)>,
 }
 
 impl<B: BatchSource> BatchSource for Watched<B> {
@@ -109,10 +115,11 @@ impl<B: BatchSource> BatchSource for Watched<B> {
         let batch = self.batches.next_batch().await?;
         let header = batch.as_ref().map(|batch| batch.header);
         if let Some(header) = header.filter(|header| self.family.has(header.producer_id)) {
-            self.writer = Some(ProducerSequence {
+            let writer = ProducerSequence {
                 producer: ProducerIdAndEpoch::new(header.producer_id.0, header.producer_epoch.0),
                 next_sequence: next_sequence(header.last_sequence()),
-            });
+            };
+            self.writer = Some((writer, header.next_offset()));
         }
         Ok(batch)
     }

@@ -106,6 +106,7 @@ impl CopyStartAttempt {
             let message = format!("{alias}: {partition} was recreated during the comparison");
             return Err(Error::State(message));
         }
+        check_retention(&logs, resumed.anchor.downstream).await?;
         if self.doubts.is_sequence_lost {
             resumed.writer = family.beginning_at(there.end);
         }
@@ -125,9 +126,10 @@ impl CopyStartAttempt {
         }
         if has_skipped {
             resumed.anchor.upstream = here.start;
-            // The copy lacks the source's first record, so all that it has is older.
+            // The copy lacks the source's first record, so all that it has is older. The position stays at the
+            // writer's last batch, where the next start finds the sequence.
             if !self.route.is_compacted {
-                resumed.anchor.downstream = there.end;
+                resumed.anchor.downstream = resumed.writer_end;
             }
         }
         let is_moved = resumed.anchor.upstream != resume_input.anchor.upstream;
@@ -290,6 +292,17 @@ impl CopyStartAttempt {
     fn warn(&self, what: &str) {
         self.flow_state.warn(format!("{}: {what}", self.partition));
     }
+}
+
+/// Fails if a comparison has stopped at a copy that retention deleted meanwhile, because it missed all later ones.
+async fn check_retention(logs: &PartitionLogs<'_>, reached: Offset) -> Result<()> {
+    let (pair, reached) = (logs.pair, reached.max(logs.there.start));
+    if reached < logs.there.end && reached < pair.copy_bounds(logs.partition).await?.start {
+        let (alias, remote) = (&pair.target.alias, pair.remote(logs.partition));
+        let message = format!("{alias}: records of {remote} were deleted during the comparison");
+        return Err(Error::State(message));
+    }
+    Ok(())
 }
 
 /// The last place within the copy that this process has seen itself, or that the logs confirm.

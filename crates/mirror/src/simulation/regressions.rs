@@ -7,19 +7,20 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use types::Uuid;
+use types::{TopicPartition, Uuid};
 
 use super::SimulatedClient;
 use super::cluster::SimulatedCluster;
 use super::invariants::serials;
-use super::log::{BatchVisibility, RecordSerial, batch_of};
+use super::log::{BatchVisibility, FOREIGN, RecordSerial, batch_of};
 use super::process::{MirrorProcess, flows};
+use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
 use crate::copy::FlowCopier;
 use crate::flow_state::FlowState;
 use crate::settings::FlowConfig;
 use crate::topics::{TopicRoute, TopicRoutes};
 use crate::verify::verify;
-use crate::{AliasedCluster, ClusterPair};
+use crate::{AliasedCluster, ClusterPair, translate};
 
 const TOPIC: &str = "t";
 const COPY: &str = "A.t";
@@ -234,4 +235,78 @@ async fn retention_does_not_excuse_a_key_that_a_tombstone_has_deleted() {
     );
     appended.unwrap();
     assert_eq!(extra_count().await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_group_that_lags_behind_the_start_of_the_copy_skips_no_record() {
+    let mut clusters = QuietClusters::new();
+    [clusters.flow, _] = flows(true);
+    clusters.produce(1..=20);
+    clusters.start_mirror().await.stop().await;
+    clusters.target.state.lock().log(COPY).unwrap().trim(10);
+    let _mirror = clusters.start_mirror().await;
+    let [original, copy] = [TOPIC, COPY].map(|topic| TopicPartition::new(topic, 0));
+    for offset in [2, 7, 10, 13, 16] {
+        clusters.source.state.lock().group_offsets = [(original.clone(), offset)].into();
+        sleep(SETTLE).await;
+        let synced = clusters.target.state.lock().group_offsets[&copy];
+        assert_eq!(synced, offset.max(10));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_translation_is_exact_after_retention_has_passed_its_anchor_in_both_logs() {
+    for (source_start, copy_start) in [(6, 10), (10, 6), (0, 10), (10, 10)] {
+        let clusters = QuietClusters::new();
+        clusters.produce(1..=20);
+        clusters.start_mirror().await.stop().await;
+        (clusters.source.state.lock().log(TOPIC).unwrap()).trim(source_start);
+        (clusters.target.state.lock().log(COPY).unwrap()).trim(copy_start);
+        let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
+        let (partition, mut anchors) = (TopicPartition::new(TOPIC, 0), OffsetAnchors::default());
+        anchors.push(OffsetRun::of_record(OffsetAnchor::ORIGIN));
+        let translated = translate::downstream(&pair, (&partition, 15), &anchors, None);
+        assert_eq!(Box::pin(translated).await.unwrap(), 15);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn retention_in_the_copy_during_a_start_duplicates_no_record() {
+    for request_count in 0..30 {
+        let clusters = QuietClusters::new();
+        clusters.produce(1..=20);
+        clusters.start_mirror().await.stop().await;
+        // This copier has no position, so it compares the whole logs.
+        let copier = clusters.run_copier(async |_routes| {
+            for _ in 0..request_count {
+                clusters.target.requested.notified().await;
+            }
+            clusters.target.state.lock().log(COPY).unwrap().trim(15);
+        });
+        Box::pin(copier).await;
+        assert_eq!(clusters.copied(), Vec::from_iter(16..=20));
+    }
+}
+
+/// Only the sequence of the same producer fences a late batch of an earlier mirror.
+#[tokio::test(start_paused = true)]
+async fn the_producer_continues_after_deleted_originals_and_a_foreign_record() {
+    let clusters = QuietClusters::new();
+    clusters.produce(1..=1);
+    clusters.start_mirror().await.stop().await;
+    let appended = (clusters.target.state.lock().log(COPY).unwrap()).append(
+        batch_of(&[(FOREIGN, Vec::new(), Vec::new())]),
+        BatchVisibility::Committed,
+        Instant::now(),
+    );
+    appended.unwrap();
+    clusters.produce(2..=5);
+    clusters.source.state.lock().log(TOPIC).unwrap().trim(5);
+    clusters.start_mirror().await.stop().await;
+    clusters.produce(6..=6);
+    clusters.start_mirror().await.stop().await;
+
+    let mut state = clusters.target.state.lock();
+    let copies = Vec::from_iter(state.log(COPY).unwrap().records());
+    assert_eq!(copies[2].producer_id, copies[0].producer_id);
 }

@@ -386,7 +386,11 @@ impl<'f> MirrorScenario<'f> {
             groups: None,
             is_dry_run: false,
         };
-        let last_read = self.provable_last_read();
+        // A record that is copied only during the failover proves nothing.
+        let last_read = self.provable_last_read().filter(|last_read| {
+            self.log(to)
+                .is_some_and(|log| serials(&log).any(|(_offset, serial)| serial == *last_read))
+        });
         let end_before = self.log(to).map_or(0, |log| log.bounds(ReadCommitted).end);
         let Ok(outcome) = fail_over(&order).await else {
             return Ok(());
@@ -448,14 +452,16 @@ impl<'f> MirrorScenario<'f> {
 
     /// Fails unless the copy is complete. Returns whether the stored position says so, too.
     fn check_copied(&self) -> Result<bool, String> {
-        let stored = self
-            .stored_position()
-            .and_then(|position| position.anchor());
+        let stored = self.stored_position();
         let (source, copy) = (self.source(), self.log(TARGET));
         let copy = copy.ok_or("progress: the copy does not exist")?;
         check_complete(&source, &copy, self.has_equal_records)?;
         let end = source.bounds(ReadCommitted).end;
-        Ok(stored.is_some_and(|stored| stored.upstream == end))
+        // A position from before a topic was recreated or truncated may have the same source offset.
+        let copies_end = serials(&copy).next_back().map_or(0, |(at, _serial)| at + 1);
+        let stored = stored.filter(|position| position.target_id == Some(copy.id.to_string()));
+        let stored = stored.and_then(|position| position.anchor());
+        Ok(stored.is_some_and(|stored| stored.upstream == end && stored.downstream >= copies_end))
     }
 
     /// `kcli mirror verify` finds no record missing in a complete copy.

@@ -19,13 +19,6 @@ fn each_committed_record_is_copied_once_and_no_group_skips_one() {
     }
 }
 
-/// In this run, a recreated compacted copy has the newest values by chance before it is complete.
-#[test]
-fn a_partial_copy_with_equal_values_has_not_caught_up() {
-    let report = MirrorSimulation::default().run(1_798_757_468);
-    assert_eq!(report.violation, None);
-}
-
 #[test]
 fn a_seed_repeats_its_run() {
     let simulation = MirrorSimulation::default();
