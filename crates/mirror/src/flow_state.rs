@@ -58,6 +58,8 @@ pub(crate) struct PartitionCopyState {
     pub(crate) anchors: OffsetAnchors,
     /// Whether this process has compared the logs, so that the position is about the topics that exist.
     pub(crate) is_resumed: bool,
+    /// When the position last moved back, or to a recreated source topic.
+    rewound_at: Option<Instant>,
     /// Whether the position has yet to be written to the journal.
     is_changed: bool,
     /// The first record that was copied since the journal was written, and the last one.
@@ -93,6 +95,11 @@ impl PartitionCopyState {
     /// The comparison has found `found_count` records in the target. Those that other processes sent are not counted.
     pub(crate) fn on_resumed(&mut self, position: CopyPosition, found_count: u64) {
         self.count_copied(found_count.min(self.in_doubt_count));
+        if let Some(old) = &self.position
+            && (position.offset < old.offset || position.source_id != old.source_id)
+        {
+            self.rewound_at = Some(Instant::now());
+        }
         let trouble = self.position.take().and_then(|it| it.trouble);
         self.position = Some(CopyPosition {
             trouble,
@@ -166,6 +173,15 @@ impl FlowState {
             .get(partition)
             .filter(|copy_state| copy_state.is_resumed)?;
         Some(look(copy_state.position.as_ref()?, &copy_state.anchors))
+    }
+
+    /// Whether an offset that was fetched at `time` may refer to records that the source has replaced since.
+    pub(crate) fn is_rewound_since(&self, partition: &TopicPartition, time: Instant) -> bool {
+        let copy_states = self.copy_states.lock();
+        copy_states
+            .get(partition)
+            .and_then(|copy_state| copy_state.rewound_at)
+            >= Some(time)
     }
 
     /// The offset of the source from which on a partition is not copied yet.
@@ -336,6 +352,31 @@ mod tests {
         assert_eq!(flow_state.lasting_problems()["checkpoints"], "second");
         flow_state.on_outcome("checkpoints", Ok(()));
         assert_eq!(flow_state.lasting_problems().len(), 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_recreated_or_truncated_source_outdates_fetched_offsets() {
+        let flow_state = FlowState::new(Arc::new(drop::<FlowNotice>));
+        let partition = TopicPartition::new("t", 0);
+        for (id, offset, is_rewound) in [
+            ("a", 5, false),
+            ("b", 7, true),
+            ("b", 7, false),
+            ("b", 6, true),
+        ] {
+            tokio::time::advance(FAILURE_GRACE).await;
+            let fetched_at = Instant::now();
+            let position = CopyPosition {
+                offset,
+                source_id: Some(id.to_owned()),
+                ..CopyPosition::default()
+            };
+            flow_state.track(&partition, |copy_state| copy_state.on_resumed(position, 0));
+            assert_eq!(
+                flow_state.is_rewound_since(&partition, fetched_at),
+                is_rewound
+            );
+        }
     }
 
     #[test]

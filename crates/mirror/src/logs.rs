@@ -3,12 +3,12 @@
 //! Positions and offset syncs outlive the logs that they describe: a topic can be recreated or truncated while no mirror
 //! runs, and brokers before 2.8 report no topic ID that would reveal it. The records themselves are the evidence.
 
-use std::collections::BTreeSet;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::collections::{BTreeSet, HashMap};
+use std::hash::{BuildHasher as _, DefaultHasher, Hash as _, Hasher as _, RandomState};
 use std::ops::Range;
 
 use protocol::records::NO_TIMESTAMP;
-use types::{Offset, TimestampMs, TopicPartition};
+use types::{Offset, ProducerId, TimestampMs, TopicPartition};
 
 use crate::anchors::{OffsetAnchor, OffsetAnchors};
 use crate::range_reader::LogRangeReader;
@@ -18,6 +18,8 @@ use crate::{ClusterPair, Result};
 /// The number of records at the start of a trimmed copy that are looked for in the source. One is not enough, because
 /// the copy may begin with aborted records that MirrorMaker 2 copied, or with those of another producer.
 const HEAD_RECORDS_MAX: usize = 65_536;
+/// The number of keys that are checked for overwritten values, in about 20 MB. With more, all records count as overwritten.
+const OVERWRITTEN_KEYS_MAX: usize = 450_000;
 /// The number of offset syncs that one lookup tests on each side of an offset.
 const SYNC_CHECKS_MAX: usize = 16;
 
@@ -114,6 +116,49 @@ impl<'a> PartitionLogs<'a> {
         Ok(false)
     }
 
+    /// The first record before `anchor` that is the newest of its key, but that a mirror has overwritten in the copy
+    /// since. That remains of a second mirror which stopped while it repeated older records.
+    pub(crate) async fn first_overwritten(
+        &self,
+        anchor: OffsetAnchor,
+        is_mirror: impl Fn(ProducerId) -> bool,
+    ) -> Result<Option<Offset>> {
+        if anchor.upstream <= self.here.start {
+            return Ok(None);
+        }
+        let hasher = RandomState::new();
+        let key_of = |item: &PositionedRecord| hasher.hash_one(&item.record.key);
+        let (mut copies, mut keys) = (
+            self.copies(anchor.downstream..self.there.end),
+            HashMap::new(),
+        );
+        while let Some(copy) = copies.next().await? {
+            if is_mirror(copy.producer_id) {
+                keys.insert(key_of(&copy), (fingerprint(&copy), None));
+            }
+            if keys.len() > OVERWRITTEN_KEYS_MAX {
+                return Ok(Some(self.here.start));
+            }
+        }
+        // Usually all of these keys are about to be copied, so the rest of the source is not read.
+        let mut pending = self.originals(anchor.upstream..self.here.end);
+        while !keys.is_empty()
+            && let Some(original) = pending.next().await?
+        {
+            keys.remove(&key_of(&original));
+        }
+        let mut copied = self.originals(self.here.start..anchor.upstream);
+        while !keys.is_empty()
+            && let Some(original) = copied.next().await?
+        {
+            if let Some((newest, offset)) = keys.get_mut(&key_of(&original)) {
+                let newest = Fingerprints([*newest].into());
+                *offset = (!newest.has_copy(&original)).then_some(original.offset);
+            }
+        }
+        Ok(keys.into_values().filter_map(|(_, offset)| offset).min())
+    }
+
     /// The runs of `anchors`, and on each side of a place the nearest offset sync whose record both logs still have.
     /// `is_before` tells on which side a sync lies.
     pub(crate) async fn confirm_syncs(
@@ -169,12 +214,7 @@ struct Fingerprints(BTreeSet<(u64, TimestampMs)>);
 
 impl Fingerprints {
     fn insert(&mut self, copy: &PositionedRecord) {
-        let timestamp_ms = if copy.is_stamped {
-            NO_TIMESTAMP
-        } else {
-            copy.timestamp_ms
-        };
-        self.0.insert((digest(copy), timestamp_ms));
+        self.0.insert(fingerprint(copy));
     }
 
     fn has_copy(&self, original: &PositionedRecord) -> bool {
@@ -186,6 +226,15 @@ impl Fingerprints {
         self.0.contains(&(digest, original.timestamp_ms))
             || self.0.contains(&(digest, NO_TIMESTAMP))
     }
+}
+
+fn fingerprint(copy: &PositionedRecord) -> (u64, TimestampMs) {
+    let timestamp_ms = if copy.is_stamped {
+        NO_TIMESTAMP
+    } else {
+        copy.timestamp_ms
+    };
+    (digest(copy), timestamp_ms)
 }
 
 /// A hash of a record's key, value and headers.

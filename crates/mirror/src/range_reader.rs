@@ -28,6 +28,7 @@ pub(crate) struct LogRangeReader {
     /// What is not fetched yet.
     offsets: Range<Offset>,
     isolation_level: IsolationLevel,
+    skips_deleted: bool,
     fetch_bytes: i32,
     fetched: VecDeque<Batch>,
 }
@@ -44,6 +45,7 @@ impl LogRangeReader {
             partition: partition.clone(),
             offsets,
             isolation_level,
+            skips_deleted: true,
             fetch_bytes: FIRST_BYTES,
             fetched: VecDeque::new(),
         }
@@ -76,6 +78,12 @@ impl LogRangeReader {
         Self::committed(&pair.target, &pair.remote(partition), offsets)
     }
 
+    /// Makes reading fail if retention overtakes it.
+    pub(crate) const fn without_skipping(mut self) -> Self {
+        self.skips_deleted = false;
+        self
+    }
+
     pub(crate) fn records(self) -> RecordCursor<Self> {
         let offsets = self.offsets.clone();
         RecordCursor::new(self, offsets)
@@ -106,6 +114,12 @@ impl LogRangeReader {
                     let start = bounds.await?.start;
                     if start <= self.offsets.start {
                         return Err(self.side.blame()(error));
+                    }
+                    if !self.skips_deleted {
+                        return Err(Error::State(format!(
+                            "{}: retention deletes records of {} before they are read; if this lasts, raise it",
+                            self.side.alias, self.partition
+                        )));
                     }
                     self.offsets.start = start;
                     return Ok(());

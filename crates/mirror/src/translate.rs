@@ -49,9 +49,13 @@ pub(crate) async fn downstream_in(
     let from = anchor.unwrap_or(OffsetAnchor::ORIGIN);
     let next = anchors.first_after(OffsetAnchor::new(upstream, from.downstream));
     let end = next.map_or(there.end, |next| next.downstream.min(there.end));
+    let start = from.downstream.max(there.start);
+    // With log append times, a later record that has the same content would pass for a deleted copy.
+    let is_ambiguous = from.downstream < start
+        && (logs.copies(start..end).next().await?).is_some_and(|copy| copy.is_stamped);
     let compared = PartitionLogs {
         here: here.start..upstream.min(here.end),
-        there: there.start..end,
+        there: there.start..if is_ambiguous { start } else { end },
         ..*logs
     };
     let first = compared.comparison_start(from).await?;
@@ -60,8 +64,7 @@ pub(crate) async fn downstream_in(
         let count = logs.originals(anchor.upstream..first).count().await?;
         *anchor = OffsetAnchor::new(first, anchor.downstream + count.cast_signed());
     }
-    let start = from.downstream.max(there.start);
-    let (originals, copies) = (logs.originals(first..upstream), logs.copies(start..end));
+    let (originals, copies) = (logs.originals(first..upstream), compared.copies(start..end));
     let found = walk(anchor, originals, (start, copies)).await?;
     let found = found.min(end).max(there.start);
     // The source has deleted the records that lead from the anchor to the offset, as Kafka Streams does with what it has read.

@@ -81,6 +81,7 @@ struct Running {
     started: StartedCopy,
     is_compacted: bool,
     since: Instant,
+    sent_batch_count: usize,
 }
 
 /// A leader of the source.
@@ -248,6 +249,7 @@ impl FlowCopier {
             started,
             is_compacted: slot.route.is_compacted,
             since: Instant::now(),
+            sent_batch_count: 0,
         };
         self.partition_copies.insert(ticket, running);
     }
@@ -362,6 +364,7 @@ impl FlowCopier {
                             partition: running.partition.partition,
                             is_read_back: running.reads_back(),
                         });
+                        running.sent_batch_count += 1;
                     }
                     running.started.partition_copy.has_waiting()
                 });
@@ -496,8 +499,10 @@ enum Step {
 
 impl Running {
     /// Whether another mirror, or an earlier partition copy, may have seen other records at the
-    /// same offsets.
+    /// same offsets. After any start, its last requests may still arrive with records that the source has lost since.
     fn reads_back(&self) -> bool {
-        self.is_compacted || (self.started.has_skipped && self.since.elapsed() < READ_BACK_FOR)
+        self.is_compacted
+            || self.sent_batch_count < IN_FLIGHT_MAX
+            || (self.started.has_skipped && self.since.elapsed() < READ_BACK_FOR)
     }
 }

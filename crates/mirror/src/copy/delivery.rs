@@ -1,9 +1,9 @@
 //! Sends one Produce request to a leader of the target, and verifies what it wrote.
 //!
 //! A broker detects duplicates by sequence numbers alone and acknowledges them like new batches.
-//! That is correct while all mirrors see the same records in the source. After compaction or
-//! retention, a late batch from another mirror may have the same sequence numbers but different
-//! records. In that case a batch counts as written only after it has been read back.
+//! That is correct while all mirrors see the same records in the source. After compaction, retention,
+//! truncation or recreation, a late batch from another mirror may have the same sequence numbers but
+//! different records. In that case a batch counts as written only after it has been read back.
 
 use std::sync::Arc;
 

@@ -97,7 +97,8 @@ impl CopyStartAttempt {
         let (resume_input, leader_epoch) = self.known((&source, &target), &logs).await?;
         let originals = logs.originals(logs.comparison_start(resume_input.anchor).await?..here.end);
         let downstream = (resume_input.anchor.downstream - 1).max(there.start)..there.end;
-        let copies = LogRangeReader::of_copy(pair, partition, downstream);
+        // A comparison that waits for a copy which retention deletes meanwhile would miss all later ones.
+        let copies = LogRangeReader::of_copy(pair, partition, downstream).without_skipping();
         let family = MirrorProducerIds::of(&pair.source.alias);
         let mut resumed = resume(family, resume_input, originals, copies).await?;
         // The comparison reads by name. Its result must not be stored under the ID of a topic that it did not read.
@@ -106,7 +107,13 @@ impl CopyStartAttempt {
             let message = format!("{alias}: {partition} was recreated during the comparison");
             return Err(Error::State(message));
         }
-        check_retention(&logs, resumed.anchor.downstream).await?;
+        if self.route.is_compacted
+            && let Some(offset) = logs
+                .first_overwritten(resumed.anchor, |id| family.has(id))
+                .await?
+        {
+            (resumed.anchor.upstream, resumed.leader_epoch) = (offset, -1);
+        }
         if self.doubts.is_sequence_lost {
             resumed.writer = family.beginning_at(there.end);
         }
@@ -292,17 +299,6 @@ impl CopyStartAttempt {
     fn warn(&self, what: &str) {
         self.flow_state.warn(format!("{}: {what}", self.partition));
     }
-}
-
-/// Fails if a comparison has stopped at a copy that retention deleted meanwhile, because it missed all later ones.
-async fn check_retention(logs: &PartitionLogs<'_>, reached: Offset) -> Result<()> {
-    let (pair, reached) = (logs.pair, reached.max(logs.there.start));
-    if reached < logs.there.end && reached < pair.copy_bounds(logs.partition).await?.start {
-        let (alias, remote) = (&pair.target.alias, pair.remote(logs.partition));
-        let message = format!("{alias}: records of {remote} were deleted during the comparison");
-        return Err(Error::State(message));
-    }
-    Ok(())
 }
 
 /// The last place within the copy that this process has seen itself, or that the logs confirm.

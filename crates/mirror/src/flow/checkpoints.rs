@@ -77,6 +77,8 @@ impl CheckpointWriter {
     async fn round(&mut self) -> Result<()> {
         let topics = self.open_topics().await?;
         let pair = &self.pair;
+        let began_at = Instant::now();
+        let is_rewound = |partition| self.flow_state.is_rewound_since(partition, began_at);
         let survey = groups::survey(&pair.source, &pair.rules.groups).await?;
         let mut outcome = survey.error().map_or(Ok(()), Err);
         self.translator.retain(&survey.groups);
@@ -88,7 +90,8 @@ impl CheckpointWriter {
                 .checkpoints(pair, &self.flow_state, group)
                 .await
             {
-                Ok(checkpoints) if checkpoints.is_empty() => {}
+                Ok(checkpoints)
+                    if checkpoints.is_empty() || group.offsets.keys().any(is_rewound) => {}
                 Ok(checkpoints) => {
                     let written = self.written.get(&group.name).map_or(&[][..], Vec::as_slice);
                     let changed = (checkpoints.iter().enumerate())

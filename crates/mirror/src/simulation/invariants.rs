@@ -18,6 +18,8 @@ pub(super) struct RecordHistory {
     /// Records that the group need not read: the source lost them to an unclean election or with its topic, or retention
     /// overtook the group.
     pub(super) forfeited: BTreeSet<RecordSerial>,
+    /// Whether the source was trimmed, truncated or recreated, so that two mirrors may have read different records.
+    pub(super) has_lost_originals: bool,
     /// The newest record that the group has read in either cluster.
     pub(super) newest_read: RecordSerial,
     /// The mirror has stored that it copied the records up to this one, so it must not copy them again.
@@ -36,6 +38,9 @@ impl RecordHistory {
     /// The copy has no aborted record. Unless it is compacted, it has each record once, in the order of the source.
     pub(super) fn check_copy(&self, copy: &SimulatedLog) -> InvariantResult {
         let deleted = copy.deleted.range(..=self.newest_journaled).next_back();
+        // ADR 22 lists this limit.
+        let may_repeat =
+            copy.is_compacted || (self.has_lost_originals && copy.has_sequence_collision);
         let mut previous = deleted.copied().unwrap_or(FOREIGN);
         for (offset, serial) in serials(copy) {
             if self.aborted.contains(&serial) {
@@ -43,7 +48,7 @@ impl RecordHistory {
                     "only committed: the aborted record {serial} is at offset {offset}"
                 ));
             }
-            if serial <= previous && !copy.is_compacted {
+            if serial <= previous && !may_repeat {
                 return Err(format!(
                     "once, in order: record {serial} follows {previous} at offset {offset}"
                 ));

@@ -51,6 +51,8 @@ pub(super) struct SimulatedLog {
     pub(super) unstable_from: Option<Offset>,
     /// The serials that retention has deleted.
     pub(super) deleted: BTreeSet<RecordSerial>,
+    /// Whether two batches have ended with the same sequence but different records. The successors of both are accepted.
+    pub(super) has_sequence_collision: bool,
     entries: Vec<LogEntry>,
     start: Offset,
     end: Offset,
@@ -123,6 +125,11 @@ impl SimulatedLog {
     ) -> Result<Offset, ErrorCode> {
         let new = batch.header;
         if new.has_producer() {
+            self.has_sequence_collision |= !self.stamps_records
+                && self.sequenced.iter().any(|old| {
+                    (old.producer_id, old.last_sequence()) == (new.producer_id, new.last_sequence())
+                        && old.max_timestamp != new.max_timestamp
+                });
             let earlier = self.sequenced.iter().rev();
             let earlier = earlier.filter(|old| old.producer_id == new.producer_id);
             for old in earlier.clone().take(REMEMBERED_BATCHES) {

@@ -4,10 +4,11 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use protocol::records::{BatchBuilder, Compression};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use types::{TopicPartition, Uuid};
+use types::{ProducerIdAndEpoch, TopicPartition, Uuid};
 
 use super::SimulatedClient;
 use super::cluster::SimulatedCluster;
@@ -80,6 +81,25 @@ impl QuietClusters {
         stop.cancel();
         running.await.unwrap();
         flow_state.record_count()
+    }
+
+    /// Appends a record with the producer ID and the next sequence of a copy that only mirrors have written to.
+    fn append_as_other_mirror(&self, record: (RecordSerial, Vec<u8>, Vec<u8>)) {
+        let mut state = self.target.state.lock();
+        let copy = state.log(COPY).unwrap();
+        let mut builder = BatchBuilder::new(Compression::None);
+        let producer = ProducerIdAndEpoch::new(copy.records().next().unwrap().producer_id.0, 0);
+        builder.set_producer(producer.id, producer.epoch, copy.end().try_into().unwrap());
+        let (serial, key, value) = record;
+        builder
+            .append(serial, Some(&key), Some(&value), &[])
+            .unwrap();
+        copy.append(
+            builder.build().unwrap(),
+            BatchVisibility::Committed,
+            Instant::now(),
+        )
+        .unwrap();
     }
 
     fn copied(&self) -> Vec<RecordSerial> {
@@ -309,4 +329,58 @@ async fn the_producer_continues_after_deleted_originals_and_a_foreign_record() {
     let mut state = clusters.target.state.lock();
     let copies = Vec::from_iter(state.log(COPY).unwrap().records());
     assert_eq!(copies[2].producer_id, copies[0].producer_id);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_batch_with_the_same_sequence_does_not_pass_for_a_new_record() {
+    for copied_count in 1..=3 {
+        let clusters = QuietClusters::new();
+        clusters.produce(1..=1);
+        clusters.start_mirror().await.stop().await;
+        let _mirror = clusters.start_mirror().await;
+        clusters.produce(2..=copied_count);
+        sleep(SETTLE).await;
+        // The source has lost this record since another mirror read it.
+        clusters.append_as_other_mirror((8, b"lost".to_vec(), vec![b'v']));
+        clusters.produce(9..=9);
+        sleep(SETTLE).await;
+        assert_eq!(clusters.copied().last(), Some(&9));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_that_another_mirror_has_left_with_an_old_value_is_copied_again() {
+    for (serial, expected) in [(1, &[2, 3, 4, 1, 3, 4][..]), (3, &[2, 3, 4, 3])] {
+        let clusters = QuietClusters::new();
+        (clusters.source.state.lock().log(TOPIC).unwrap()).is_compacted = true;
+        clusters.produce(2..=4);
+        clusters.start_mirror().await.stop().await;
+        clusters.append_as_other_mirror((serial, b"3".to_vec(), vec![b'v']));
+        clusters.start_mirror().await.stop().await;
+        assert_eq!(clusters.copied(), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn equal_records_in_a_trimmed_copy_do_not_make_a_translation_too_late() {
+    let clusters = QuietClusters::new();
+    clusters.target.state.lock().stamps_records = true;
+    let records =
+        Vec::from_iter((1..=20).map(|serial| (serial, vec![u8::from(serial == 2)], Vec::new())));
+    let appended = (clusters.source.state.lock().log(TOPIC).unwrap()).append(
+        batch_of(&records),
+        BatchVisibility::Committed,
+        Instant::now(),
+    );
+    appended.unwrap();
+    clusters.start_mirror().await.stop().await;
+    clusters.target.state.lock().log(COPY).unwrap().trim(10);
+    let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
+    let (partition, mut anchors) = (TopicPartition::new(TOPIC, 0), OffsetAnchors::default());
+    // The first translation has no anchor.
+    for offset in [5, 5, 15] {
+        let translated = translate::downstream(&pair, (&partition, offset), &anchors, None);
+        assert_eq!(Box::pin(translated).await.unwrap(), offset.max(10));
+        anchors.push(OffsetRun::of_record(OffsetAnchor::ORIGIN));
+    }
 }

@@ -171,6 +171,10 @@ impl<'f> MirrorScenario<'f> {
                 | Event::RestartMirror
         );
         self.is_caught_up &= keeps_position;
+        self.history.has_lost_originals |= matches!(
+            event,
+            Event::Trim(SOURCE) | Event::Recreate(SOURCE) | Event::UncleanElection
+        );
         let outcome = Box::pin(self.apply(event)).await;
         self.record(event);
         for cluster in &self.clusters {
