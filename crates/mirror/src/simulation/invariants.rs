@@ -83,9 +83,8 @@ pub(super) fn check_exact(
     offset: Offset,
     last_read: RecordSerial,
 ) -> InvariantResult {
-    let has_last_read = serials(log).any(|(_at, serial)| serial == last_read);
     match serials(log).find(|(at, _serial)| *at >= offset) {
-        Some((at, serial)) if has_last_read && serial <= last_read => Err(format!(
+        Some((at, serial)) if serial <= last_read => Err(format!(
             "exact failover: offset {offset} is before record {serial} at {at}, which the group has read"
         )),
         _ => Ok(()),

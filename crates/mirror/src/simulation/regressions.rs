@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::records::{BatchBuilder, Compression};
+use protocol::records::{Batch, BatchBuilder, Compression};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -53,10 +53,7 @@ impl QuietClusters {
     fn produce(&self, serials: RangeInclusive<RecordSerial>) {
         for serial in serials {
             let batch = batch_of(&[(serial, serial.to_string().into(), vec![b'v'])]);
-            let mut state = self.source.state.lock();
-            let log = state.log(TOPIC).unwrap();
-            log.append(batch, BatchVisibility::Committed, Instant::now())
-                .unwrap();
+            append_committed(&self.source, TOPIC, batch);
         }
         self.source.changed.notify_waiters();
     }
@@ -94,12 +91,8 @@ impl QuietClusters {
         builder
             .append(serial, Some(&key), Some(&value), &[])
             .unwrap();
-        copy.append(
-            builder.build().unwrap(),
-            BatchVisibility::Committed,
-            Instant::now(),
-        )
-        .unwrap();
+        drop(state);
+        append_committed(&self.target, COPY, builder.build().unwrap());
     }
 
     fn copied(&self) -> Vec<RecordSerial> {
@@ -107,6 +100,13 @@ impl QuietClusters {
         let copies = serials(state.log(COPY).unwrap());
         copies.map(|(_offset, serial)| serial).collect()
     }
+}
+
+fn append_committed(cluster: &SimulatedCluster, topic: &str, batch: Batch) {
+    let mut state = cluster.state.lock();
+    let log = state.log(topic).unwrap();
+    log.append(batch, BatchVisibility::Committed, Instant::now())
+        .unwrap();
 }
 
 fn routes_with_batch_limit(batch_bytes_max: usize) -> TopicRoutes {
@@ -248,12 +248,7 @@ async fn retention_does_not_excuse_a_key_that_a_tombstone_has_deleted() {
     assert_eq!(extra_count().await, 0);
 
     let batch = batch_of(&[(5, b"deleted".to_vec(), vec![b'v'])]);
-    let appended = (clusters.target.state.lock().log(COPY).unwrap()).append(
-        batch,
-        BatchVisibility::Committed,
-        Instant::now(),
-    );
-    appended.unwrap();
+    append_committed(&clusters.target, COPY, batch);
     assert_eq!(extra_count().await, 1);
 }
 
@@ -314,12 +309,11 @@ async fn the_producer_continues_after_deleted_originals_and_a_foreign_record() {
     let clusters = QuietClusters::new();
     clusters.produce(1..=1);
     clusters.start_mirror().await.stop().await;
-    let appended = (clusters.target.state.lock().log(COPY).unwrap()).append(
+    append_committed(
+        &clusters.target,
+        COPY,
         batch_of(&[(FOREIGN, Vec::new(), Vec::new())]),
-        BatchVisibility::Committed,
-        Instant::now(),
     );
-    appended.unwrap();
     clusters.produce(2..=5);
     clusters.source.state.lock().log(TOPIC).unwrap().trim(5);
     clusters.start_mirror().await.stop().await;
@@ -367,12 +361,7 @@ async fn equal_records_in_a_trimmed_copy_do_not_make_a_translation_too_late() {
     clusters.target.state.lock().stamps_records = true;
     let records =
         Vec::from_iter((1..=20).map(|serial| (serial, vec![u8::from(serial == 2)], Vec::new())));
-    let appended = (clusters.source.state.lock().log(TOPIC).unwrap()).append(
-        batch_of(&records),
-        BatchVisibility::Committed,
-        Instant::now(),
-    );
-    appended.unwrap();
+    append_committed(&clusters.source, TOPIC, batch_of(&records));
     clusters.start_mirror().await.stop().await;
     clusters.target.state.lock().log(COPY).unwrap().trim(10);
     let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
