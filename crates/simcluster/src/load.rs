@@ -1,12 +1,12 @@
-//! [`lab`]'s producers and readers at a low rate, and the checks of their history.
+//! [`testlab`]'s producers and readers at a low rate, and the checks of their history.
 
 use std::cell::RefCell;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use lab::check::AnomalyKind;
-use lab::history::{HistoryEventKind, HistoryRecorder};
-use lab::load::{LoadSpec, RunningLoad, scan};
+use testlab::check::AnomalyKind;
+use testlab::history::{HistoryEventKind, HistoryRecorder};
+use testlab::load::{LoadSpec, RunningLoad, scan};
 
 use crate::cluster::SimCluster;
 use crate::violation::{check, report, within};
@@ -108,7 +108,7 @@ pub(crate) async fn identical_log(
 
 /// Reports the first anomaly of a history as a violation.
 pub(crate) fn check_history(recorder: &HistoryRecorder) {
-    if let Some(finding) = lab::check::check(&recorder.events()).first() {
+    if let Some(finding) = testlab::check::check(&recorder.events()).first() {
         report(broken_guarantee(finding.anomaly), finding);
     }
 }

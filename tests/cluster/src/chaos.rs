@@ -5,10 +5,10 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::check::{AnomalyKind, TransactionStatistics};
 use lab::cluster::ServerInstallation;
-use lab::history::HistoryPartition;
-use lab::load::LoadSpec;
+use testlab::check::{AnomalyKind, TransactionStatistics};
+use testlab::history::HistoryPartition;
+use testlab::load::LoadSpec;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::admin::{active_controller, leader};

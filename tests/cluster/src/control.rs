@@ -2,8 +2,9 @@
 
 use std::collections::HashSet;
 
-use lab::cluster::{ClusterLayout, ServerSoftware};
-use lab::history::{HistoryEvent, HistoryEventKind, OperationPhase};
+use lab::cluster::ServerSoftware;
+use testlab::cluster::ClusterLayout;
+use testlab::history::{HistoryEvent, HistoryEventKind, OperationPhase};
 
 /// The same layout, in which Kafka resends transaction markers within the time limit of a scenario.
 ///
@@ -47,8 +48,8 @@ pub(crate) fn history_to_check(
 
 #[cfg(test)]
 mod tests {
-    use lab::check::{AnomalyKind, check};
-    use lab::history::HistoryRecorder;
+    use testlab::check::{AnomalyKind, check};
+    use testlab::history::HistoryRecorder;
 
     use super::*;
 

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use client::Admin;
-use lab::check::files::{self, ReplicaFolder};
-use lab::check::statistics::{RunStatistics, figures};
-use lab::check::{self, AnomalyFinding, AnomalyKind};
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
-use lab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, TopicAction};
-use lab::load::scan::{end_offset, scan};
-use lab::load::{LoadSpec, RunningLoad};
+use lab::cluster::ServerInstallation;
+use testlab::check::files::{self, ReplicaFolder};
+use testlab::check::statistics::{RunStatistics, figures};
+use testlab::check::{self, AnomalyFinding, AnomalyKind};
+use testlab::cluster::{ClusterLayout, LabCluster};
+use testlab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, TopicAction};
+use testlab::load::scan::{end_offset, scan};
+use testlab::load::{LoadSpec, RunningLoad};
 use tokio::time::{Instant, sleep};
 use types::TopicPartition;
 

@@ -1,7 +1,8 @@
 //! Checks that the servers of a cluster run on the number of request threads that the environment asks for.
 
 use anyhow::{Context as _, Result, ensure};
-use lab::cluster::{LabCluster, REQUEST_THREADS, ServerInstallation, ServerSoftware};
+use lab::cluster::{REQUEST_THREADS, ServerSoftware};
+use testlab::cluster::{LabCluster, find_released_server};
 
 /// The name of the main thread, and of all request threads.
 const THREAD_NAME: &str = "raudal";
@@ -14,8 +15,7 @@ const THREAD_NAME: &str = "raudal";
 pub(crate) fn check(cluster: &LabCluster) -> Result<()> {
     let target = cluster.target();
     // Versions before 0.3.0 do not have the key.
-    let is_former =
-        ServerInstallation::former().is_ok_and(|former| former.program() == target.program());
+    let is_former = find_released_server().is_ok_and(|former| former.program() == target.program());
     let Ok(wanted) = std::env::var(REQUEST_THREADS) else {
         return Ok(());
     };

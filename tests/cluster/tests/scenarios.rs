@@ -10,13 +10,14 @@ use anyhow::Result;
 use cluster_tests::scenario::{Scenario, all};
 use lab::cluster::{ServerInstallation, ServerSoftware};
 use libtest_mimic::{Arguments, Failed, Trial};
+use testlab::cluster::{find_released_server, find_server};
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
     arguments.test_threads.get_or_insert(1);
     let mut trials = Vec::new();
     for kind in [ServerSoftware::Raudal, ServerSoftware::ApacheKafka] {
-        let target = ServerInstallation::find(kind);
+        let target = find_server(kind);
         for scenario in all() {
             trials.push(trial(kind, target.clone(), scenario));
         }
@@ -56,10 +57,10 @@ fn reason_to_leave_out(
     if scenario.is_beyond_kafka && kind == ServerSoftware::ApacheKafka {
         return Some("not applicable: asks for more than Apache Kafka promises");
     }
-    if scenario.needs_root && !lab::cluster::can_mount() {
+    if scenario.needs_root && !testlab::cluster::can_mount() {
         return Some("needs root to mount a small disk");
     }
-    if scenario.needs_java && lab::cluster::java_libs().is_none() {
+    if scenario.needs_java && testlab::cluster::java_libs().is_none() {
         return Some("needs KAFKA_LIBS");
     }
     if scenario.needs_librdkafka && cluster_tests::load::group::librdkafka().is_none() {
@@ -69,7 +70,7 @@ fn reason_to_leave_out(
         return Some("needs SeaweedFS in a network namespace: make tiered");
     }
     if scenario.needs_former {
-        match (kind, ServerInstallation::former()) {
+        match (kind, find_released_server()) {
             (ServerSoftware::ApacheKafka, _) => {
                 return Some("not applicable: is about versions of Raudal");
             }

@@ -15,8 +15,9 @@ use client::{
     Address, Admin, Client, Config, ConsumerConfig, Producer, ProducerConfig, ShareConfig,
     ShareConsumer,
 };
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation, ServerSoftware};
+use lab::cluster::ServerSoftware;
 use libtest_mimic::{Arguments, Failed, Trial};
+use testlab::cluster::{ClusterLayout, LabCluster, find_server};
 use tokio::time::Instant;
 use types::Offset;
 
@@ -46,7 +47,7 @@ fn trial(name: &str, test: impl AsyncFnOnce(&Queue) -> Result<()> + Send + 'stat
     Trial::test(name, || {
         run().map_err(|error| Failed::from(format!("{error:#}")))
     })
-    .with_ignored_flag(ServerInstallation::find(ServerSoftware::Raudal).is_err())
+    .with_ignored_flag(find_server(ServerSoftware::Raudal).is_err())
 }
 
 /// A topic with one partition, and a share group of the same name that starts at the first record.
@@ -66,8 +67,7 @@ impl Queue {
                     ..ClusterLayout::default()
                 };
                 layout.properties.clear();
-                let raudal =
-                    ServerInstallation::find(ServerSoftware::Raudal).map_err(anyhow::Error::msg)?;
+                let raudal = find_server(ServerSoftware::Raudal).map_err(anyhow::Error::msg)?;
                 let cluster = LabCluster::start(&raudal, layout).await?;
                 let bootstrap = cluster.bootstrap();
                 (Some(cluster), bootstrap)

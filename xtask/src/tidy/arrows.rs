@@ -127,6 +127,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ),
     // tests across crates
     ("testkit", &[]),
+    ("testlab", &["types", "protocol", "rpc", "client", "lab"]),
     ("simos", &[]),
     (
         "simcluster",
@@ -142,7 +143,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rpc",
             "client",
             "inspect",
-            "lab",
+            "testlab",
             "raudal",
             "simos",
             "cluster-tests",
@@ -169,7 +170,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     (
         "cluster-tests",
         &[
-            "types", "protocol", "config", "bucket", "client", "lab", "balance",
+            "types", "protocol", "config", "bucket", "client", "lab", "testlab", "balance",
         ],
     ),
     (

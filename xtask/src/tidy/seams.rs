@@ -34,7 +34,7 @@ const OWNERS: &[(&str, &[&str])] = &[
         &[
             "crates/raudal",
             "crates/kcli",
-            "crates/lab",
+            "crates/testlab",
             "crates/simcluster",
             "tests/bench",
             "tests/cluster",

@@ -6,10 +6,12 @@ use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 
 pub(crate) use lab::cluster::ServerSoftware;
-use lab::cluster::{ClusterLayout, HOST, ServerInstallation};
+use lab::cluster::{HOST, ServerInstallation};
 use lab::ports::ReservedPort;
 use parking_lot::Mutex;
 use serde_json::Value;
+use testlab::cluster::ClusterLayout;
+use testlab::cluster::find_server;
 
 /// Looks until a cluster must be well: a minute and a half.
 const WELL_LOOKS: u32 = 900;
@@ -66,7 +68,7 @@ impl Target {
     pub(crate) fn new(kind: ServerSoftware) -> Self {
         Self {
             kind,
-            software: ServerInstallation::find(kind),
+            software: find_server(kind),
             cluster: OnceLock::new(),
             three: Mutex::new(None),
         }
@@ -122,7 +124,7 @@ pub(crate) struct Cluster {
     pub(crate) bootstrap: String,
     /// Where the logs of its first node are.
     pub(crate) data_dir: PathBuf,
-    nodes: lab::cluster::LabCluster,
+    nodes: testlab::cluster::LabCluster,
     /// The nodes that a test has killed.
     killed: BTreeSet<i32>,
     /// The port where users log in, if there is one.
@@ -224,7 +226,7 @@ impl Cluster {
             properties: properties.collect(),
             ..ClusterLayout::default()
         };
-        let started = RUNTIME.block_on(lab::cluster::LabCluster::start(software, layout));
+        let started = RUNTIME.block_on(testlab::cluster::LabCluster::start(software, layout));
         let nodes = started.map_err(|error| format!("{}: {error:#}", software.kind.name()))?;
         let addresses = nodes.bootstrap();
         let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();

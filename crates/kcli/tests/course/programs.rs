@@ -5,7 +5,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use lab::cluster::{ServerInstallation, ServerSoftware};
+use lab::cluster::ServerSoftware;
+use testlab::cluster::find_server;
 
 const CLUSTER_ID: &str = "J7s9e8PPTKOO47PxzI39VA";
 const TOOLS: &[(&str, &str)] = &[
@@ -64,10 +65,10 @@ pub(crate) struct Programs {
 impl Programs {
     /// Looks for them.
     pub(crate) fn find() -> Self {
-        let raudal = ServerInstallation::find(ServerSoftware::Raudal).ok();
+        let raudal = find_server(ServerSoftware::Raudal).ok();
         Self {
             raudal: raudal.map(|raudal| raudal.program().to_owned()),
-            kafka_libs: lab::cluster::java_libs(),
+            kafka_libs: testlab::cluster::java_libs(),
         }
     }
 

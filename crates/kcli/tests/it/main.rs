@@ -12,8 +12,9 @@ mod promises;
 use std::path::Path;
 use std::process::ExitCode;
 
-use lab::cluster::{ServerInstallation, ServerSoftware};
+use lab::cluster::ServerSoftware;
 use libtest_mimic::{Arguments, Trial};
+use testlab::cluster::find_server;
 
 /// A test, given the server's binary.
 type Scenario = fn(&Path);
@@ -21,7 +22,7 @@ type Scenario = fn(&Path);
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
     arguments.test_threads = Some(1);
-    let server = ServerInstallation::find(ServerSoftware::Raudal);
+    let server = find_server(ServerSoftware::Raudal);
     let mut trials = Vec::new();
     for (module, scenarios) in [("dev", dev::ALL.to_vec()), ("operate", operate::all())] {
         for (name, scenario) in scenarios {

@@ -16,8 +16,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation, ServerSoftware};
+use lab::cluster::{ServerInstallation, ServerSoftware};
 use libtest_mimic::{Arguments, Failed, Trial};
+use testlab::cluster::{ClusterLayout, LabCluster, find_server};
 
 use real::RealTools;
 use transcript::{Answer, Call, Transcript};
@@ -27,7 +28,7 @@ const READY_WITHIN: Duration = Duration::from_secs(90);
 
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
-    let target = ServerInstallation::find(ServerSoftware::Raudal);
+    let target = find_server(ServerSoftware::Raudal);
     let missing = target.as_ref().err().copied();
     let trial = Trial::test("tools_print_what_kafkas_print", move || play(&target?));
     let trial = match missing {

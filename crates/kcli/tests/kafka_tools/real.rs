@@ -72,7 +72,8 @@ pub(crate) struct RealTools {
 impl RealTools {
     /// Starts it in the folder of `RealTools.java`.
     pub(crate) fn start(folder: &Path) -> Result<Self, Failed> {
-        let libs = lab::cluster::java_libs().ok_or("needs KAFKA_LIBS=$(tests/tools kafka-libs)")?;
+        let libs =
+            testlab::cluster::java_libs().ok_or("needs KAFKA_LIBS=$(tests/tools kafka-libs)")?;
         let mut command = Command::new("java");
         command
             .arg("-cp")

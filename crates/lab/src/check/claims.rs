@@ -1,5 +1,5 @@
 //! Numbered records of one producer: what was acknowledged against what is there. It counts
-//! violations and gives examples; [`check`](super::check) finds more in a whole history, and takes
+//! violations and gives examples; `testlab::check` finds more in a whole history, and takes
 //! more memory for each record.
 //!
 //! ```text

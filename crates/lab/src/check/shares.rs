@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::Serialize;
 use types::PartitionIndex;
 
-use crate::history::SendLedger;
+use crate::ledger::SendLedger;
 
 /// The largest number of violations that are described.
 const SAMPLES_MAX: usize = 10;
@@ -168,7 +168,7 @@ impl ShareHistory {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{PartitionSendLedger, SendLedgerEntry, SendOutcome};
+    use crate::ledger::{PartitionSendLedger, SendLedgerEntry, SendOutcome};
 
     const fn at(ms: u64) -> Duration {
         Duration::from_millis(ms)

@@ -27,20 +27,3 @@ pub async fn missing(admin: &Admin, brokers: &[i32]) -> Result<Option<String>> {
     let leaderless = partitions.find(|(_, partition)| !partition.has_leader());
     Ok(leaderless.map(|(topic, it)| format!("partition {topic}-{} has no leader", it.index)))
 }
-
-/// The first of these topics' partitions without a leader or with a replica that is not in sync, as a sentence.
-pub(super) async fn out_of_sync(admin: &Admin, topics: &[&str]) -> Result<Option<String>> {
-    let cluster = admin.client().all_topics().await?;
-    for name in topics {
-        let Some(topic) = cluster.topics.get(*name) else {
-            return Ok(Some(format!("there is no {name}")));
-        };
-        for partition in &topic.partitions {
-            let (index, isr) = (partition.index, &partition.isr);
-            if !partition.has_leader() || isr.len() < partition.replicas.len() {
-                return Ok(Some(format!("the ISR of {name}-{index} is only {isr:?}")));
-            }
-        }
-    }
-    Ok(None)
-}

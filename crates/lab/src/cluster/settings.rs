@@ -3,14 +3,14 @@
 use super::node::{HOST, LabNode};
 
 /// `controller.quorum.voters`, from the ids and controllers' ports of the voters.
-pub(super) fn voters(voters: impl IntoIterator<Item = (i32, u16)>) -> String {
+pub fn voters(voters: impl IntoIterator<Item = (i32, u16)>) -> String {
     let voters = voters.into_iter();
     let voters = voters.map(|(id, port)| format!("{id}@{HOST}:{port}"));
     voters.collect::<Vec<_>>().join(",")
 }
 
 /// A node's `server.properties`. Keys in `extra` override the others.
-pub(super) fn properties(node: &LabNode, voters: &str, extra: &[(String, String)]) -> String {
+pub fn properties(node: &LabNode, voters: &str, extra: &[(String, String)]) -> String {
     let client = node.port.map(|port| format!("PLAINTEXT://{HOST}:{port}"));
     let controller = node.controller_port;
     let controller = controller.map(|port| format!("CONTROLLER://{HOST}:{port}"));

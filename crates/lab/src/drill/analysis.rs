@@ -9,7 +9,7 @@ use serde::Serialize;
 use types::PartitionIndex;
 
 use super::event::{DrillEvent, DrillEventKind};
-use crate::history::{PartitionSendLedger, SendLedger};
+use crate::ledger::{PartitionSendLedger, SendLedger};
 use crate::load::numbered::{DeliveredRecord, LiveReads};
 
 /// Latencies up to ten minutes, with three significant digits.
@@ -300,7 +300,7 @@ impl DrillRecording<'_> {
                 ledger
                     .entries
                     .iter()
-                    .filter_map(crate::history::SendLedgerEntry::acked_at)
+                    .filter_map(crate::ledger::SendLedgerEntry::acked_at)
             })
             .max();
         let total = self.ended.max(last_ack.unwrap_or_default());

@@ -1,6 +1,6 @@
 //! The figures of a made-up failover.
 
-use crate::history::{SendLedgerEntry, SendOutcome};
+use crate::ledger::{SendLedgerEntry, SendOutcome};
 
 use super::*;
 

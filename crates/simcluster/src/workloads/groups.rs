@@ -11,7 +11,7 @@ use client::{Admin, GroupProtocol};
 use cluster_tests::load::group::{GroupSampler, GroupSpec, MemberListener, Protocol, own_member};
 use cluster_tests::load::transactions::worker::connect;
 use futures_util::future::join_all;
-use lab::load::{LoadSpec, scan};
+use testlab::load::{LoadSpec, scan};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tracing::debug;

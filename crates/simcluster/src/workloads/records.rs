@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::load::{LoadSpec, RunningLoad};
+use testlab::load::{LoadSpec, RunningLoad};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 

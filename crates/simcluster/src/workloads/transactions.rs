@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use cluster_tests::load::transactions::{WorkerSpec, loads, record_input, record_output, worker};
-use lab::history::{HistoryEventKind, OperationPhase, TransactionEvent};
-use lab::load::LoadSpec;
 use simos::{LinkFault, SimulatedHost};
+use testlab::history::{HistoryEventKind, OperationPhase, TransactionEvent};
+use testlab::load::LoadSpec;
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 

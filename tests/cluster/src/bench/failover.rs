@@ -5,11 +5,12 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::history::{
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
+use testlab::history::{
     HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, OperationPhase,
 };
-use lab::load::LoadSpec;
+use testlab::load::LoadSpec;
 use tokio::time::{sleep, timeout};
 
 use crate::admin::coordinator;

@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::cluster::ServerInstallation;
+use testlab::cluster::{ClusterLayout, LabCluster};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;

@@ -7,7 +7,7 @@ pub mod idle;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use lab::cluster::LabCluster;
+use testlab::cluster::LabCluster;
 
 /// The CPU time and the memory that the brokers use.
 #[derive(Debug, Clone, Copy, Default)]

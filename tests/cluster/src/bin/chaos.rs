@@ -17,6 +17,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail};
 use cluster_tests::chaos::{Sum, Work, play};
 use lab::cluster::{REQUEST_THREADS, ServerInstallation, ServerSoftware};
+use testlab::cluster::find_server;
 use tokio::time::Instant;
 use types::{Clock as _, SystemClock};
 
@@ -96,7 +97,7 @@ fn settings() -> Result<Settings> {
         length: Duration::from_secs(number("RUN_SECONDS")?.unwrap_or(30)),
         seed: number("SEED")?.unwrap_or(clock_seed),
         work,
-        target: ServerInstallation::find(target).map_err(anyhow::Error::msg)?,
+        target: find_server(target).map_err(anyhow::Error::msg)?,
     })
 }
 

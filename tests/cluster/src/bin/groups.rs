@@ -15,7 +15,8 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use cluster_tests::bench::{failover, idle};
 use cluster_tests::load::group::{Program, Protocol};
-use lab::cluster::{ServerInstallation, ServerSoftware};
+use lab::cluster::ServerSoftware;
+use testlab::cluster::find_server;
 
 fn main() -> ExitCode {
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -39,7 +40,7 @@ async fn run() -> Result<()> {
         Some("kafka") => ServerSoftware::ApacheKafka,
         _ => ServerSoftware::Raudal,
     };
-    let target = ServerInstallation::find(kind).map_err(anyhow::Error::msg)?;
+    let target = find_server(kind).map_err(anyhow::Error::msg)?;
     let part = variable("PART");
     let wants = |name| part.as_deref().is_none_or(|part| part == name);
     if wants("failover") {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use lab::cluster::ClusterLayout;
-use lab::proxy::{TrafficFlow, TrafficPlane, TrafficRule};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
+use testlab::cluster::ClusterLayout;
+use testlab::proxy::{TrafficFlow, TrafficPlane, TrafficRule};
 
 use super::{Fault, Kind};
 use crate::load::transactions::{Blow, SEAT_COUNT};

@@ -11,7 +11,7 @@ pub use draw::{Dice, Marks, Plan};
 
 use crate::admin::{elect_preferred, reassign};
 use crate::run::Run;
-use lab::proxy::{TrafficFlow, TrafficRule};
+use testlab::proxy::{TrafficFlow, TrafficRule};
 
 /// The time limit for a reassignment during faults.
 const SHUFFLED_WITHIN: Duration = Duration::from_secs(5);

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use client::Address;
-use lab::history::{HistoryEventKind, HistoryRecorder, HistoryValue, OperationPhase};
-use lab::load::{LoadSpec, of_java};
 use serde::Deserialize;
+use testlab::history::{HistoryEventKind, HistoryRecorder, HistoryValue, OperationPhase};
+use testlab::load::{LoadSpec, of_java};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;

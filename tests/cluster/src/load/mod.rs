@@ -1,4 +1,4 @@
-//! Clients that are more than [`lab::load`] has.
+//! Clients that are more than [`testlab::load`] has.
 //!
 //! ```text
 //! group:  members in their own processes, with Raudal's client, Java's or librdkafka, which share partitions and commit

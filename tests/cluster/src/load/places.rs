@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::{Address, Admin};
-use lab::clients::admin;
-use lab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, OperationPhase};
-use lab::load::LoadSpec;
 use parking_lot::Mutex;
+use testlab::clients::admin;
+use testlab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, OperationPhase};
+use testlab::load::LoadSpec;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::proxy::{TrafficFlow, TrafficRule};
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
+use testlab::proxy::{TrafficFlow, TrafficRule};
 use tokio::time::sleep;
 
 use crate::admin::{active_controller, leader};

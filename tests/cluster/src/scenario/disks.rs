@@ -6,9 +6,10 @@ use anyhow::{Context as _, Result, ensure};
 use client::admin::{AlterOp, Resource, ResourceKind};
 use client::producer::{Producer, Record};
 use client::{Admin, ProducerConfig};
-use lab::clients::connect;
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::history::HistoryPartition;
+use lab::cluster::ServerInstallation;
+use testlab::clients::connect;
+use testlab::cluster::ClusterLayout;
+use testlab::history::HistoryPartition;
 use tokio::time::sleep;
 
 use crate::admin::{create_topic, delete_topic};

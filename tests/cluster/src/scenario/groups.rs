@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::load::LoadSpec;
+use lab::cluster::ServerInstallation;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
+use testlab::cluster::ClusterLayout;
+use testlab::load::LoadSpec;
 use tokio::time::{Instant, sleep};
 
 use crate::admin::coordinator;

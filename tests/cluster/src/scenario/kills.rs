@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use lab::cluster::{self, ClusterLayout, ServerInstallation};
-use lab::load::LoadSpec;
+use lab::cluster::ServerInstallation;
+use testlab::cluster::{self, ClusterLayout};
+use testlab::load::LoadSpec;
 use tokio::time::sleep;
 
 use crate::admin::{active_controller, leader};

@@ -1,7 +1,7 @@
 //! The scenarios. Each has one kind of fault and runs against both Apache Kafka and Raudal.
 //!
 //! A scenario starts a cluster with load, causes a fault, ends it, and returns the run, whose history is then checked
-//! by [`lab::check`]. A few scenarios have checks of their own.
+//! by [`testlab::check`]. A few scenarios have checks of their own.
 
 mod balancer;
 mod cuts;
@@ -22,8 +22,8 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
-use lab::check::AnomalyKind;
 use lab::cluster::ServerInstallation;
+use testlab::check::AnomalyKind;
 use tokio::time::timeout;
 
 use crate::run::{Run, Verdict, keeps_all};

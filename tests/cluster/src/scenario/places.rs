@@ -6,8 +6,9 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::load::LoadSpec;
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
+use testlab::load::LoadSpec;
 use tokio::time::sleep;
 
 use crate::admin::create_topic;

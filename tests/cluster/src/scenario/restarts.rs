@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use lab::check::statistics::figures;
-use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::cluster::ServerInstallation;
+use testlab::check::statistics::figures;
+use testlab::cluster::ClusterLayout;
 use tokio::time::sleep;
 
 use crate::run::{RESUMES_WITHIN, Run};

@@ -6,9 +6,10 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::history::TopicAction;
-use lab::load::LoadSpec;
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
+use testlab::history::TopicAction;
+use testlab::load::LoadSpec;
 use tokio::time::{Instant, sleep};
 
 use crate::admin::{create_topic, delete_topic, leader, reassign};

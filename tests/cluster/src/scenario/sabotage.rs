@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use bytes::Bytes;
-use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::cluster::ServerInstallation;
 use protocol::records::{Batch, ControlRecord, Outcome, split_batches};
+use testlab::cluster::ClusterLayout;
 
 use super::transactions;
 use crate::load::group::Protocol;

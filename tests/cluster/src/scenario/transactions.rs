@@ -1,7 +1,8 @@
 //! Scenarios in which coordinators, leaders and producers are killed or suspended in the middle of transactions.
 
 use anyhow::Result;
-use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
 use tokio::time::sleep;
 
 use crate::admin::{coordinator, leader, transaction_coordinator};

@@ -12,7 +12,8 @@ use client::{
     Client, Config, ConsumerConfig, Producer, ProducerConfig, ShareConfig, ShareConsumer,
 };
 use lab::cluster::ServerInstallation;
-use lab::load::{LoadSpec, stable};
+use testlab::cluster::find_released_server;
+use testlab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset};
 
@@ -54,7 +55,7 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     run: &mut Option<Run>,
     target: &ServerInstallation,
 ) -> Result<()> {
-    let former = ServerInstallation::former().map_err(anyhow::Error::msg)?;
+    let former = find_released_server().map_err(anyhow::Error::msg)?;
     let protocols = [Protocol::Cooperative, Protocol::Consumer];
     let run = begin(run, &former, [Program::Own; 2], &protocols).await?;
     let admin = run.admin().await?;

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use bytes::Bytes;
 use client::admin::{AlterOp, NewTopic, Resource, ResourceKind};
 use client::{Admin, Client, Config};
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation, ServerSoftware};
+use lab::cluster::ServerSoftware;
 use protocol::RecordSet;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::list_offsets::{
@@ -14,6 +14,7 @@ use protocol::messages::list_offsets::{
 };
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::records::{Batch, BatchHeader, split_batches};
+use testlab::cluster::{ClusterLayout, LabCluster, find_server};
 use tokio::time::{Instant, sleep};
 use types::Uuid;
 
@@ -62,7 +63,7 @@ impl Server {
     }
 
     async fn start(kind: ServerSoftware) -> Self {
-        let target = ServerInstallation::find(kind).unwrap();
+        let target = find_server(kind).unwrap();
         let layout = ClusterLayout {
             broker_count: 1,
             ..ClusterLayout::default()

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use lab::drill::{DrillEvent, DrillEventKind, InjectedFault};
-use lab::history::{SendLedger, SendLedgerEntry, SendOutcome};
+use lab::ledger::{SendLedger, SendLedgerEntry, SendOutcome};
 
 use super::cluster_state::DrillClusterState;
 use super::method::FaultInjector;
@@ -123,7 +123,7 @@ impl Signs<'_> {
 mod tests {
     use super::*;
     use crate::cmd::drill::topic_plan;
-    use lab::history::PartitionSendLedger;
+    use lab::ledger::PartitionSendLedger;
 
     fn unhurt(what: Option<DrillEventKind>, broken: &[(Duration, i32)]) -> Vec<i32> {
         unhurt_with(2, what, broken, &SendLedger::new())

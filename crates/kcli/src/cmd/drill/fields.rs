@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lab::drill::{DrillEvent, DrillEventKind, DrillGap, InjectedFault, PartitionStatistics, ms};
-use lab::history::{PartitionSendLedger, SendLedger};
+use lab::ledger::{PartitionSendLedger, SendLedger};
 use serde_json::json;
 
 use crate::output::{ColorTone, FieldValue, RowFields, TableCell, TableColumn, fact};

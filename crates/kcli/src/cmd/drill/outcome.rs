@@ -6,7 +6,7 @@ use std::time::Duration;
 use lab::check::claims::ClaimsVerdict;
 use lab::check::shares::ShareVerdict;
 use lab::drill::{DrillAnalysis, DrillGap, InjectedFault, longest, ms};
-use lab::history::SendLedger;
+use lab::ledger::SendLedger;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

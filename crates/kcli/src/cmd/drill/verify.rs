@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use lab::check::claims::{ClaimsVerdict, PartitionClaims, judge};
-use lab::history::{SendLedger, SendOutcome};
+use lab::ledger::{SendLedger, SendOutcome};
 use lab::load::numbered::{LiveReads, NumberedReader, ReadBackError};
 use serde_json::json;
 use tokio::time::Instant;

@@ -1,11 +1,11 @@
 //! Records that are written and read while something is done to the cluster, and what came of them.
 
 use client::{Address, Admin, Client, Config};
-use lab::check::check;
-use lab::history::HistoryRecorder;
-use lab::load::scan::scan;
-use lab::load::{LoadSpec, RunningLoad};
 use testkit::{eventually, ok_if};
+use testlab::check::check;
+use testlab::history::HistoryRecorder;
+use testlab::load::scan::scan;
+use testlab::load::{LoadSpec, RunningLoad};
 use tokio::runtime::Runtime;
 
 use crate::cluster::Cluster;

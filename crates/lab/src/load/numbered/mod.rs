@@ -1,4 +1,4 @@
-//! Numbered records: each partition's are numbered from 0 without gaps, so a [`SendLedger`](crate::history::SendLedger) of them is
+//! Numbered records: each partition's are numbered from 0 without gaps, so a [`SendLedger`](crate::ledger::SendLedger) of them is
 //! small, and [`judge`](crate::check::claims::judge) finds what is lost, doubled or out of order.
 
 mod payload;

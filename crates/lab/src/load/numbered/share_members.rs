@@ -14,7 +14,7 @@ use types::{Offset, PartitionIndex};
 
 use super::payload::NumberedPayload;
 use crate::check::shares::{ShareHistory, ShareVerdict};
-use crate::history::SendLedger;
+use crate::ledger::SendLedger;
 
 /// The members: their acquire mode, and whether they commit acknowledgements instead of sending them on fetches.
 const MEMBERS: [(ShareAcquireMode, bool); 3] = [

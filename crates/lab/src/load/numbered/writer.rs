@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use types::{Offset, PartitionIndex};
 
 use super::payload::NumberedPayload;
-use crate::history::{PartitionSendLedger, RECORDS_MAX, SendLedger, SendLedgerEntry, SendOutcome};
+use crate::ledger::{PartitionSendLedger, RECORDS_MAX, SendLedger, SendLedgerEntry, SendOutcome};
 use crate::load::pace::SendPacer;
 use crate::load::pending_sends::PendingSends;
 

@@ -8,9 +8,10 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 use client::{Address, Client, Config, Consumer, ConsumerConfig};
-use lab::cluster::{ServerInstallation, ServerSoftware, java_libs};
+use lab::cluster::{ServerInstallation, ServerSoftware};
 use lab::ports::ReservedPort;
 use testkit::eventually;
+use testlab::cluster::{find_server, java_libs};
 use types::TopicPartition;
 
 use super::{CLUSTER_ID, adopt, assert_says, files};
@@ -155,7 +156,7 @@ fn after_adoption(kafkas: &str) -> String {
 #[ignore = "needs KAFKA_LIBS"]
 fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
     let libs = java_libs().expect("needs KAFKA_LIBS");
-    let target = ServerInstallation::find(ServerSoftware::ApacheKafka).expect("the jars");
+    let target = find_server(ServerSoftware::ApacheKafka).expect("the jars");
     let dir = tempfile::tempdir().expect("a folder");
     let dir = dir.path();
     let ports = [(); 3].map(|()| ReservedPort::reserve());

@@ -5,8 +5,9 @@ use std::fs;
 use client::admin::NewTopic;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::cluster::ServerInstallation;
 use serde_json::{Value, json};
+use testlab::cluster::{ClusterLayout, LabCluster};
 use tokio::time::timeout;
 
 use super::support::{Answer, Http};

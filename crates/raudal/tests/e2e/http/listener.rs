@@ -2,11 +2,12 @@
 
 use std::process::Stdio;
 
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::cluster::ServerInstallation;
 use lab::ports::ReservedPort;
 use serde_json::json;
 use tempfile::TempDir;
 use testkit::eventually_async;
+use testlab::cluster::{ClusterLayout, LabCluster};
 use tokio::io::AsyncReadExt as _;
 
 use super::support::{Http, lone};

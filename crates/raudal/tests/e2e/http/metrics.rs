@@ -9,10 +9,11 @@ use client::producer::{Producer, Record};
 use client::share::AcknowledgeType;
 use client::{Admin, Client, ConsumerConfig, ProducerConfig, ShareConfig, ShareConsumer};
 use futures_util::future::join_all;
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::cluster::ServerInstallation;
 use security::acl::{Acl, Operation, ResourceKind};
 use serde_json::{Value, json};
 use testkit::eventually_async;
+use testlab::cluster::{ClusterLayout, LabCluster};
 use tokio::time::Instant;
 use types::{Clock as _, SystemClock, TopicPartition};
 

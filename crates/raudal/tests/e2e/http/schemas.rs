@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use client::producer::{Compression, Record};
 use client::{Producer, ProducerConfig};
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::cluster::ServerInstallation;
 use security::acl::Operation;
 use serde_json::{Value, json};
+use testlab::cluster::{ClusterLayout, LabCluster};
 use types::ErrorCode;
 
 use super::logins::{basic, furnish, grant};

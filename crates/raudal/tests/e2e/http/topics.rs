@@ -1,8 +1,9 @@
 //! Topics are listed, described and changed, by those who may, also while a broker hangs.
 
-use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::cluster::ServerInstallation;
 use security::acl::Operation;
 use serde_json::{Value, json};
+use testlab::cluster::{ClusterLayout, LabCluster};
 
 use super::data::column;
 use super::logins::{basic, furnish, grant};

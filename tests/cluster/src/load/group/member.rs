@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use client::Address;
-use lab::history::{
-    HistoryEventKind, HistoryPartition, HistoryRecorder, ObservedRecord, OperationPhase,
-};
-use lab::load::{LoadSpec, from_bytes};
 use parking_lot::Mutex;
 use serde::Deserialize;
+use testlab::history::{
+    HistoryEventKind, HistoryPartition, HistoryRecorder, ObservedRecord, OperationPhase,
+};
+use testlab::load::{LoadSpec, from_bytes};
 use tokio::process::Command;
 
 use super::GroupSpec;

@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use client::Address;
-use lab::clients::admin;
-use lab::history::{HistoryPartition, HistoryRecorder};
-use lab::load::LoadSpec;
 use member::Member;
 pub use member::MemberListener;
 pub use program::{Program, Protocol, librdkafka};
 use rustix::process::Signal;
 pub use sampler::GroupSampler;
 use serde_json::json;
+use testlab::clients::admin;
+use testlab::history::{HistoryPartition, HistoryRecorder};
+use testlab::load::LoadSpec;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -216,7 +216,7 @@ impl Group {
             GroupSampler::new(&self.spec.name, &self.load, &self.bootstrap, &self.recorder);
         for index in 0..self.load.partition_count {
             let key = self.load.partition(index);
-            let end = lab::load::scan::end_offset(&admin, &key).await?;
+            let end = testlab::load::scan::end_offset(&admin, &key).await?;
             while last
                 .ask_for(index)
                 .await

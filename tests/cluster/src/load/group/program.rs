@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context as _, Result, ensure};
-use lab::cluster::{beside_us, java_libs};
+use testlab::cluster::{beside_us, java_libs};
 use tokio::process::Command;
 
 /// The protocol between members and coordinator.

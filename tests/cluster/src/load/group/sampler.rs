@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::{Address, Admin};
-use lab::clients::admin;
-use lab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, OperationPhase};
-use lab::load::LoadSpec;
+use testlab::clients::admin;
+use testlab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, OperationPhase};
+use testlab::load::LoadSpec;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use types::TopicPartition;

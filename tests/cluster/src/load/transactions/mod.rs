@@ -18,9 +18,10 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use client::{Address, Admin};
-use lab::cluster::{ClusterLayout, ServerSoftware};
-use lab::history::{HistoryEventKind, HistoryRecorder, TransactionEvent};
-use lab::load::{LoadSpec, stable};
+use lab::cluster::ServerSoftware;
+use testlab::cluster::ClusterLayout;
+use testlab::history::{HistoryEventKind, HistoryRecorder, TransactionEvent};
+use testlab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
 use types::TopicPartition;
 

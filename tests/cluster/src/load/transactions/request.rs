@@ -1,8 +1,8 @@
 //! What a producer's process is told, and the clock that it shares with the history.
 
-use lab::history::HistoryRecorder;
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
+use testlab::history::HistoryRecorder;
 
 /// Of that many readings of two clocks, at least one is not interrupted.
 const READINGS: usize = 100;

@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, Result, ensure};
 use client::Address;
-use lab::cluster::beside_us;
-use lab::history::{
+use rustix::process::Signal;
+use testlab::cluster::beside_us;
+use testlab::history::{
     HistoryEvent, HistoryEventKind, HistoryRecorder, OperationPhase, TransactionEvent,
 };
-use rustix::process::Signal;
 use tokio::process::Command;
 
 use super::WRITER_COUNT;

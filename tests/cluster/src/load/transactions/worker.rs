@@ -13,13 +13,13 @@ use client::{
     Client, Config, ConsumerConfig, GroupConfig, GroupConsumer, GroupProtocol, IsolationLevel,
     ProducerConfig, Reset,
 };
-use lab::history::{
+use rand::rngs::StdRng;
+use rand::{RngExt as _, SeedableRng as _};
+use testlab::history::{
     HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, OperationPhase,
     TransactionEvent,
 };
-use lab::load::{LoadSpec, from_bytes, to_bytes};
-use rand::rngs::StdRng;
-use rand::{RngExt as _, SeedableRng as _};
+use testlab::load::{LoadSpec, from_bytes, to_bytes};
 use tokio::time::sleep;
 
 use super::request::{Clock, WorkerSpec};

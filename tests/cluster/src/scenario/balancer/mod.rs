@@ -10,8 +10,9 @@ use anyhow::{Context as _, Result, ensure};
 use balance::settings::MODE_KEY;
 use client::Admin;
 use client::admin::{AlterOp, Resource, ResourceKind};
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::load::LoadSpec;
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
+use testlab::load::LoadSpec;
 
 use self::placement::{PlacementWatch, assignments, status};
 use self::workload::BULK;

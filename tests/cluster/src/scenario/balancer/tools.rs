@@ -2,8 +2,8 @@
 
 use anyhow::{Context as _, Result, ensure};
 use client::admin::Reassignment;
-use lab::cluster::java_libs;
 use serde_json::json;
+use testlab::cluster::java_libs;
 use tokio::process::Command;
 
 use crate::run::Run;

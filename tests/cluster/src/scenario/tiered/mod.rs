@@ -10,9 +10,10 @@ mod topics;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::load::{LoadSpec, RunningLoad};
-use lab::proxy::{TrafficFlow, TrafficRule};
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
+use testlab::load::{LoadSpec, RunningLoad};
+use testlab::proxy::{TrafficFlow, TrafficRule};
 use tokio::time::sleep;
 
 use super::transactions::until_committed;

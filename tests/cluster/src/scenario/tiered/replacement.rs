@@ -1,9 +1,10 @@
 //! Counts the bytes that a broker copies after its disk was replaced.
 
 use anyhow::{Context as _, Result, ensure};
-use lab::cluster::{ClusterLayout, ServerInstallation};
-use lab::load::scan::end_offset;
-use lab::load::{LoadSpec, RunningLoad};
+use lab::cluster::ServerInstallation;
+use testlab::cluster::ClusterLayout;
+use testlab::load::scan::end_offset;
+use testlab::load::{LoadSpec, RunningLoad};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 

@@ -5,11 +5,11 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
-use lab::history::{
+use testlab::history::{
     HistoryEventKind, HistoryRecorder, ObservedRecord, OperationPhase, TransactionEvent,
 };
-use lab::load::scan::{end_offset, scan};
-use lab::load::{LoadSpec, RunningLoad, stable};
+use testlab::load::scan::{end_offset, scan};
+use testlab::load::{LoadSpec, RunningLoad, stable};
 use tokio::time::Instant;
 
 use super::topics::{configure, partitions, tiered_end, until_only_in_bucket};

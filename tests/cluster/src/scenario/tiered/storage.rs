@@ -6,9 +6,9 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use bucket::BucketClient;
 use config::remote::{BucketConfig, BucketCredentials, BucketSecret};
-use lab::cluster::{ClusterLayout, java_libs};
-use lab::proxy::{FaultProxy, OUTSIDE, TrafficFlow, TrafficPlane, TrafficRule};
 use tempfile::TempDir;
+use testlab::cluster::{ClusterLayout, java_libs};
+use testlab::proxy::{FaultProxy, OUTSIDE, TrafficFlow, TrafficPlane, TrafficRule};
 
 /// The server's node ID in its own proxy, for which all brokers are outside.
 const SERVER: i32 = 1;

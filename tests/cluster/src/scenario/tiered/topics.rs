@@ -3,8 +3,8 @@
 use anyhow::{Context as _, Result};
 use client::Admin;
 use client::admin::{AlterOp, Resource, ResourceKind, TieredOffsetSpec};
-use lab::load::LoadSpec;
-use lab::load::scan::end_offset;
+use testlab::load::LoadSpec;
+use testlab::load::scan::end_offset;
 use types::TopicPartition;
 
 use crate::scenario::wait::until;

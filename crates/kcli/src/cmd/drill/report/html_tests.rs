@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::check::claims::ClaimsVerdict;
 use lab::drill::{DrillEvent, DrillGap, DrillRecording, InjectedFault};
-use lab::history::{PartitionSendLedger, SendLedger, SendLedgerEntry, SendOutcome};
+use lab::ledger::{PartitionSendLedger, SendLedger, SendLedgerEntry, SendOutcome};
 use lab::load::numbered::LiveReads;
 
 use super::*;

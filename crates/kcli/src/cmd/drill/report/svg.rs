@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use lab::drill::{DrillEventKind, DrillGap, ms};
-use lab::history::{SendLedger, SendLedgerEntry};
+use lab::ledger::{SendLedger, SendLedgerEntry};
 
 use super::super::fields::shown;
 use super::super::outcome::DrillOutcome;

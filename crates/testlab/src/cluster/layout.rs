@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-use super::node::{HOST, LabNode, LabNodeRole};
-use super::settings::properties;
+use lab::cluster::{HOST, LabNode, LabNodeRole, properties};
 
 /// The properties of a layout of three brokers.
 const PROPERTIES: [(&str, &str); 4] = [

@@ -23,13 +23,13 @@ mod rules;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use lab::ports::ReservedPort;
 use parking_lot::RwLock;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 pub use rules::{TrafficFlow, TrafficPlane, TrafficRule, TrafficRules};
 
-use crate::ports::ReservedPort;
 use listener::ProxyListener;
 
 /// The node id that stands for all clients.

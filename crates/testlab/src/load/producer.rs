@@ -6,10 +6,10 @@ use std::time::Duration;
 use anyhow::Result;
 use client::producer::{Delivery, Receipt, Record};
 use client::{Address, Producer, ProducerConfig};
+use lab::load::PendingSends;
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use super::pending_sends::PendingSends;
 use super::spec::LoadSpec;
 use super::value::to_bytes;
 use crate::clients::connect;

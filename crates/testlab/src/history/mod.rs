@@ -8,12 +8,11 @@
 //! init ─▶ begin ─▶ send ─▶ end        a transactional producer: `TransactionEvent`
 //! ```
 //!
-//! Of a single producer's numbered records a [`SendLedger`] is enough, which takes far less memory.
+//! Of a single producer's numbered records a [`SendLedger`](lab::ledger::SendLedger) is enough, which takes far less memory.
 //!
 //! `fail` is recorded only if the error proves that nothing was appended. A wrong `fail` would blame a correct
 //! broker, and a wrong `ok` would hide a loss.
 
-mod ledger;
 mod recorder;
 mod transaction;
 
@@ -21,7 +20,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use ledger::{PartitionSendLedger, RECORDS_MAX, SendLedger, SendLedgerEntry, SendOutcome};
 pub use recorder::HistoryRecorder;
 pub use transaction::TransactionEvent;
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use lab::ports::loopback;
 use socket2::{Domain, Socket, Type};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -14,7 +15,6 @@ use super::owner::owner;
 use super::pipe::{self, ProxyLink};
 use super::rules::{TrafficFlow, TrafficPlane};
 use super::{OUTSIDE, ProxyState};
-use crate::ports::loopback;
 
 /// How often the gate checks whether a starting node listens.
 const LOOK_EVERY: Duration = Duration::from_millis(10);

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use lab::ports::loopback;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, timeout};
 
 use super::*;
-use crate::ports::loopback;
 
 const NODE: i32 = 7;
 const OTHER: i32 = 8;

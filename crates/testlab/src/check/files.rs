@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use bytes::Bytes;
+use lab::check::replicas::first;
 use protocol::records::{Batch, split_batches};
 use rpc::audit::BatchSummary;
 
 use super::finding::{AnomalyFinding, AnomalyKind};
-use super::replicas::first;
 use crate::history::HistoryPartition;
 
 /// The folder of a partition on one broker.

@@ -11,20 +11,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use client::{Address, Admin};
+use lab::cluster::{Error, HOST, LabNode, ServerInstallation, missing, voters};
+use lab::ports::ReservedPort;
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::disk::SmallDisk;
-use super::error::Error;
 use super::folder::ClusterFolder;
-use super::installation::ServerInstallation;
 use super::layout::ClusterLayout;
-use super::node::{HOST, LabNode};
-use super::readiness::{missing, out_of_sync};
-use super::settings::voters;
 use super::tail::tail;
 use crate::clients::{API_TIMEOUT, admin};
-use crate::ports::ReservedPort;
 use crate::proxy::{FaultProxy, TrafficPlane};
 
 /// The same for all clusters, because their separation must not depend on the id.
@@ -192,7 +188,7 @@ impl LabCluster {
     #[must_use]
     pub fn http_address(&self, id: i32) -> std::net::SocketAddr {
         let port = self.nodes[&id].node.http_port;
-        crate::ports::loopback(port.expect("a layout with HTTP"))
+        lab::ports::loopback(port.expect("a layout with HTTP"))
     }
 
     /// The address of a node's schema registry, if the layout has them.
@@ -467,4 +463,21 @@ impl Drop for OwnNode {
             drop(child.wait());
         }
     }
+}
+
+/// The first of these topics' partitions without a leader or with a replica that is not in sync, as a sentence.
+async fn out_of_sync(admin: &Admin, topics: &[&str]) -> client::Result<Option<String>> {
+    let cluster = admin.client().all_topics().await?;
+    for name in topics {
+        let Some(topic) = cluster.topics.get(*name) else {
+            return Ok(Some(format!("there is no {name}")));
+        };
+        for partition in &topic.partitions {
+            let (index, isr) = (partition.index, &partition.isr);
+            if !partition.has_leader() || isr.len() < partition.replicas.len() {
+                return Ok(Some(format!("the ISR of {name}-{index} is only {isr:?}")));
+            }
+        }
+    }
+    Ok(None)
 }
