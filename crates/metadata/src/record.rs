@@ -10,7 +10,7 @@
     reason = "generated code"
 )]
 pub mod v1 {
-    include!(concat!(env!("OUT_DIR"), "/raudal.metadata.v1.rs"));
+    include!("generated/raudal.metadata.v1.rs");
 }
 
 use bytes::Bytes;

@@ -18,7 +18,7 @@ macro_rules! generated {
                 reason = "generated; documented in the .proto file"
             )]
             pub mod v1 {
-                tonic::include_proto!($package);
+                include!(concat!("generated/", $package, ".rs"));
             }
         }
     )*};

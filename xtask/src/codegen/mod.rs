@@ -1,15 +1,16 @@
-//! Writes what follows from tables: the message codecs and the API table of crate `protocol`, and the manual's page
-//! about configuration keys.
+//! Generates the codecs and the API table of crate `protocol`, the Protobuf code, and the configuration reference.
 //!
 //! ```text
 //! schema/apis.tsv ──────┬─ Api ──────────────────── emit::api_key ── api_key/table.rs
 //! schema/messages.tsv ──┼─ Message, Struct, Field ─ emit::message ── messages/<api>.rs
 //! schema/data.tsv ──────┴─ Data ─────────────────── emit::data ───── data/<module>.rs
 //! crates/config ────────── Key ──────────────────── configuration ── docs/configuration.md
+//! proto/ ────────────────────────────────────────── protobuf ─────── generated/ of metadata and rpc
 //! ```
 
 mod configuration;
 mod emit;
+mod protobuf;
 mod schema;
 mod table;
 mod versions;
@@ -33,6 +34,7 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     let root = workspace();
     let mut files = generate(&root.join(PROTOCOL))?;
     files.insert(PathBuf::from(configuration::PATH), configuration::page()?);
+    files.extend(protobuf::generate(&root)?);
     match arguments.as_slice() {
         [] => write(&root, &files),
         ["--check"] => check(&root, &files),
@@ -134,18 +136,18 @@ fn check(root: &Path, files: &Files) -> anyhow::Result<()> {
         return Ok(());
     };
     bail!(
-        "{} and {} more are not what the tables say; run: cargo xtask codegen",
+        "{} and {} more differ from their sources; run: cargo xtask codegen",
         first.display(),
         wrong.len() - 1
     );
 }
 
-/// Files in `messages/` and `data/` that nothing generates any more.
+/// Files in the generated folders that nothing generates any more.
 fn stale_files(root: &Path, files: &Files) -> anyhow::Result<BTreeSet<PathBuf>> {
     let source = root.join(PROTOCOL).join("src");
     let mut stale = BTreeSet::new();
-    for folder in ["messages", "data"] {
-        for entry in std::fs::read_dir(source.join(folder))? {
+    for folder in [source.join("messages"), source.join("data"), root.join(protobuf::RECORDS_FOLDER), root.join(protobuf::SERVICES_FOLDER)] {
+        for entry in std::fs::read_dir(folder)? {
             let path = entry?.path();
             let is_rust = path.extension() == Some(OsStr::new("rs"));
             if is_rust && !files.contains_key(path.strip_prefix(root)?) {

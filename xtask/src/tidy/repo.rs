@@ -65,12 +65,12 @@ impl Repo {
         Ok(String::from_utf8(bytes).ok())
     }
 
-    /// Paths of all Rust sources.
+    /// Paths of all Rust sources, except the output of the Protobuf compiler.
     pub(super) fn rust_files(&self) -> impl Iterator<Item = &str> {
         self.files
             .iter()
             .map(String::as_str)
-            .filter(|f| f.ends_with(".rs"))
+            .filter(|f| f.ends_with(".rs") && !f.contains("/src/generated/"))
     }
 }
 
