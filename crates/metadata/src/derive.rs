@@ -11,7 +11,7 @@
 //!                                         └─ none ─▶ no leader; isr and elr are kept
 //! broker returns:  only a partition without leader changes: first live of the isr, else of the elr
 //! broker drains:   its leaderships move to the first live member of the isr that does not drain
-//! log cannot open: its leader leaves isr and elr, if another of them can lead
+//! leader gives up: it leaves the isr if another replica can lead, and joins the elr only with an intact log
 //! disk fails:      as if the broker had left the partitions on it; likewise if it is missing at a start
 //! ```
 //!
@@ -138,20 +138,34 @@ pub fn after_drain(
 /// The partition after its leader gave it up, because the leader's log cannot be opened or written although its disk
 /// works. `None` if no other replica could lead: the leader stays, and serves again once the log opens.
 ///
-/// The former leader cannot show what it holds, so it is neither in sync nor eligible until it has caught up as a
-/// follower.
+/// Unless it `stays_eligible`, the former leader cannot be elected until it has caught up as a follower.
 #[must_use]
 pub fn after_giving_up(
     context: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
+    stays_eligible: bool,
 ) -> Option<PartitionRegistration> {
     let leader = partition.leader?;
     let mut next = partition.clone();
     next.isr.retain(|node| *node != leader);
     next.elr.retain(|node| *node != leader);
+    // The elr takes turns, or else two replicas that cannot write would elect each other forever.
+    let position = |node: NodeId| {
+        partition
+            .replicas
+            .iter()
+            .position(|replica| *replica == node)
+    };
+    let earlier_count = next
+        .elr
+        .partition_point(|node| position(*node) < position(leader));
+    next.elr.rotate_left(earlier_count);
     elect(context, topic, &mut next);
     next.leader?;
+    if stays_eligible && next.isr.len() < context.min_isr(topic, &next) {
+        next.elr.push(leader);
+    }
     finish(partition, next)
 }
 

@@ -39,8 +39,10 @@ pub struct PartitionUpdate {
     /// The replicas in sync. They include the leader, unless it gives the partition up.
     pub isr: Vec<IsrMember>,
     /// Replicas that lack committed records: they came back without them, or are new and still copy. Includes the
-    /// leader itself if its log cannot be opened, so that another replica has to lead.
+    /// leader itself if it gives the partition up, so that another replica has to lead.
     pub incomplete: Vec<NodeId>,
+    /// The leader that gives the partition up has all committed records after all, and only cannot write.
+    pub stays_eligible: bool,
 }
 
 /// The partition after the change was committed.
@@ -118,6 +120,7 @@ pub(crate) fn request_to_wire(
         partition_epoch: update.partition_epoch.0,
         isr: update.isr.iter().map(member).collect(),
         incomplete: update.incomplete.iter().map(|node| node.0).collect(),
+        stays_eligible: update.stays_eligible,
     };
     wire::AlterPartitionsRequest {
         broker_id: broker.0,
@@ -172,6 +175,7 @@ fn update_from_wire(update: wire::PartitionUpdate) -> Result<PartitionUpdate, In
         partition_epoch: PartitionEpoch(update.partition_epoch),
         isr: members.collect(),
         incomplete: update.incomplete.into_iter().map(NodeId).collect(),
+        stays_eligible: update.stays_eligible,
     })
 }
 
@@ -293,6 +297,7 @@ mod tests {
                 },
             ],
             incomplete: vec![NodeId(3)],
+            stays_eligible: true,
         }
     }
 

@@ -135,6 +135,12 @@ impl Partition {
         self.ask_log(|log| log.missing()).unwrap_or_default()
     }
 
+    /// Whether the log is online and lacks no records, even if it cannot be written.
+    pub(crate) fn has_all_records(&self) -> bool {
+        self.ask_log(|log| !log.is_offline() && log.missing().is_empty())
+            .unwrap_or_default()
+    }
+
     /// The missing offsets, except those of damaged segments.
     pub(crate) fn lost(&self) -> Vec<Range<Offset>> {
         self.ask_log(|log| log.lost()).unwrap_or_default()

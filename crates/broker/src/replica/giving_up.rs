@@ -59,7 +59,7 @@ impl BrokerState {
 }
 
 /// Whether the partition has an in-sync leader and `min.insync.replicas` without these replicas. Otherwise giving up
-/// would only cost a complete replica its place in the ELR. A demoted broker counts, because it rejoins an ISR that needs it.
+/// would not let writes resume. A demoted broker counts, because it rejoins an ISR that needs it.
 fn is_writable_without(
     image: &MetadataImage,
     (topic_id, index): PartitionKey,
@@ -81,20 +81,21 @@ fn is_writable_without(
     in_sync > 0 && in_sync + usize::from(demoted_can_join) >= min_isr
 }
 
-/// What the controller is asked for: that one of the others leads, and that this broker neither counts as in sync nor
-/// as eligible. `None` if it does not lead, or if no other replica could: then the partition stays where it is.
-///
-/// `incomplete` names replicas that have less than is committed.
+/// The request that another replica leads, and that this one leaves the ISR. `None` if this broker does not lead, or if
+/// no other replica could. `replica` is missing if its log could never be opened.
 fn request(
     image: &MetadataImage,
     local: NodeId,
     (topic_id, index): PartitionKey,
-    mut incomplete: Vec<NodeId>,
+    replica: Option<&Partition>,
 ) -> Option<PartitionUpdate> {
     let known = image.partition(topic_id, index)?;
     if known.leader != Some(local) {
         return None;
     }
+    let mut incomplete = replica
+        .map(Partition::incomplete_replicas)
+        .unwrap_or_default();
     incomplete.push(local);
     let may_lead =
         |node: &&NodeId| !incomplete.contains(node) && image.is_replica_live(known, **node);
@@ -113,6 +114,7 @@ fn request(
         partition_epoch: known.partition_epoch,
         isr: isr.into_iter().map(member).collect(),
         incomplete,
+        stays_eligible: replica.is_some_and(Partition::has_all_records),
     })
 }
 
@@ -163,9 +165,8 @@ fn prepare(
     key: PartitionKey,
 ) -> Option<(PartitionUpdate, Option<Arc<Partition>>)> {
     let partition = state.partitions.get(key.0, key.1);
-    let incomplete = partition.as_ref().map(|it| it.incomplete_replicas());
     let image = state.image();
-    let update = request(&image, state.node_id(), key, incomplete.unwrap_or_default())?;
+    let update = request(&image, state.node_id(), key, partition.as_deref())?;
     // The ISR may have shrunk since the partition was queued.
     let is_spare = is_writable_without(&image, key, &update.incomplete);
     let suspend = |leader: &Partition| {

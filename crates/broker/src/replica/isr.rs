@@ -174,6 +174,7 @@ pub(crate) fn unfit_heirs(
         partition_epoch: known.partition_epoch,
         isr: known.isr.iter().map(member).collect(),
         incomplete,
+        stays_eligible: false,
     })
 }
 
@@ -287,6 +288,7 @@ fn update(one: &Asked) -> PartitionUpdate {
         partition_epoch: one.proposal.partition_epoch,
         isr: one.proposal.isr.iter().map(member).collect(),
         incomplete: one.proposal.incomplete.clone(),
+        stays_eligible: false,
     }
 }
 

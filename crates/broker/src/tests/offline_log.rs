@@ -125,6 +125,7 @@ async fn a_leader_whose_log_stays_offline_gives_up_and_follows_once_it_opens() {
     let members: Vec<_> = asked[0].isr.iter().map(|member| member.node).collect();
     assert_eq!(members, [NodeId(2)]);
     assert_eq!(asked[0].incomplete, [NodeId(1)]);
+    assert!(!asked[0].stays_eligible);
     // The log opens before the metadata say that another broker leads.
     broker.disk.heal();
     broker.keep_house(2).await;
@@ -208,7 +209,7 @@ async fn a_leader_that_can_write_nothing_gives_up_although_its_log_is_online() {
     assert!(!broker.replica(id).log().lock().is_offline());
     broker.keep_house(6).await;
     let asked = broker.ask(|| Err(AlterPartitionError::StalePartitionEpoch));
-    assert_eq!(asked.await.len(), 1);
+    assert!(matches!(&asked.await[..], [update] if update.stays_eligible));
     broker.disk.heal();
     broker.keep_house(1).await;
     assert!(broker.state.failed_partitions.is_empty());

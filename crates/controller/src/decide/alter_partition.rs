@@ -4,9 +4,10 @@
 //! epoch, and the members have the broker epochs that the leader has seen (KIP-903). A replica that has lost its data
 //! and come back has another broker epoch, so it cannot be mistaken for the one that was in sync.
 //!
-//! A leader that names itself as incomplete gives the partition up, because its log cannot be opened. Another member
-//! of ISR or ELR becomes the leader; if there is none, nothing changes. Controllers of older versions refuse such a
-//! proposal, because the sender is missing in the ISR.
+//! A leader that names itself as incomplete gives the partition up, because its log cannot be opened or written. Another
+//! member of the ISR or ELR becomes the leader; if there is none, nothing changes. That member may already be dead, so a
+//! leader that has all records stays eligible. Controllers of older versions refuse such a proposal, because the sender
+//! is missing in the ISR.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive};
 use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
@@ -65,7 +66,12 @@ fn alter(
     let mut accepted = with_isr(partition, update, has_elr);
     if gives_up(sender, update) {
         let context = derive::DerivationContext::of(image);
-        let Some(given_up) = derive::after_giving_up(context, topic.name(), &accepted) else {
+        let Some(given_up) = derive::after_giving_up(
+            context,
+            topic.name(),
+            &accepted,
+            has_elr && update.stays_eligible,
+        ) else {
             return Ok(((**partition).clone(), None));
         };
         accepted = given_up;

@@ -239,6 +239,7 @@ impl Cluster {
             partition_epoch: partition.partition_epoch,
             isr: isr.iter().map(member).collect(),
             incomplete: Vec::new(),
+            stays_eligible: false,
         };
         let broker = partition.leader.expect("a leader");
         let epoch = self.epoch(broker);

@@ -58,6 +58,7 @@ impl Pair {
             partition_epoch: partition.partition_epoch,
             isr: isr.iter().map(member).collect(),
             incomplete: Vec::new(),
+            stays_eligible: false,
         }
     }
 }

@@ -156,5 +156,6 @@ fn update(key: SimPartitionKey, proposal: &IsrProposal) -> PartitionUpdate {
         partition_epoch: proposal.partition_epoch,
         isr: proposal.isr.iter().map(member).collect(),
         incomplete: proposal.incomplete.clone(),
+        stays_eligible: false,
     }
 }

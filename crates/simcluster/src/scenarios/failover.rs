@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use simos::LinkFault;
 use tokio::time::sleep;
 
@@ -20,6 +20,7 @@ scenarios![
     a_controller_whose_syncs_hang_during_a_commit_is_replaced,
     a_controller_stays_active_while_all_disks_stall,
     a_full_broker_hands_over_despite_an_unreplicated_topic,
+    a_full_leader_stays_eligible_when_its_successor_has_lost_power,
     clients_continue_after_a_deletion_while_syncs_hang,
     clients_continue_after_a_recreation_while_syncs_hang,
     clients_continue_after_a_reassignment_while_syncs_hang,
@@ -162,6 +163,31 @@ async fn a_full_broker_hands_over_despite_an_unreplicated_topic() -> Result<()> 
         .await;
     orders.check_records("R11").await;
     Ok(())
+}
+
+/// Broker 3 is demoted, so broker 1 counts on it and hands over to broker 2, whose session has not expired yet.
+async fn a_full_leader_stays_eligible_when_its_successor_has_lost_power() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[9], "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
+    let unreplicated = TrackedTopic::create(&cluster, "unreplicated", &[1], "").await?;
+    unreplicated.produce(1).await?;
+    cluster.break_links(3, |blocked, other| {
+        LinkFault::BlockedPort(other, blocked, BROKER_PORT)
+    });
+    orders.produce(5).await?;
+    sleep(Duration::from_secs(5)).await;
+
+    cluster.node(2).cut_power();
+    cluster.node(1).disk().set_free_bytes(Some(0));
+    tokio::select! {
+        written = unreplicated.produce(1) => bail!("a write to a full disk has ended: {written:?}"),
+        () = sleep(Duration::from_secs(5)) => {}
+    }
+    cluster.node(1).disk().set_free_bytes(None);
+    heal_links();
+    cluster.start_all().await;
+    orders.check_records("R2").await;
+    orders.produce(1).await
 }
 
 async fn clients_continue_after_a_deletion_while_syncs_hang() -> Result<()> {

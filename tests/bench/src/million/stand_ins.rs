@@ -233,6 +233,7 @@ fn whole_isrs(image: &MetadataImage, leader: NodeId) -> Vec<PartitionUpdate> {
         partition_epoch: partition.partition_epoch,
         isr: partition.replicas.iter().map(member).collect(),
         incomplete: Vec::new(),
+        stays_eligible: false,
     });
     updates.collect()
 }

@@ -69,6 +69,7 @@ fn a_replica_that_must_not_lead_is_told_of_once_in_each_partition_epoch() {
         partition_epoch: PartitionEpoch(epoch),
         isr: Vec::new(),
         incomplete: vec![NodeId(3)],
+        stays_eligible: false,
     };
     let taken: AlterPartitionOutcome = Ok(rpc::PartitionState {
         leader: Some(NodeId(1)),

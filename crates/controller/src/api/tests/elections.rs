@@ -98,6 +98,7 @@ fn grown_isr(cluster: &Cluster, index: i32) -> Vec<metadata::MetadataRecord> {
         partition_epoch: partition.partition_epoch,
         isr: partition.replicas.iter().map(member).collect(),
         incomplete: Vec::new(),
+        stays_eligible: false,
     };
     let epoch = cluster.epoch(broker);
     let decision = alter_partition(&cluster.image, ProposingBroker { broker, epoch }, &[update]);

@@ -91,6 +91,7 @@ fn alter_isr(cluster: &mut Cluster, isr: &[i32]) {
         partition_epoch: partition.partition_epoch,
         isr: nodes(isr).into_iter().map(member).collect(),
         incomplete: Vec::new(),
+        stays_eligible: false,
     };
     let epoch = cluster.epoch(broker);
     let decision = alter_partition(&cluster.image, ProposingBroker { broker, epoch }, &[update]);

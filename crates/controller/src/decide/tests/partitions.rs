@@ -65,6 +65,7 @@ fn update(cluster: &Cluster, isr: &[i32]) -> PartitionUpdate {
         partition_epoch: partition.partition_epoch,
         isr: nodes(isr).into_iter().map(member).collect(),
         incomplete: Vec::new(),
+        stays_eligible: false,
     }
 }
 
@@ -159,6 +160,25 @@ fn a_leader_that_gives_up_is_replaced_and_no_longer_counts() {
     assert_eq!((next.isr, next.elr), (nodes(&[3]), nodes(&[])));
     cluster.fence(3);
     assert_eq!(partition(&cluster).leader, None, "1 and 2 may lack records");
+}
+
+#[test]
+fn intact_leaders_that_give_up_stay_in_the_elr_and_take_turns() {
+    let give_up = |cluster: &mut Cluster, leader, isr: &[i32]| {
+        let intact = PartitionUpdate {
+            stays_eligible: true,
+            ..giving_up(cluster, isr)
+        };
+        let next = propose(cluster, leader, intact).expect("accepted");
+        (next.isr, next.elr)
+    };
+    let enough = give_up(&mut cluster(), 1, &[2, 3]);
+    assert_eq!(enough, (nodes(&[2, 3]), nodes(&[])));
+
+    let cluster = &mut cluster();
+    assert_eq!(give_up(cluster, 1, &[2]), (nodes(&[2]), nodes(&[1, 3])));
+    assert_eq!(give_up(cluster, 2, &[]), (nodes(&[3]), nodes(&[1, 2])));
+    assert_eq!(give_up(cluster, 3, &[]), (nodes(&[1]), nodes(&[2, 3])));
 }
 
 #[test]

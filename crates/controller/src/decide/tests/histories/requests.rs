@@ -425,6 +425,7 @@ fn propose(
             })
             .collect(),
         incomplete: gives_up.then_some(broker).into_iter().collect(),
+        stays_eligible: gives_up && members >> 6 & 1 == 1,
     };
     let sender = ProposingBroker {
         broker,
