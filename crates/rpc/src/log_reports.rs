@@ -1,11 +1,12 @@
 //! A broker reports its logs of partitions that lack a complete replica to the controller: see [`metadata::recovery`].
 
 use metadata::derive::ReplicaLoss;
-use metadata::recovery::{LogPosition, LogReport, RecoveryState};
+use metadata::recovery::{LogDamage, LogPosition, LogReport, RecoveryState};
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId, Uuid};
 
 use crate::error::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
+use crate::proto::control::v1::found_log::Damage as WireDamage;
 use crate::proto::control::v1::recovery_state::Loss as WireLoss;
 use crate::wire_uuid::uuid_to_wire;
 
@@ -46,7 +47,14 @@ pub(crate) fn request_to_wire(
 fn log_to_wire(
     ((topic_id, index), report): &((TopicId, PartitionIndex), LogReport),
 ) -> wire::FoundLog {
-    let log = report.position.clone().unwrap_or_default();
+    let (log, damage) = match report.damage.clone() {
+        Some(damage) if damage.is_end_known => (damage.position, WireDamage::Gaps),
+        Some(damage) => (damage.position, WireDamage::Unopened),
+        None => (
+            report.position.clone().unwrap_or_default(),
+            WireDamage::Unspecified,
+        ),
+    };
     let (former_epoch, former_end_offset) = match log.epochs[..] {
         [.., (former, _), (_, end)] => (former, end),
         _ => (LeaderEpoch::NONE, 0),
@@ -67,6 +75,7 @@ fn log_to_wire(
         high_watermark: log.high_watermark,
         epochs: log.epochs.iter().map(epoch).collect(),
         durable: report.is_durable,
+        damage: damage.into(),
     }
 }
 
@@ -118,14 +127,19 @@ fn log_from_wire(
     {
         return Err(invalid("the offsets or epochs of a log"));
     }
-    let position = (!log.unreadable).then_some(LogPosition {
+    let position = LogPosition {
         start: log.log_start_offset,
         end: log.log_end_offset,
         high_watermark: log.high_watermark,
         epochs,
+    };
+    let damage = (log.damage() != WireDamage::Unspecified).then(|| LogDamage {
+        position: position.clone(),
+        is_end_known: log.damage() == WireDamage::Gaps,
     });
     let report = LogReport {
-        position,
+        position: (!log.unreadable).then_some(position),
+        damage,
         is_durable: log.durable,
     };
     Ok(((TopicId(Uuid::from_bytes(topic_id)), log.partition), report))
@@ -141,6 +155,8 @@ mod tests {
             Some(LogPosition::new(3, 17, 5, &epochs)),
             Some(LogPosition::default()),
             None,
+            None,
+            None,
         ];
         let log = |(index, position)| {
             let is_durable = index == 0;
@@ -148,6 +164,10 @@ mod tests {
                 (TopicId(Uuid::ONE), index),
                 LogReport {
                     position,
+                    damage: (index > 2).then(|| LogDamage {
+                        position: LogPosition::new(3, 17, 5, &epochs),
+                        is_end_known: index == 3,
+                    }),
                     is_durable,
                 },
             )

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::TopicImage;
-use metadata::recovery::{LogPosition, LogReport};
+use metadata::recovery::{LogDamage, LogPosition, LogReport};
 use rpc::log_reports::{BrokerLogReport, LOGS_MAX};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -71,15 +71,13 @@ async fn report(state: &Arc<BrokerState>) -> bool {
 
 /// The requests to send. May wait for the disk.
 fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
-    let image = {
-        // An older image than the one that is being applied would remove the brokers that this one has added.
-        let _applying = state.applying.lock();
-        let image = Arc::clone(&state.image());
-        state.recovery.update(&state.log_dirs, |recovery| {
-            recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.node_id())
-        });
-        image
-    };
+    // An older image than the one that is being applied would remove the brokers that this one has added. And during a
+    // retry, a log that does not open is not among the failed partitions, so it would be reported as empty.
+    let _applying = state.applying.lock();
+    let image = Arc::clone(&state.image());
+    state.recovery.update(&state.log_dirs, |recovery| {
+        recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.node_id())
+    });
     let incomplete: Vec<_> = (image.offline_partitions())
         .filter(|(_, _, partition)| image.needs_log_reports(partition))
         .map(|(topic, index, _)| (topic, index))
@@ -88,8 +86,10 @@ fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
     for of_topic in incomplete.chunk_by(|a, b| a.0.id() == b.0.id()) {
         let is_durable = (state.topic_settings(&image, of_topic[0].0.name())).is_durable();
         logs.extend(of_topic.iter().map(|&(topic, index)| {
+            let found = position(state, topic, index);
             let report = LogReport {
-                position: position(state, topic, index),
+                position: found.clone().ok(),
+                damage: found.err().flatten(),
                 is_durable,
             };
             ((topic.id(), index), report)
@@ -102,24 +102,46 @@ fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
     logs.chunks(LOGS_MAX).map(request).collect()
 }
 
-/// `None` if there may be a log that cannot be read.
-fn position(state: &BrokerState, topic: &TopicImage, index: PartitionIndex) -> Option<LogPosition> {
+/// Fails if there may be a log that cannot be read, with what is known of it.
+fn position(
+    state: &BrokerState,
+    topic: &TopicImage,
+    index: PartitionIndex,
+) -> Result<LogPosition, Option<LogDamage>> {
     let name = TopicPartition::new(Arc::clone(topic.name()), index);
     let log_dirs = &state.log_dirs;
+    let unopened = |high_watermark| LogDamage {
+        position: LogPosition::new(0, 0, high_watermark, &[]),
+        is_end_known: false,
+    };
     let log = log_dirs.log(&name);
     let Some(log) = log.filter(|_| !log_dirs.is_on_failed_disk(&name)) else {
         let key = (topic.id(), index);
-        let may_exist = state.failed_partitions.has(key)
-            || state.unclaimed.has(key)
-            || log_dirs.status().iter().any(|dir| dir.offline.is_some());
-        return (!may_exist).then(LogPosition::default);
+        if state.unclaimed.has(key) || log_dirs.status().iter().any(|dir| dir.offline.is_some()) {
+            return Err(None);
+        }
+        if state.failed_partitions.has(key) {
+            return Err(Some(unopened(
+                log_dirs.highest_checkpointed_high_watermark(&name),
+            )));
+        }
+        return Ok(LogPosition::default());
     };
     let high_watermark = log_dirs.checkpointed_high_watermark(&name);
     let log = log.lock();
     if log.topic_id().is_some_and(|id| id != topic.id()) {
-        return Some(LogPosition::default());
+        return Ok(LogPosition::default());
+    }
+    if log.is_offline() {
+        return Err(Some(unopened(high_watermark)));
     }
     let (start, end) = (log.log_start_offset(), log.log_end_offset());
-    let is_readable = !log.is_offline() && log.missing().is_empty();
-    is_readable.then(|| LogPosition::new(start, end, high_watermark, log.epochs()))
+    let position = LogPosition::new(start, end, high_watermark, log.epochs());
+    if !log.missing().is_empty() {
+        return Err(Some(LogDamage {
+            position,
+            is_end_known: true,
+        }));
+    }
+    Ok(position)
 }

@@ -18,8 +18,19 @@ pub const LOSSLESS_REASON: &str = "a recovery without loss";
 pub struct LogReport {
     /// The log, which is empty if the broker has none. `None` if there may be a log that cannot be read.
     pub position: Option<LogPosition>,
+    /// What is still known of a log that has no `position`.
+    pub damage: Option<LogDamage>,
     /// Whether the broker syncs records before it acknowledges them (`flush.messages=1`).
     pub is_durable: bool,
+}
+
+/// A log that lacks segments, has corrupt ones, or does not open.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogDamage {
+    /// The extent of the log, including the records that it lacks.
+    pub position: LogPosition,
+    /// False if the log does not open. Only the high watermark of `position` is set then.
+    pub is_end_known: bool,
 }
 
 /// Which acknowledged records an election may give up.
@@ -139,7 +150,7 @@ pub fn decide<'a>(
         block_if_any(awaited, RecoveryBlocker::DisksMissing)?;
     }
     let last_complete = partition.last_complete_replica();
-    let is_last_intact = last_complete
+    let is_last_durable = last_complete
         .and_then(report_of)
         .is_some_and(|(report, state)| {
             report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
@@ -150,35 +161,59 @@ pub fn decide<'a>(
         awaited.retain(|id| brokers.contains(id));
         awaited.extend(brokers.iter().filter(|id| !partition.replicas.contains(id)));
     }
-    let needs_all = accepted != AcceptedLoss::Anything && !is_last_intact;
+    let needs_all = accepted != AcceptedLoss::Anything && !is_last_durable;
     let is_needed = |id: NodeId| accepted != AcceptedLoss::Anything && Some(id) == last_complete;
     awaited.retain(|id| needs_all || is_needed(*id) || image.is_live(*id));
 
     let (mut candidates, mut missing, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
+    let mut damaged = Vec::new();
     for broker in awaited {
         let Some((report, state)) = report_of(broker) else {
             missing.push(broker);
             continue;
         };
-        match &report.position {
-            Some(log) => candidates.push(Candidate {
-                broker,
-                log,
-                is_durable: report.is_durable,
-                state,
-            }),
-            None if needs_all || is_needed(broker) => unreadable.push(broker),
-            None => {}
+        let candidate = |log| Candidate {
+            broker,
+            log,
+            is_durable: report.is_durable,
+            state,
+        };
+        match (&report.position, &report.damage) {
+            (Some(log), _) => candidates.push(candidate(log)),
+            _ if !needs_all && !is_needed(broker) => {}
+            (None, Some(damage)) => {
+                damaged.push((candidate(&damage.position), damage.is_end_known))
+            }
+            (None, None) => unreadable.push(broker),
         }
     }
     block_if_any(missing, RecoveryBlocker::BrokersMissing)?;
+    // A damaged log never leads, but it counts like the others in what the leader must have.
+    let intact_count = candidates.len();
+    candidates.extend(damaged.iter().map(|(found, _)| found));
+    let intact = &candidates[..intact_count];
+    let required = candidates
+        .iter()
+        .find(|found| Some(found.broker) == last_complete);
+    let best = most_complete(intact, required);
+    let factor = partition.replication_factor();
+    let min_isr = image.min_insync_replicas(topic.name(), factor);
+    for (found, is_end_known) in damaged {
+        let replaces = |best: &LogPosition| {
+            let is_covered = is_end_known && best.covers(found.log);
+            let is_complete = is_last_durable && has_all_synced(partition, intact, best, min_isr);
+            is_covered || (is_complete && found.log.high_watermark <= best.end)
+        };
+        if !best.is_some_and(replaces) {
+            unreadable.push(found.broker);
+        }
+    }
     block_if_any(unreadable, RecoveryBlocker::LogsUnreadable)?;
     let is_later = |found: &&Candidate<'_>| found.log.last_epoch() >= Some(partition.leader_epoch);
     if let Some(later) = candidates.iter().find(is_later) {
         return Err(RecoveryBlocker::LaterHistory(later.broker));
     }
-    let best = most_complete(&candidates, last_complete)
-        .ok_or_else(|| RecoveryBlocker::BrokersMissing(partition.replicas.clone()))?;
+    let best = best.ok_or_else(|| RecoveryBlocker::BrokersMissing(partition.replicas.clone()))?;
 
     // If every broker is back with new disks, the bucket has all that is left, and an operator has nothing to decide.
     let is_new = |found: &Candidate<'_>| found.state.brokers.is_none() && found.log.end == 0;
@@ -189,14 +224,10 @@ pub fn decide<'a>(
     } else {
         accepted
     };
-    let factor = partition.replication_factor();
     let is_lossless = match (accepted, last_complete) {
         (AcceptedLoss::Anything, _) => false,
         (_, Some(last)) => check_last_complete(&candidates, last)?,
-        (_, None) => {
-            let min_isr = image.min_insync_replicas(topic.name(), factor);
-            check_restored(&candidates, best, min_isr)?
-        }
+        (_, None) => check_restored(&candidates, best, min_isr)?,
     };
     let is_lossless =
         is_lossless && (candidates.iter()).all(|found| found.log.high_watermark <= best.end);
@@ -205,7 +236,7 @@ pub fn decide<'a>(
         return Err(RecoveryBlocker::UnflushedLost);
     }
     Ok(RecoveryElection {
-        partition: led_by(image, partition, &candidates, best)?,
+        partition: led_by(image, partition, intact, best)?,
         may_lack_from: (!is_lossless).then(|| certain_end(&candidates, best, last_complete)),
         log: best.clone(),
     })
@@ -237,15 +268,12 @@ fn block_if_any(
     Err(blocker(brokers))
 }
 
-/// The log that covers most others, among those that cover the log of `last_complete`. Epoch and length decide only
+/// The log that covers most others, among those that cover the `required` one. Epoch and length decide only
 /// between diverging logs that nothing else tells apart.
 fn most_complete<'a>(
     candidates: &[Candidate<'a>],
-    last_complete: Option<NodeId>,
+    required: Option<&Candidate<'_>>,
 ) -> Option<&'a LogPosition> {
-    let required = candidates
-        .iter()
-        .find(|found| Some(found.broker) == last_complete);
     let with_records = || candidates.iter().filter(|found| found.log.end > 0);
     let best = with_records().max_by_key(|found| {
         let log = found.log;
@@ -258,6 +286,24 @@ fn most_complete<'a>(
         (has_required, covered, log.last_epoch(), log.end)
     });
     best.or_else(|| candidates.first()).map(|found| found.log)
+}
+
+/// After a power cut: `min_isr` replicas of a durable topic have synced each acknowledged record. Returns whether `best`
+/// covers so many logs that one of those replicas must be among them.
+fn has_all_synced(
+    partition: &PartitionRegistration,
+    intact: &[Candidate<'_>],
+    best: &LogPosition,
+    min_isr: usize,
+) -> bool {
+    let covered = intact.iter().filter(|found| {
+        found.is_durable
+            && found.state.loss != Some(ReplicaLoss::Everything)
+            && best.covers(found.log)
+    });
+    // Before a reassignment, the partition may have had fewer replicas than `min_isr`.
+    let former_count = partition.replicas.len() - partition.adding_replicas.len();
+    covered.count() + min_isr.min(former_count) > partition.replicas.len()
 }
 
 /// After a power cut: `last` had all acknowledged records before it lost power. Returns whether it still has them.
@@ -398,6 +444,7 @@ mod tests {
         };
         let [first, second] = logs.map(|log| LogReport {
             position: Some(log),
+            damage: None,
             is_durable: false,
         });
         let report_of = |id| Some((if id == NodeId(1) { &first } else { &second }, &state));

@@ -54,6 +54,7 @@ impl Scene {
         }
         let report = LogReport {
             position: Some(log),
+            damage: None,
             is_durable: false,
         };
         let state = RecoveryState {
@@ -77,6 +78,18 @@ impl Scene {
             let (report, state) = self.reports.get_mut(&NodeId(*id)).expect("reported");
             (state.loss, report.is_durable) = (loss, is_durable);
         }
+    }
+
+    fn damage(&mut self, id: i32, is_end_known: bool) {
+        let (report, _) = self.reports.get_mut(&NodeId(id)).expect("reported");
+        let mut position = report.position.take().expect("intact");
+        if !is_end_known {
+            position = log(&[], 0, position.high_watermark);
+        }
+        report.damage = Some(LogDamage {
+            position,
+            is_end_known,
+        });
     }
 
     fn elect(&self, accepted: AcceptedLoss) -> Result<RecoveryElection, RecoveryBlocker> {
@@ -202,6 +215,50 @@ fn a_restore_waits_for_an_operator_where_a_disk_may_have_had_the_only_copy() {
         Err(RecoveryBlocker::LogsUnreadable(nodes(&[2])))
     );
     assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(0))));
+}
+
+#[test]
+fn a_damaged_log_blocks_no_recovery_if_an_intact_one_covers_it() {
+    for (end, is_end_known, is_covered) in [(7, true, true), (8, true, false), (7, false, false)] {
+        for scene in [Scene::restored(&[1, 2, 3]), Scene::power_cut()] {
+            let mut scene = scene.with([prefix(3), prefix(7), prefix(end)]);
+            scene.lose(&[3], Some(ReplicaLoss::Unflushed), false);
+            scene.damage(3, is_end_known);
+            let leader = scene
+                .decide(AcceptedLoss::Unflushed)
+                .map(|(leader, _)| leader);
+            let blocker = RecoveryBlocker::LogsUnreadable(nodes(&[3]));
+            assert_eq!(leader, is_covered.then_some(2).ok_or(blocker));
+        }
+    }
+}
+
+#[test]
+fn a_damaged_last_replica_is_replaced_only_if_the_others_have_synced_all_acknowledged_records() {
+    let second_faults: [fn(&mut Scene); 5] = [
+        |scene| scene.damage(2, true),
+        |scene| scene.lose(&[2], Some(ReplicaLoss::Everything), true),
+        |scene| scene.lose(&[2], Some(ReplicaLoss::Unflushed), false),
+        |scene| scene.report(1, log(&[(0, 0), (1, 6)], 7, 0)).0.is_durable = true,
+        |scene| {
+            for id in [1, 2] {
+                scene.report(id, prefix(5)).0.is_durable = true;
+            }
+        },
+    ];
+    for is_end_known in [true, false] {
+        for second_fault in second_faults {
+            let mut scene = Scene::power_cut().with([prefix(6), prefix(7), log(&[(0, 0)], 9, 6)]);
+            scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
+            scene.damage(3, is_end_known);
+            assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
+            second_fault(&mut scene);
+            assert_eq!(
+                scene.lossless(),
+                Err(RecoveryBlocker::LogsUnreadable(nodes(&[3])))
+            );
+        }
+    }
 }
 
 #[test]

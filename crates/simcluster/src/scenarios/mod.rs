@@ -47,6 +47,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         replicas::ALL,
         startup::ALL,
         groups::ALL,
+        recovery::damaged_logs::ALL,
         recovery::elections::ALL,
         recovery::history::ALL,
         recovery::strays::ALL,

@@ -307,4 +307,14 @@ impl LogDirs {
         dir.and_then(|dir| dir.high_watermark(topic_partition))
             .unwrap_or(0)
     }
+
+    /// The highest high watermark that any directory has checkpointed for a log, even if the log does not open.
+    #[must_use]
+    pub fn highest_checkpointed_high_watermark(&self, topic_partition: &TopicPartition) -> Offset {
+        let checkpointed = self
+            .dirs
+            .iter()
+            .filter_map(|dir| dir.high_watermark(topic_partition));
+        checkpointed.max().unwrap_or(0)
+    }
 }

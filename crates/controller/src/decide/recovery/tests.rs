@@ -29,6 +29,7 @@ impl Cluster {
         let broker = NodeId(broker);
         let log = LogReport {
             position: Some(LogPosition::new(0, end, 0, &[(LeaderEpoch(0), 0)])),
+            damage: None,
             is_durable: false,
         };
         let report = BrokerLogReport {

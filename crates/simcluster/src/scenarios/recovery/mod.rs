@@ -1,5 +1,6 @@
 //! Log recovery after metadata restores and power cuts, as `docs/adr/0024-log-recovery.md` describes it.
 
+pub(super) mod damaged_logs;
 pub(super) mod elections;
 pub(super) mod history;
 mod steps;

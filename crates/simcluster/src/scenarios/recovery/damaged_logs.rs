@@ -1,0 +1,58 @@
+//! Power cuts after which the last complete replica is damaged.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use storage::disk::{Disk as _, FaultDisk};
+use tokio::time::sleep;
+
+use super::steps::{CONTROLLER, lose_leader_after_append, start_in_order};
+use crate::cluster::SimCluster;
+use crate::load::identical_log;
+use crate::node::SimulatedNode;
+use crate::topic::TrackedTopic;
+
+scenarios![
+    log_recovery_elects_an_intact_replica_if_the_last_one_lacks_a_segment,
+    log_recovery_elects_an_intact_replica_if_the_last_log_does_not_open,
+];
+
+async fn log_recovery_elects_an_intact_replica_if_the_last_one_lacks_a_segment() -> Result<()> {
+    recover_after(|files, segment| Ok(files.remove(segment)?)).await
+}
+
+async fn log_recovery_elects_an_intact_replica_if_the_last_log_does_not_open() -> Result<()> {
+    recover_after(|files, segment| {
+        let contents = files.contents(segment).context("no segment")?;
+        files.overwrite(segment, &vec![0xff; contents.len()]);
+        Ok(files.remove(&segment.with_extension("index"))?)
+    })
+    .await
+}
+
+/// Broker 1 returns last, with a damaged segment in both topics. In `longer`, it alone has an uncommitted record.
+async fn recover_after(damage: fn(&FaultDisk, &Path) -> Result<()>) -> Result<()> {
+    let settings =
+        "log.flush.interval.messages=1 log.flush.offset.checkpoint.interval.ms=500 log.roll.ms=100";
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], CONTROLLER, settings).await;
+    let equal = TrackedTopic::create(&cluster, "equal", &[1, 2, 3], "").await?;
+    let longer = TrackedTopic::create(&cluster, "longer", &[1, 2, 3], "").await?;
+    for _ in 0..3 {
+        tokio::try_join!(equal.produce(1), longer.produce(1))?;
+        sleep(Duration::from_secs(1)).await;
+    }
+    cluster.node(9).cut_power();
+    lose_leader_after_append(&cluster, &longer, 1, "uncommitted").await?;
+    cluster.nodes.iter().for_each(SimulatedNode::cut_power);
+    let disk = cluster.node(1).disk();
+    for topic in [&equal, &longer] {
+        damage(&disk.files, &disk.segment_paths(&topic.name, 0)[1])?;
+    }
+    start_in_order(&cluster, &[2, 3, 1]).await;
+    for topic in [&equal, &longer] {
+        topic.check_records("R3").await;
+        identical_log(&cluster, &topic.name, 0).await?;
+    }
+    Ok(())
+}
