@@ -1,6 +1,7 @@
 //! Nodes whose links are cut: no node raises its term in vain or leads alone.
 
 mod lost_disks;
+mod other_quorums;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -53,6 +53,8 @@ pub(super) struct PeerIntroduction {
     node_id: NodeId,
     directory_id: DirectoryId,
     is_founding: bool,
+    /// Its own log names its disk as a member.
+    is_recorded: bool,
     /// The disk by which this node is known there; `None` if it is not a member.
     known_as: Option<DirectoryId>,
     is_voter: bool,
@@ -113,6 +115,8 @@ pub(super) fn answer(
         node_id: local.identity.node_id.0,
         directory_id: directory_id_to_wire(local.identity.directory_id),
         is_founding: is_founding(local, membership),
+        is_recorded: (membership.get_node(&local.id()))
+            .is_some_and(|own| own.directory_id == local.identity.directory_id),
         known_directory_id: known.map_or_else(bytes::Bytes::new, |node| {
             bytes::Bytes::copy_from_slice(node.directory_id.0.as_bytes())
         }),
@@ -516,6 +520,7 @@ pub(super) async fn ask(
         node_id: NodeId(answer.node_id),
         directory_id,
         is_founding: answer.is_founding,
+        is_recorded: answer.is_recorded,
         known_as,
         is_voter: answer.is_voter,
         is_leader: answer.is_leader,
@@ -532,18 +537,32 @@ fn own_key(local: &LocalQuorumNode) -> (NodeId, DirectoryId) {
     (local.identity.node_id, local.identity.directory_id)
 }
 
-/// The disk of a member, as the node at the other end says itself.
+/// The disk of a member, as the node at the other end says itself. `None` if its log belongs to another quorum.
 pub(super) async fn disk_of(
     local: &LocalQuorumNode,
     id: u64,
     way: &PeerConnector,
 ) -> Option<DirectoryId> {
     let answer = ask(local, way, IntroductionWish::None).await?;
-    // A leader that does not know this node leads another cluster with the same id.
-    let leader = answer.leader.as_ref().map(|(leader, _)| *leader);
-    let is_foreign = leader == Some(answer.node_id) && answer.known_as.is_none();
-    let is_it = raft_id_of(answer.node_id) == Some(id) && !is_foreign;
+    let is_it = raft_id_of(answer.node_id) == Some(id) && !is_of_other_quorum(local, id, &answer);
     (is_it && answer.directory_id != DirectoryId::ZERO).then_some(answer.directory_id)
+}
+
+/// Whether a disk that this leader's log does not name is a member of another quorum with the same cluster id.
+fn is_of_other_quorum(local: &LocalQuorumNode, id: u64, peer: &PeerIntroduction) -> bool {
+    let membership = local.membership();
+    let is_member_here =
+        (membership.get_node(&id)).is_some_and(|node| node.directory_id == peer.directory_id);
+    let leader = peer.leader.as_ref().map(|(leader, _)| *leader);
+    // Versions before 0.5.0 reveal their membership only by leading.
+    let is_member_there = peer.is_recorded || leader == Some(peer.node_id);
+    let may_share_log = match peer.known_as {
+        None => false,
+        // A former leader of this quorum may have recorded the peer, and not this node, in an entry that was never committed.
+        Some(DirectoryId::ZERO) => !peer.has_leader || leader == Some(local.identity.node_id),
+        Some(known) => known == local.identity.directory_id,
+    };
+    !is_member_here && is_member_there && !may_share_log
 }
 
 /// What this version serves, for others to know.

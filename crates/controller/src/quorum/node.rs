@@ -34,7 +34,7 @@ use super::records::{self, RecordVoterDisksError};
 use super::service::QuorumService;
 use super::start::{
     first_stage, forget_reign, found, is_pristine, join, make_snapshots, open_store, raft_failed,
-    stored_voters,
+    stored_voters, wait_for_stored_membership,
 };
 use super::state_machine::{MetadataStateMachine, SnapshotBacklog};
 use super::tasks::QuorumTasks;
@@ -146,8 +146,12 @@ impl QuorumNode {
             is_founded: is_founded.subscribe(),
         };
         let raft = Raft::new(id, Arc::new(raft_config), network, log_store, state_machine).await;
+        let raft = raft.map_err(|e| QuorumError::Raft(e.to_string()))?;
+        if !stored_voters.is_empty() {
+            wait_for_stored_membership(&raft).await;
+        }
         let local = LocalQuorumNode {
-            raft: raft.map_err(|e| QuorumError::Raft(e.to_string()))?,
+            raft,
             log,
             identity: config.identity.clone(),
             timing: config.timing,
