@@ -263,7 +263,7 @@ impl SimLog {
                 largest_timestamp: records.map(|record| record.timestamp).max(),
                 modified: self.modified.get(&(start / SEGMENT)).copied().unwrap_or(0),
             };
-            if end > high_watermark || !times.are_older_than(retention_ms, now) {
+            if end > high_watermark || !times.are_older_than(retention_ms, now.into()) {
                 break;
             }
             start = end;

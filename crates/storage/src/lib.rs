@@ -57,8 +57,8 @@ pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;
 pub use log::{
     AppendInfo, BackfillSegment, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps,
-    LogOpenOptions, LogReader, ProducerSnapshotJob, ReadResult, RecoveryReport, RetiredSegment,
-    SegmentSummary, SegmentTimes, TimestampOffset, ValidatedBatch, verify_batches,
+    LogOpenOptions, LogReader, ProducerSnapshotJob, ReadResult, RecoveryReport, RetentionTime,
+    RetiredSegment, SegmentSummary, SegmentTimes, TimestampOffset, ValidatedBatch, verify_batches,
     verify_segment_files,
 };
 pub use producers::{

@@ -9,6 +9,7 @@ macro_rules! scenarios {
 }
 
 mod blocked_metadata;
+mod clocks;
 mod compaction;
 mod coordinators;
 mod damage;
@@ -36,6 +37,7 @@ pub(crate) struct ScriptedScenario {
 pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
     [
         blocked_metadata::ALL,
+        clocks::ALL,
         compaction::ALL,
         coordinators::ALL,
         damage::ALL,

@@ -17,7 +17,7 @@ use super::flush::flush;
 use super::{DirStatus, LogDirs, SharedLog};
 use crate::log::prepare_trim;
 use crate::segment::buffers;
-use crate::{Error, Log, RetiredSegment, roll_reserve};
+use crate::{Error, Log, RetentionTime, RetiredSegment, roll_reserve};
 
 /// After this many synced bytes the recovery points are written early. Otherwise a busy broker that was killed would
 /// read gigabytes again that it had synced long before.
@@ -347,6 +347,10 @@ impl LogDirs {
         high_watermark: HighWatermark<'_>,
     ) -> usize {
         let expiry_ms = round.expiry_ms();
+        let now = RetentionTime {
+            expiry_ms,
+            cluster_ms: round.cluster_time_ms.unwrap_or(expiry_ms),
+        };
         let mut retired: Vec<(&SharedLog, Vec<RetiredSegment>)> = Vec::new();
         for (tp, log) in logs {
             dir.watch.note_progress();
@@ -355,7 +359,7 @@ impl LogDirs {
             };
             let mut locked = log.lock();
             log_failure("roll", locked.maybe_roll(expiry_ms).map(drop));
-            match locked.delete_old_segments(high_watermark, expiry_ms) {
+            match locked.delete_old_segments(high_watermark, now) {
                 Ok(segments) if segments.is_empty() => {}
                 Ok(segments) => retired.push((log, segments)),
                 Err(error) => tracing::warn!(partition = %tp, %error, "retention failed"),

@@ -89,7 +89,7 @@ pub use model::{
 pub use reader::LogReader;
 pub(crate) use relocation::RelocationOffsets;
 use reserve::BlockReservation;
-pub use retention::{RetiredSegment, SegmentTimes};
+pub use retention::{RetentionTime, RetiredSegment, SegmentTimes};
 pub use snapshot_job::ProducerSnapshotJob;
 pub(crate) use summary::LogStateSummary;
 pub(crate) use swap::{CleanedFiles, SegmentGroup};

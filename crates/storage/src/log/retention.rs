@@ -28,11 +28,29 @@ pub struct SegmentTimes {
     pub modified: TimestampMs,
 }
 
+/// The current time, where this machine's clock and the cluster time may disagree.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RetentionTime {
+    /// Ages are measured up to this time, which is the earlier of the two.
+    pub expiry_ms: TimestampMs,
+    /// Only this time shows that a timestamp is in the future. To a clock that is behind, correct timestamps are too.
+    pub cluster_ms: TimestampMs,
+}
+
+impl From<TimestampMs> for RetentionTime {
+    fn from(now_ms: TimestampMs) -> Self {
+        Self {
+            expiry_ms: now_ms,
+            cluster_ms: now_ms,
+        }
+    }
+}
+
 impl SegmentTimes {
     /// Whether all its records are older than `retention.ms`.
     #[must_use]
-    pub fn are_older_than(self, retention_ms: i64, now: TimestampMs) -> bool {
-        now.saturating_sub(self.newest(now)) > retention_ms
+    pub fn are_older_than(self, retention_ms: i64, now: RetentionTime) -> bool {
+        now.expiry_ms.saturating_sub(self.newest(now.cluster_ms)) > retention_ms
     }
 
     /// The largest timestamp. If that is far in the future, the time of the last write instead, because a single such
@@ -68,13 +86,13 @@ impl Log {
     pub fn delete_old_segments(
         &mut self,
         high_watermark: Offset,
-        now_ms: TimestampMs,
+        now: impl Into<RetentionTime>,
     ) -> Result<Vec<RetiredSegment>, Error> {
         self.check_online()?;
         let count = self
             .count_below_log_start()
             .max(self.count_beyond_size(high_watermark))
-            .max(self.count_too_old(high_watermark, now_ms)?);
+            .max(self.count_too_old(high_watermark, now.into())?);
         if count == self.segments.len() {
             // The active segment expires as well, if a new one can be created.
             if let Err(error) = self.roll_for_deletion() {
@@ -187,7 +205,7 @@ impl Log {
         })
     }
 
-    fn count_too_old(&self, high_watermark: Offset, now_ms: TimestampMs) -> Result<usize, Error> {
+    fn count_too_old(&self, high_watermark: Offset, now: RetentionTime) -> Result<usize, Error> {
         let Some(limit_ms) = self
             .config
             .retention_ms
@@ -197,7 +215,7 @@ impl Log {
         };
         let mut failed = None;
         let count = self.count_while(|i, segment| match self.times_of(i, segment) {
-            Ok(times) => times.are_older_than(limit_ms, now_ms) && self.end_of(i) <= high_watermark,
+            Ok(times) => times.are_older_than(limit_ms, now) && self.end_of(i) <= high_watermark,
             Err(error) => {
                 failed = Some(error);
                 false
