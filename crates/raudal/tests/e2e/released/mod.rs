@@ -2,6 +2,9 @@
 //!
 //! The script `record` beside this file makes the archives, and so defines what is expected here.
 
+mod bucket_ownership;
+mod mirroring;
+
 use std::collections::BTreeSet;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -9,20 +12,27 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use client::admin::{AclFilter, TieredOffsetSpec};
+use client::admin::{AclFilter, NewTopic, TieredOffsetSpec};
 use client::{
     Address, Admin, Config, Consumer, ConsumerConfig, IsolationLevel, OffsetSpec, ShareConfig,
     ShareConsumer,
 };
+use metadata::DemotionCause;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::timeout;
-use types::{Offset, TopicPartition};
+use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::support::{Server, TIMEOUT, run, write};
 
 /// The topics that each version's archive adds to those of the previous one.
 const TOPICS_SINCE_0_2_0: &[&str] = &["__transaction_state", "_schemas", "balances", "payments"];
 const TOPICS_SINCE_0_3_0: &[&str] = &["__share_group_state", "archive", "jobs"];
+const TOPICS_SINCE_0_4_0: &[&str] = &[
+    "A.checkpoints.internal",
+    "A.orders",
+    "mm2-offsets.A.internal",
+];
 
 fn unpack(version: &str) -> TempDir {
     let dir = TempDir::new().expect("a folder");
@@ -43,8 +53,21 @@ fn configure_bucket(dir: &TempDir) -> String {
     url
 }
 
-async fn start(dir: &TempDir) -> (Server, Admin) {
-    let server = Server::start(dir.path(), &["server.properties"]);
+/// Unpacks an archive, and replaces its data directory with one that is restored from its bucket.
+fn restore(version: &str) -> TempDir {
+    let dir = unpack(version);
+    let url = configure_bucket(&dir);
+    std::fs::remove_dir_all(dir.path().join("data")).expect("is removed");
+    let output = run(
+        dir.path(),
+        &["format", "-c", "server.properties", "--restore", &url],
+    );
+    assert!(output.status.success(), "{output:?}");
+    dir
+}
+
+async fn start(dir: &Path) -> (Server, Admin) {
+    let server = Server::start(dir, &["server.properties"]);
     let config = Config::new(vec![Address::new("127.0.0.1", server.port())]);
     let client = client::Client::connect(config).await.expect("connects");
     (server, Admin::new(client))
@@ -192,12 +215,32 @@ async fn check_share_group(admin: &Admin) {
     assert!(consumer.close().await.is_empty());
 }
 
+/// Checks what every bucket has, and so what survives a restore.
+async fn check_restorable_data(server: &Server, admin: &Admin) {
+    check_tiered_records(admin).await;
+    check_share_group(admin).await;
+    check_compaction_access_and_schema(server, admin).await;
+}
+
+async fn check_topic_policy(admin: &Admin) {
+    let topics = [NewTopic {
+        name: "wide".to_owned(),
+        partition_count: Some(5),
+        ..NewTopic::default()
+    }];
+    let results = admin.create_topics(&topics, false).await;
+    let (_, created) = results.expect("a response").remove(0);
+    let error = created.expect_err("is rejected");
+    assert_eq!(error.code(), Some(ErrorCode::PolicyViolation), "{error}");
+    assert!(error.to_string().contains("max.partitions=4"), "{error}");
+}
+
 /// The first start converts the controller's store, and the second one opens the result.
 #[tokio::test]
 async fn the_data_of_version_0_1_0_is_served() {
     let dir = unpack("0.1.0");
     for _start in 0..2 {
-        let (server, admin) = start(&dir).await;
+        let (server, admin) = start(dir.path()).await;
         check_topics_and_group(&admin, &[]).await;
         assert_eq!(server.stop(), 0);
     }
@@ -206,7 +249,7 @@ async fn the_data_of_version_0_1_0_is_served() {
 #[tokio::test]
 async fn the_data_of_version_0_2_0_is_served() {
     let dir = unpack("0.2.0");
-    let (server, admin) = start(&dir).await;
+    let (server, admin) = start(dir.path()).await;
     check_topics_and_group(&admin, TOPICS_SINCE_0_2_0).await;
     check_transactions(&admin).await;
     check_compaction_access_and_schema(&server, &admin).await;
@@ -217,29 +260,51 @@ async fn the_data_of_version_0_2_0_is_served() {
 async fn the_data_of_version_0_3_0_is_served() {
     let dir = unpack("0.3.0");
     configure_bucket(&dir);
-    let (server, admin) = start(&dir).await;
-    check_topics_and_group(&admin, &[TOPICS_SINCE_0_2_0, TOPICS_SINCE_0_3_0].concat()).await;
+    let (server, admin) = start(dir.path()).await;
+    let topics = [TOPICS_SINCE_0_2_0, TOPICS_SINCE_0_3_0];
+    check_topics_and_group(&admin, &topics.concat()).await;
     check_transactions(&admin).await;
-    check_tiered_records(&admin).await;
-    check_share_group(&admin).await;
-    check_compaction_access_and_schema(&server, &admin).await;
+    check_restorable_data(&server, &admin).await;
     assert_eq!(server.stop(), 0);
 }
 
 #[tokio::test]
 async fn a_node_is_restored_from_the_bucket_of_version_0_3_0() {
-    let dir = unpack("0.3.0");
-    let url = configure_bucket(&dir);
-    std::fs::remove_dir_all(dir.path().join("data")).expect("is removed");
-    let output = run(
-        dir.path(),
-        &["format", "-c", "server.properties", "--restore", &url],
-    );
-    assert!(output.status.success(), "{output:?}");
+    let dir = restore("0.3.0");
+    let (server, admin) = start(dir.path()).await;
+    check_restorable_data(&server, &admin).await;
+    assert_eq!(server.stop(), 0);
+}
 
-    let (server, admin) = start(&dir).await;
-    check_tiered_records(&admin).await;
-    check_share_group(&admin).await;
-    check_compaction_access_and_schema(&server, &admin).await;
+#[tokio::test]
+async fn the_data_of_version_0_4_0_is_served() {
+    let dir = unpack("0.4.0");
+    configure_bucket(&dir);
+    let (server, admin) = start(dir.path()).await;
+    let topics = [TOPICS_SINCE_0_2_0, TOPICS_SINCE_0_3_0, TOPICS_SINCE_0_4_0];
+    check_topics_and_group(&admin, &topics.concat()).await;
+    check_transactions(&admin).await;
+    check_restorable_data(&server, &admin).await;
+    check_topic_policy(&admin).await;
+    assert_eq!(server.stop(), 0);
+}
+
+#[tokio::test]
+async fn a_node_is_restored_from_the_bucket_of_version_0_4_0() {
+    let dir = restore("0.4.0");
+    let (server, admin) = start(dir.path()).await;
+    check_restorable_data(&server, &admin).await;
+    check_topic_policy(&admin).await;
+    assert_eq!(server.stop(), 0);
+}
+
+/// Broker 2 stays stopped, so the controller never reinstates it.
+#[tokio::test]
+async fn a_broker_that_version_0_4_0_demoted_stays_demoted() {
+    let dir = unpack("0.4.0");
+    let (server, admin) = start(&dir.path().join("source")).await;
+    let about: Value = admin.ask(1, "about", &()).await.expect("a response");
+    let expected = json!({ "broker": 2, "reason": DemotionCause::Flapping.to_string() });
+    assert_eq!(about["condition"]["demoted"], expected);
     assert_eq!(server.stop(), 0);
 }
