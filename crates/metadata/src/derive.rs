@@ -150,7 +150,7 @@ pub fn after_giving_up(
     let mut next = partition.clone();
     next.isr.retain(|node| *node != leader);
     next.elr.retain(|node| *node != leader);
-    // The elr takes turns, or else two replicas that cannot write would elect each other forever.
+    // The elr takes turns, even if a member drains, or else two replicas that cannot write would elect each other forever.
     let position = |node: NodeId| {
         partition
             .replicas
@@ -161,6 +161,13 @@ pub fn after_giving_up(
         .elr
         .partition_point(|node| position(*node) < position(leader));
     next.elr.rotate_left(earlier_count);
+    let successor = next
+        .elr
+        .iter()
+        .position(|node| context.is_live(partition, *node));
+    if let Some(index) = successor.filter(|_| next.isr.is_empty()) {
+        next.isr.push(next.elr.remove(index));
+    }
     elect(context, topic, &mut next);
     next.leader?;
     if stays_eligible && next.isr.len() < context.min_isr(topic, &next) {
@@ -251,7 +258,14 @@ pub fn after_restart(
     let directory = partition.directory_of(broker);
     let fenced = after_fence(context, topic, partition, broker);
     let mut next = fenced.unwrap_or_else(|| partition.clone());
-    if let Some(loss) = restart.loss(directory, RaudalVersion::of(context.image)) {
+    let version = RaudalVersion::of(context.image);
+    if let Some(loss) = restart.loss(directory, version) {
+        let is_fallback = loss == ReplicaLoss::Unflushed
+            && next.elr.contains(&broker)
+            && next.isr.len() + next.elr.len() > 1;
+        if is_fallback && version.has_fallback_replicas() {
+            next.fallback_replica = Some(broker);
+        }
         next = after_loss(&next, broker, loss).unwrap_or(next);
     }
     if let Some(slot) = next.directories.get_mut(index) {
@@ -315,6 +329,7 @@ pub fn without_elr(partition: &PartitionRegistration) -> Option<PartitionRegistr
     }
     next.elr.clear();
     next.last_known_elr.clear();
+    next.fallback_replica = None;
     finish(partition, next)
 }
 
@@ -340,6 +355,7 @@ fn drop_needless_elr(next: &mut PartitionRegistration, min_isr: usize) {
     if next.isr.len() >= min_isr {
         next.elr.clear();
         next.last_known_elr.clear();
+        next.fallback_replica = None;
     }
 }
 

@@ -160,7 +160,7 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(13);
+    pub const NEWEST: Self = Self(14);
 
     /// The level of that image.
     #[must_use]
@@ -277,6 +277,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn awaits_missing_disks(self) -> bool {
         self.0 >= 13
+    }
+
+    /// Whether every node derives [`fallback_replica`](crate::PartitionRegistration::fallback_replica).
+    #[must_use]
+    pub const fn has_fallback_replicas(self) -> bool {
+        self.0 >= 14
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

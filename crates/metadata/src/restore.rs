@@ -111,6 +111,7 @@ fn leaderless(
         isr: Vec::new(),
         elr: Vec::new(),
         last_known_elr,
+        fallback_replica: None,
         leader: None,
         leader_epoch: LeaderEpoch(leader_epoch),
         partition_epoch: PartitionEpoch(partition_epoch),

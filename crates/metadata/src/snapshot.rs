@@ -181,6 +181,7 @@ pub(crate) fn partition_record(
         removing_replicas: node_ids(&partition.removing_replicas),
         elr: node_ids(&partition.elr),
         last_known_elr: node_ids(&partition.last_known_elr),
+        fallback_replica: partition.fallback_replica.map(|id| id.0),
         restored_ends: partition.restored_ends.iter().map(Into::into).collect(),
         pinned: partition.is_pinned,
         moved_by_balancer: partition.is_moved_by_balancer,

@@ -71,13 +71,15 @@ async fn report(state: &Arc<BrokerState>) -> bool {
 
 /// The requests to send. May wait for the disk.
 fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
-    // An older image than the one that is being applied would remove the brokers that this one has added. And during a
-    // retry, a log that does not open is not among the failed partitions, so it would be reported as empty.
-    let _applying = state.applying.lock();
-    let image = Arc::clone(&state.image());
-    state.recovery.update(&state.log_dirs, |recovery| {
-        recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.node_id())
-    });
+    let image = {
+        // An older image than the one that is being applied would remove the brokers that this one has added.
+        let _applying = state.applying.lock();
+        let image = Arc::clone(&state.image());
+        state.recovery.update(&state.log_dirs, |recovery| {
+            recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.node_id())
+        });
+        image
+    };
     let incomplete: Vec<_> = (image.offline_partitions())
         .filter(|(_, _, partition)| image.needs_log_reports(partition))
         .map(|(topic, index, _)| (topic, index))
@@ -114,13 +116,17 @@ fn position(
         position: LogPosition::new(0, 0, high_watermark, &[]),
         is_end_known: false,
     };
-    let log = log_dirs.log(&name);
+    let key = (topic.id(), index);
+    let (log, has_failed) = {
+        // During a retry, a log that does not open is not among the failed partitions, and would be reported as empty.
+        let _applying = state.applying.lock();
+        (log_dirs.log(&name), state.failed_partitions.has(key))
+    };
     let Some(log) = log.filter(|_| !log_dirs.is_on_failed_disk(&name)) else {
-        let key = (topic.id(), index);
         if state.unclaimed.has(key) || log_dirs.status().iter().any(|dir| dir.offline.is_some()) {
             return Err(None);
         }
-        if state.failed_partitions.has(key) {
+        if has_failed {
             return Err(Some(unopened(
                 log_dirs.highest_checkpointed_high_watermark(&name),
             )));

@@ -6,8 +6,7 @@
 //!
 //! A leader that names itself as incomplete gives the partition up, because its log cannot be opened or written. Another
 //! member of the ISR or ELR becomes the leader; if there is none, nothing changes. That member may already be dead, so a
-//! leader that has all records stays eligible. Controllers of older versions refuse such a proposal, because the sender
-//! is missing in the ISR.
+//! leader that has all records stays eligible.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive};
 use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};

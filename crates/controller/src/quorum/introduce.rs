@@ -544,7 +544,16 @@ pub(super) async fn disk_of(
     way: &PeerConnector,
 ) -> Option<DirectoryId> {
     let answer = ask(local, way, IntroductionWish::None).await?;
-    let is_it = raft_id_of(answer.node_id) == Some(id) && !is_of_other_quorum(local, id, &answer);
+    let is_it = raft_id_of(answer.node_id) == Some(id);
+    if is_it && is_of_other_quorum(local, id, &answer) {
+        tracing::warn!(
+            node = id,
+            address = way.address(),
+            "a controller has the metadata log of another quorum and cannot vote in this one; empty its data \
+             directories if you do not need them, or correct the configured address"
+        );
+        return None;
+    }
     (is_it && answer.directory_id != DirectoryId::ZERO).then_some(answer.directory_id)
 }
 

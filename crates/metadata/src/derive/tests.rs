@@ -134,6 +134,38 @@ fn a_broker_that_is_about_to_stop_hands_its_partitions_over() {
 }
 
 #[test]
+fn a_fallback_replica_is_kept_from_level_14_on_until_the_high_watermark_can_move() {
+    let lossy = |id| come_back(id, v1::Restart::Lossy);
+    let at_level = |level| {
+        then(
+            &one_partition(3, &[1, 2, 3], 2),
+            &[feature(crate::feature::RAUDAL_VERSION, level)],
+        )
+    };
+    let fallback =
+        |level, entries: &[MetadataRecord]| after(&at_level(level), entries).fallback_replica;
+    assert_eq!(fallback(14, &[lossy(3)]), None);
+    assert_eq!(
+        fallback(14, &[lossy(3), lossy(2), lossy(1)]),
+        Some(NodeId(2))
+    );
+    assert_eq!(fallback(13, &[lossy(3), lossy(2), lossy(1)]), None);
+
+    let expansion = v1::PartitionChange {
+        topic_id: partition(1, 0, &[1]).topic_id,
+        partition_epoch: 3,
+        isr: Some(v1::NodeList { nodes: vec![1, 3] }),
+        ..v1::PartitionChange::default()
+    };
+    for change in [
+        expansion.into(),
+        config("t", "min.insync.replicas", Some("1")),
+    ] {
+        assert_eq!(fallback(14, &[lossy(3), lossy(2), change]), None);
+    }
+}
+
+#[test]
 fn a_replica_that_may_have_lost_records_is_no_longer_eligible() {
     let image = one_partition(3, &[1, 2, 3], 2);
     let all_down = [fence(1), fence(2), fence(3)];

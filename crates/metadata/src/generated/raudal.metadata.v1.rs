@@ -220,6 +220,9 @@ pub struct Partition {
     pub pinned: bool,
     #[prost(bool, tag = "15")]
     pub moved_by_balancer: bool,
+    /// Since level 14 of `raudal.version`. It is derived, so only snapshots have it.
+    #[prost(int32, optional, tag = "16")]
+    pub fallback_replica: ::core::option::Option<i32>,
 }
 /// Where a partition's records ended after a restore. `metadata::RestoredEnd` describes the fields.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

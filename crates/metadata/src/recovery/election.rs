@@ -149,12 +149,11 @@ pub fn decide<'a>(
         awaited.retain(|id| image.awaits_disk(partition, *id));
         block_if_any(awaited, RecoveryBlocker::DisksMissing)?;
     }
-    let last_complete = partition.last_complete_replica();
+    let last_complete = (partition.last_complete_replica())
+        .map(|last| fallback_for(last, partition, report_of).unwrap_or(last));
     let is_last_durable = last_complete
         .and_then(report_of)
-        .is_some_and(|(report, state)| {
-            report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
-        });
+        .is_some_and(has_kept_synced);
     let mut awaited = partition.replicas.clone();
     if last_complete.is_none() {
         // The partition may have been reassigned to any broker after the backup.
@@ -196,15 +195,8 @@ pub fn decide<'a>(
         .iter()
         .find(|found| Some(found.broker) == last_complete);
     let best = most_complete(intact, required);
-    let factor = partition.replication_factor();
-    let min_isr = image.min_insync_replicas(topic.name(), factor);
     for (found, is_end_known) in damaged {
-        let replaces = |best: &LogPosition| {
-            let is_covered = is_end_known && best.covers(found.log);
-            let is_complete = is_last_durable && has_all_synced(partition, intact, best, min_isr);
-            is_covered || (is_complete && found.log.high_watermark <= best.end)
-        };
-        if !best.is_some_and(replaces) {
+        if !is_end_known || !best.is_some_and(|best| best.covers(found.log)) {
             unreadable.push(found.broker);
         }
     }
@@ -224,6 +216,8 @@ pub fn decide<'a>(
     } else {
         accepted
     };
+    let factor = partition.replication_factor();
+    let min_isr = image.min_insync_replicas(topic.name(), factor);
     let is_lossless = match (accepted, last_complete) {
         (AcceptedLoss::Anything, _) => false,
         (_, Some(last)) => check_last_complete(&candidates, last)?,
@@ -288,22 +282,22 @@ fn most_complete<'a>(
     best.or_else(|| candidates.first()).map(|found| found.log)
 }
 
-/// After a power cut: `min_isr` replicas of a durable topic have synced each acknowledged record. Returns whether `best`
-/// covers so many logs that one of those replicas must be among them.
-fn has_all_synced(
+/// Whether the replica has synced what it acknowledged, and has lost nothing but unflushed writes since.
+fn has_kept_synced((report, state): (&LogReport, &RecoveryState)) -> bool {
+    report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
+}
+
+/// The replica that takes the place of the `last` complete one, if that is damaged.
+fn fallback_for<'a>(
+    last: NodeId,
     partition: &PartitionRegistration,
-    intact: &[Candidate<'_>],
-    best: &LogPosition,
-    min_isr: usize,
-) -> bool {
-    let covered = intact.iter().filter(|found| {
-        found.is_durable
-            && found.state.loss != Some(ReplicaLoss::Everything)
-            && best.covers(found.log)
-    });
-    // Before a reassignment, the partition may have had fewer replicas than `min_isr`.
-    let former_count = partition.replicas.len() - partition.adding_replicas.len();
-    covered.count() + min_isr.min(former_count) > partition.replicas.len()
+    report_of: &dyn Fn(NodeId) -> Option<(&'a LogReport, &'a RecoveryState)>,
+) -> Option<NodeId> {
+    let damage = report_of(last)?.0.damage.as_ref()?;
+    let fallback = partition.fallback_replica?;
+    let (report, _) = report_of(fallback).filter(|found| has_kept_synced(*found))?;
+    // It may have been damaged too, and have truncated its log for a repair.
+    (report.position.as_ref()?.end >= damage.position.high_watermark).then_some(fallback)
 }
 
 /// After a power cut: `last` had all acknowledged records before it lost power. Returns whether it still has them.

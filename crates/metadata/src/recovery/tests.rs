@@ -28,12 +28,13 @@ impl Scene {
         }
     }
 
-    /// Replicas 1 to 3 have lost power, and broker 3 was the last to leave the ELR.
+    /// Replicas 1 to 3 have lost power, and broker 3 was the last to leave the ELR, after broker 2.
     fn power_cut() -> Self {
         let offline = v1::Partition {
             leader: None,
             isr: Vec::new(),
             last_known_elr: vec![3],
+            fallback_replica: Some(2),
             leader_epoch: 9,
             ..partition(1, 0, &[1, 2, 3])
         };
@@ -234,16 +235,14 @@ fn a_damaged_log_blocks_no_recovery_if_an_intact_one_covers_it() {
 }
 
 #[test]
-fn a_damaged_last_replica_is_replaced_only_if_the_others_have_synced_all_acknowledged_records() {
-    let second_faults: [fn(&mut Scene); 5] = [
+fn a_damaged_last_replica_is_replaced_only_by_an_intact_fallback_replica() {
+    let second_faults: [fn(&mut Scene); 4] = [
         |scene| scene.damage(2, true),
         |scene| scene.lose(&[2], Some(ReplicaLoss::Everything), true),
         |scene| scene.lose(&[2], Some(ReplicaLoss::Unflushed), false),
-        |scene| scene.report(1, log(&[(0, 0), (1, 6)], 7, 0)).0.is_durable = true,
         |scene| {
-            for id in [1, 2] {
-                scene.report(id, prefix(5)).0.is_durable = true;
-            }
+            scene.report(2, prefix(5));
+            scene.lose(&[2], Some(ReplicaLoss::Unflushed), true);
         },
     ];
     for is_end_known in [true, false] {

@@ -149,6 +149,10 @@ fn new_partition(body: &v1::Partition) -> Result<PartitionRegistration, ReplayEr
         leader: leader.transpose()?,
         leader_epoch: LeaderEpoch(body.leader_epoch),
         partition_epoch: PartitionEpoch(body.partition_epoch),
+        fallback_replica: body
+            .fallback_replica
+            .map(|id| convert::node_id("fallback_replica", id))
+            .transpose()?,
         restored_ends: body.restored_ends.iter().map(Into::into).collect(),
         is_pinned: body.pinned,
         is_moved_by_balancer: body.moved_by_balancer,
@@ -174,6 +178,16 @@ fn changed_partition(
     let directories = body.directories.as_ref();
     if let Some(list) = directories {
         next.directories = convert::directories(&list.directories)?;
+    }
+    // The high watermark may move again, or the replica may get a new log.
+    let lists = [
+        &body.isr,
+        &body.replicas,
+        &body.adding_replicas,
+        &body.removing_replicas,
+    ];
+    if lists.iter().any(|list| list.is_some()) || directories.is_some() {
+        next.fallback_replica = None;
     }
     replace(&mut next.replicas, "replicas", body.replicas.as_ref())?;
     replace(&mut next.isr, "isr", body.isr.as_ref())?;
