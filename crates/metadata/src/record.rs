@@ -72,8 +72,8 @@ impl Kind {
             Self::Topic(_) => 1,
             // 1: `pinned` and `moved_by_balancer`.
             Self::Partition(_) | Self::PartitionChange(_) => 1,
-            // 1 to 12: levels 2 to 13 of `raudal.version`.
-            Self::FeatureLevel(_) => 12,
+            // 1 to 13: levels 2 to 14 of `raudal.version`.
+            Self::FeatureLevel(_) => 13,
             _ => 0,
         }
     }

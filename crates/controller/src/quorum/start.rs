@@ -43,8 +43,8 @@ pub(super) async fn raft_failed(
 /// openraft reports an empty membership until its task has run. Peers must not see that: they would take the node for a
 /// new one, which may found or join any quorum. If the task ends first, [`raft_failed`] reports why.
 pub(super) async fn wait_for_stored_membership(raft: &Raft) {
-    let has_members = |metrics: &ServerMetrics| metrics.membership_config.nodes().next().is_some();
-    drop(raft.server_metrics().wait_for(has_members).await);
+    let is_published = |metrics: &ServerMetrics| *metrics != ServerMetrics::default();
+    drop(raft.server_metrics().wait_for(is_published).await);
 }
 
 /// Writes down who votes, as all founders do alike.

@@ -181,7 +181,7 @@ pub fn decide<'a>(
             (Some(log), _) => candidates.push(candidate(log)),
             _ if !needs_all && !is_needed(broker) => {}
             (None, Some(damage)) => {
-                damaged.push((candidate(&damage.position), damage.is_end_known))
+                damaged.push((candidate(&damage.position), damage.is_end_known));
             }
             (None, None) => unreadable.push(broker),
         }
