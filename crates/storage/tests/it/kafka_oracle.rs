@@ -85,7 +85,12 @@ fn dump(libs: &Path, dir: &Path, suffix: &str, options: &[&str]) -> String {
     assert!(!files.is_empty(), "no {suffix} in {}", dir.display());
     let files: Vec<_> = files.iter().map(|path| path.to_string_lossy()).collect();
     let output = Command::new("java")
-        .args(["-Xmx256m", "-cp", &format!("{}/*", libs.display())])
+        .args([
+            "-Xmx256m",
+            "-XX:TieredStopAtLevel=1",
+            "-cp",
+            &format!("{}/*", libs.display()),
+        ])
         .args([
             "org.apache.kafka.tools.DumpLogSegments",
             "--files",

@@ -30,7 +30,12 @@ impl Member {
     fn java(cluster: &Cluster, libs: &Path, dir: &Path, line: &str) -> Self {
         let mut command = Command::new("java");
         command
-            .args(["-Xmx128m", "-cp", &format!("{}/*", libs.display())])
+            .args([
+                "-Xmx128m",
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                &format!("{}/*", libs.display()),
+            ])
             .arg("org.apache.kafka.tools.consumer.ConsoleConsumer")
             .args(["--bootstrap-server", &cluster.bootstrap])
             .args(line.split_whitespace());

@@ -49,12 +49,8 @@ impl KafkaPeer {
             "/src/tls/comparison/KafkaPeer.java"
         );
         let mut java = Command::new("java");
-        java.args([
-            "-XX:TieredStopAtLevel=1",
-            "-cp",
-            &format!("{libs}/*"),
-            source,
-        ]);
+        // Only the optimizing compiler has fast arithmetic for the signatures, so it stays enabled.
+        java.args(["-XX:+UseSerialGC", "-cp", &format!("{libs}/*"), source]);
         let mut process = java
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
