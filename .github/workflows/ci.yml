@@ -21,4 +21,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
+      # Keeps the compiled dependencies, by toolchain and lockfile.
+      - uses: Swatinem/rust-cache@v2
       - run: .ci/run
