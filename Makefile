@@ -31,11 +31,26 @@ SLOTS ?= $(shell expr 8 '*' $$(getconf _NPROCESSORS_ONLN))
 # `cargo xtask` with the features of the whole workspace, which --examples selects, so that it shares the tests' dependencies.
 XTASK = $(CARGO) build --quiet --locked --workspace --bin xtask --examples && "$${CARGO_TARGET_DIR:-target}/debug/xtask"
 
-# nextest builds the whole workspace first, so the server is up to date. Naming it lets you edit its source during a run.
+# Builds with the profile `quick`, and shares the tests' dependencies: see docs/adr/0031-build-profiles.md.
+QUICK = CARGO_BUILD_BUILD_DIR="$${CARGO_TARGET_DIR:-target}" $(CARGO) build --locked --target-dir target/quick \
+	--profile test --config 'profile.test.inherits="quick"' -p raudal -p kcli --features tokio/test-util
+
+# Each target that calls nextest builds the server first. Naming it lets you edit its source during a run.
 NEXTEST = RAUDAL_BIN="$${RAUDAL_BIN:-$$(realpath -m "$${CARGO_TARGET_DIR:-target}/debug/raudal")}" \
 	PATH="$$(tests/tools cargo-nextest):$$PATH" $(CARGO) nextest
-# KAFKA_LIBS enables the tests that have `#[ignore]`. A test that lacks something else has the reason in brackets before its name.
-TESTS = --locked --workspace $(if $(KAFKA_LIBS),--run-ignored all -E 'not test(/^\[/)')
+# Selects the tests of a filterset. KAFKA_LIBS enables those that have `#[ignore]`. A test that lacks something else has the
+# reason in brackets before its name.
+SELECT = --locked --workspace $(if $(KAFKA_LIBS),--run-ignored all -E '($(1)) - test(/^\[/)',-E '$(1)')
+# All integration tests, including the programs with `test = false`, which `make test` does not even build.
+INTEGRATION = --test '*'
+# What `make test` leaves out: those programs, and all scenarios with real processes but three.
+SECOND_TIER = binary_id(kcli::cli) | binary_id(kcli::cluster) | binary_id(kcli::course) | binary_id(kcli::it) \
+	| binary_id(kcli::kafka_tools) | binary_id(raudal::e2e) | binary_id(cluster-tests::compaction) \
+	| binary_id(cluster-tests::share_consumer) | binary_id(bucket::contract) | binary_id(sim::groups) | binary_id(sim::seeds) \
+	| (binary(scenarios) \
+	- test(=raudal::a_killed_leader_loses_nothing_acknowledged) \
+	- test(=raudal::committed_offsets_survive_coordinators_that_die_again_and_again) \
+	- test(=raudal::transactions_survive_their_coordinator_and_their_producers))
 
 .PHONY: help
 help: ## list the targets
@@ -59,7 +74,8 @@ announce:
 
 .PHONY: quick
 quick: setup ## build raudal and kcli in minutes, to try them out: target/quick
-	$(CARGO) build --profile quick --locked -p raudal -p kcli
+	$(QUICK)
+	@ln -f target/quick/debug/{raudal,kcli}{,.d} target/quick
 
 .PHONY: build
 build: setup ## build raudal and kcli for production, which takes about twice as long as `make quick`: target/release
@@ -69,28 +85,43 @@ build: setup ## build raudal and kcli for production, which takes about twice as
 packages: setup ## tarballs, .deb, .rpm, wheel and debug files in target/packages (PACKAGES='--profile quick': to try them out)
 	deploy/packages/build $(PACKAGES)
 
+.PHONY: server
+server: setup
+	$(CARGO) build --locked --workspace --bin raudal --examples
+
 .PHONY: test
-test: setup ## all tests, or those whose names contain FILTER; those that need Kafka's jars use KAFKA_LIBS
-	$(NEXTEST) run $(TESTS) --test-threads $(SLOTS) $(FILTER)
+test: server ## unit tests, simulated clusters, and failovers of three real brokers; FILTER=text selects tests by name
+	$(NEXTEST) run --tests $(call SELECT,not ($(SECOND_TIER))) --test-threads $(SLOTS) $(FILTER)
+
+# FILTER may match in only one of the tiers.
+.PHONY: test-all
+test-all: ## the same, and then all other tests; those that need Kafka's jars use KAFKA_LIBS
+	NEXTEST_NO_TESTS=warn $(MAKE) --no-print-directory --jobs=1 --keep-going test test-rest
+
+.PHONY: test-rest
+test-rest: setup
+	$(NEXTEST) run $(INTEGRATION) $(call SELECT,$(SECOND_TIER)) --test-threads $(SLOTS) $(FILTER)
 ifeq ($(FILTER),)
 	$(CARGO) test --quiet --locked --workspace --doc
 endif
 
-.PHONY: test-list
+.PHONY: test-list test-rest-list
 test-list:
-	@$(NEXTEST) list $(TESTS) --message-format json
+	@$(NEXTEST) list --tests $(call SELECT,all()) --message-format json
+test-rest-list:
+	@$(NEXTEST) list $(INTEGRATION) $(call SELECT,all()) --message-format json
 
 .PHONY: scenarios
-scenarios: setup ## the fault scenarios, including those that take too long for `make test`; full disks need root
+scenarios: setup ## the fault scenarios, including those that take too long for `make test-all`; full disks need root
 	tests/interop/run --install
 	KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; \
-	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace -E 'binary(scenarios) - test(the_balancer)' $(FILTER)
+	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace $(INTEGRATION) -E 'binary(scenarios) - test(the_balancer)' $(FILTER)
 
 .PHONY: controls
 controls: setup ## the tests that only Apache Kafka takes part in: they show that a scenario or a lesson expects the right thing
 	tests/interop/run --install
 	KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; \
-	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace --ignore-default-filter -E 'not default()'
+	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace $(INTEGRATION) --ignore-default-filter -E 'not default()'
 
 .PHONY: sim
 sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --balance, --whatif or --links; crates/sim)
@@ -197,36 +228,36 @@ pictures: quick ## takes the README's picture of the console during a failover (
 
 .PHONY: chaos
 chaos: quick ## random faults by seed against a cluster of processes (DURATION=s RUNS=n RUN_SECONDS=s SEED=n LOAD=records or transactions TARGET=raudal or kafka)
-	$(CARGO) build --profile quick --locked -p cluster-tests --bin chaos --bin member
+	$(QUICK) -p cluster-tests --bin chaos --bin member
 	if [ "$${TARGET:-}" = kafka ]; then KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; fi; \
-	RAUDAL_BIN=target/quick/raudal target/quick/chaos
+	RAUDAL_BIN=target/quick/raudal target/quick/debug/chaos
 
 .PHONY: faults
 faults: quick ## the outages of real clients while one node is sick; FILTER=isolated (user namespaces, nft, strace; tests/faults/README.md)
 	tests/faults/run target/quick $(FILTER)
 
 .PHONY: upgrade
-upgrade: setup ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again (FROM=0.2.0: from that version)
+upgrade: server ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again (FROM=0.2.0: from that version)
 	RAUDAL_FORMER=$$(tests/former $(FROM)); export RAUDAL_FORMER; \
-	$(NEXTEST) run --locked --workspace --no-capture raudal::a_cluster_is_upgraded
+	$(NEXTEST) run --locked --workspace --test scenarios --no-capture raudal::a_cluster_is_upgraded
 
 .PHONY: buckets
 buckets: setup ## the bucket client against emulators of S3, GCS and Azure (needs micromamba, Node.js and network namespaces)
 	SEAWEEDFS=$$(tests/tools seaweedfs); AZURITE=$$(tests/tools azurite); export SEAWEEDFS AZURITE; \
-	$(NEXTEST) run --locked --workspace -E 'package(bucket)'
+	$(NEXTEST) run --locked --workspace --test contract
 
 .PHONY: tiered
 tiered: setup ## tiered storage against SeaweedFS: kills, cuts, a replaced disk and a restore (needs micromamba and network namespaces)
 	SEAWEEDFS=$$(tests/tools seaweedfs); KAFKA_LIBS=$$(tests/tools kafka-libs); PATH="$$(tests/tools cargo-nextest):$$PATH"; \
 	export SEAWEEDFS KAFKA_LIBS; \
-	$(CARGO) nextest run --locked --workspace --no-run; \
-	CHAOS_ALL=1 tests/buckets/run s3 $(CARGO) nextest run --frozen --workspace --no-capture -E 'binary(scenarios) & test(tiered)'
+	$(CARGO) nextest run --locked --workspace $(INTEGRATION) --no-run; \
+	CHAOS_ALL=1 tests/buckets/run s3 $(CARGO) nextest run --frozen --workspace $(INTEGRATION) --no-capture -E 'binary(scenarios) & test(tiered)'
 
 .PHONY: balancer
 balancer: setup ## the balancer on four brokers with small disks: a new broker, a dead one, a full disk, hot leaders (needs user namespaces)
 	KAFKA_LIBS=$$(tests/tools kafka-libs); PATH="$$(tests/tools cargo-nextest):$$PATH"; export KAFKA_LIBS; \
-	$(CARGO) nextest run --locked --workspace --no-run; \
-	CHAOS_ALL=1 unshare --map-root-user --mount $(CARGO) nextest run --frozen --workspace --no-capture raudal::the_balancer
+	$(CARGO) nextest run --locked --workspace $(INTEGRATION) --no-run; \
+	CHAOS_ALL=1 unshare --map-root-user --mount $(CARGO) nextest run --frozen --workspace $(INTEGRATION) --no-capture raudal::the_balancer
 
 .PHONY: bench
 bench: setup ## micro-benchmarks of the hot paths, allocations counted

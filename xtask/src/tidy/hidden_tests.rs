@@ -21,5 +21,16 @@ pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
             }
         }
     }
+    let makefile = repo.text("Makefile")?.unwrap_or_default();
+    for package in &repo.packages {
+        for name in &package.second_tier {
+            let filter = format!("binary_id({}::{name})", package.name);
+            if !makefile.contains(&filter) {
+                complaints.push(format!(
+                    "Makefile: SECOND_TIER lacks {filter}, so CI would not run that test"
+                ));
+            }
+        }
+    }
     Ok(complaints)
 }

@@ -19,8 +19,10 @@ pub(super) struct Package {
     pub(super) dir: String,
     /// Names of what it needs to run, ours and others'; build and dev dependencies are left out.
     pub(super) dependencies: Vec<String>,
-    /// The root source files of the targets whose tests cargo does not build.
+    /// The root source files of the libraries and programs whose tests cargo does not build.
     pub(super) untested_roots: Vec<String>,
+    /// The names of the integration tests that cargo builds only on request.
+    pub(super) second_tier: Vec<String>,
 }
 
 impl Repo {
@@ -88,11 +90,18 @@ impl Package {
             .filter(|dependency| dependency["kind"].is_null())
             .map(|dependency| text(&dependency["name"]).map(str::to_owned))
             .collect::<Result<_>>()?;
-        let untested_roots = package["targets"]
+        let (second_tier, untested): (Vec<_>, Vec<_>) = package["targets"]
             .as_array()
             .context("a package has a list of targets")?
             .iter()
             .filter(|target| target["test"] == false)
+            .partition(|target| target["kind"][0] == "test");
+        let second_tier = second_tier
+            .iter()
+            .map(|target| text(&target["name"]).map(str::to_owned))
+            .collect::<Result<_>>()?;
+        let untested_roots = untested
+            .iter()
             .map(|target| {
                 let file = Path::new(text(&target["src_path"])?);
                 Ok(file.strip_prefix(root)?.display().to_string())
@@ -103,6 +112,7 @@ impl Package {
             dir: dir.display().to_string(),
             dependencies,
             untested_roots,
+            second_tier,
         })
     }
 }

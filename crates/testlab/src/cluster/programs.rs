@@ -47,7 +47,7 @@ fn built_server() -> Option<PathBuf> {
         && let Some(source) = newer_source(workspace, &server)
     {
         panic!(
-            "{} is older than {}: use `make test FILTER=…`, which builds the server, or set RAUDAL_BIN",
+            "{} is older than {}: use `make test-all FILTER=…`, which builds the server, or set RAUDAL_BIN",
             server.display(),
             source.display()
         );
