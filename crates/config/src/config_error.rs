@@ -115,7 +115,13 @@ pub fn shown<'a>(key: &ConfigKey, value: &'a str) -> &'a str {
 pub fn nearest(scope: ConfigKeyScope, name: &str) -> Option<&'static str> {
     const ALIKE: f64 = 0.85;
     let mut best: Option<(f64, &'static str)> = None;
+    let length = name.chars().count();
     for key in table::keys(scope) {
+        // The distance takes quadratic time, and lengths that differ by a sixth already score less than `ALIKE`.
+        let key_length = key.name().len();
+        if key_length.abs_diff(length) * 6 > key_length.max(length) {
+            continue;
+        }
         let score = strsim::normalized_damerau_levenshtein(key.name(), name);
         if score >= ALIKE && best.is_none_or(|(highest, _)| score > highest) {
             best = Some((score, key.name()));
