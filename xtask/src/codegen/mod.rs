@@ -146,7 +146,12 @@ fn check(root: &Path, files: &Files) -> anyhow::Result<()> {
 fn stale_files(root: &Path, files: &Files) -> anyhow::Result<BTreeSet<PathBuf>> {
     let source = root.join(PROTOCOL).join("src");
     let mut stale = BTreeSet::new();
-    for folder in [source.join("messages"), source.join("data"), root.join(protobuf::RECORDS_FOLDER), root.join(protobuf::SERVICES_FOLDER)] {
+    for folder in [
+        source.join("messages"),
+        source.join("data"),
+        root.join(protobuf::RECORDS_FOLDER),
+        root.join(protobuf::SERVICES_FOLDER),
+    ] {
         for entry in std::fs::read_dir(folder)? {
             let path = entry?.path();
             let is_rust = path.extension() == Some(OsStr::new("rs"));
