@@ -36,8 +36,9 @@ QUICK = CARGO_BUILD_BUILD_DIR="$${CARGO_TARGET_DIR:-target}" $(CARGO) build --lo
 	--profile test --config 'profile.test.inherits="quick"' -p raudal -p kcli --features tokio/test-util
 
 # Each target that calls nextest builds the server first. Naming it lets you edit its source during a run.
+# Some tests hold both ends of a thousand connections, and a login shell usually allows 1,024 open files.
 NEXTEST = RAUDAL_BIN="$${RAUDAL_BIN:-$$(realpath -m "$${CARGO_TARGET_DIR:-target}/debug/raudal")}" \
-	PATH="$$(tests/tools cargo-nextest):$$PATH" $(CARGO) nextest
+	PATH="$$(tests/tools cargo-nextest):$$PATH" $(SHELL) -c 'ulimit -Sn hard && exec "$$@"' - $(CARGO) nextest
 # Selects the tests of a filterset. KAFKA_LIBS enables those that have `#[ignore]`. A test that lacks something else has the
 # reason in brackets before its name.
 SELECT = --locked --workspace $(if $(KAFKA_LIBS),--run-ignored all -E '($(1)) - test(/^\[/)',-E '$(1)')
@@ -70,7 +71,7 @@ endif
 
 .PHONY: announce
 announce:
-	@echo "Builds raudal and kcli, then starts them. The first time takes about 14 minutes on two 2 GHz processors, later seconds."
+	@echo "Builds raudal and kcli, then starts them. The first time takes about 13 minutes on two 2 GHz processors, later seconds."
 
 .PHONY: quick
 quick: setup ## build raudal and kcli in minutes, to try them out: target/quick
