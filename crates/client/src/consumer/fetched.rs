@@ -73,7 +73,7 @@ impl CompletedFetch {
             match iter.next() {
                 None => {
                     // Compaction may have removed the last records of the batch.
-                    position.next_offset = position.next_offset.max(header.next_offset());
+                    position.advance(header.next_offset(), header.partition_leader_epoch);
                     self.current = None;
                 }
                 Some(record) => {
@@ -81,8 +81,7 @@ impl CompletedFetch {
                     let offset = header.offset_at(record.offset_delta);
                     // A fetch returns whole batches, including records below the requested offset.
                     if offset >= position.next_offset {
-                        position.next_offset = offset + 1;
-                        position.leader_epoch = header.partition_leader_epoch.0;
+                        position.advance(offset + 1, header.partition_leader_epoch);
                         records.push(ConsumerRecord::of(&self.partition, header, record));
                     }
                 }
@@ -114,7 +113,7 @@ impl CompletedFetch {
             let is_hidden = is_committed && self.aborted.hides(&batch);
             if header.is_control() || is_hidden || header.next_offset() <= position.next_offset {
                 self.count_skipped(&batch, position.next_offset);
-                position.next_offset = position.next_offset.max(header.next_offset());
+                position.advance(header.next_offset(), header.partition_leader_epoch);
                 continue;
             }
             let records = batch.records(config.decompressed_bytes_max);

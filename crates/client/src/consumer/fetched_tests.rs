@@ -91,6 +91,26 @@ fn markers_are_passed_over_and_the_position_moves_past_them() {
 }
 
 #[test]
+fn the_position_has_the_leader_epoch_of_the_last_skipped_batch() {
+    let in_epoch = |batch: Batch, epoch: i32| {
+        let mut bytes = batch.bytes.to_vec();
+        bytes[12..16].copy_from_slice(&epoch.to_be_bytes());
+        Batch::parse(&bytes.into()).expect("a batch")
+    };
+    for skipped in [marker(2, 7, Outcome::Commit), data(2, 1, 8)] {
+        let aborted = vec![AbortedTransaction {
+            producer_id: 8,
+            first_offset: 2,
+        }];
+        let mut position = PartitionFetchState::new(FetchPosition::from(0));
+        fetched(&[in_epoch(data(0, 2, 7), 4), in_epoch(skipped, 5)], aborted)
+            .take(&mut Vec::new(), 10, &mut position, &committed())
+            .expect("reads");
+        assert_eq!((position.next_offset, position.leader_epoch), (3, 5));
+    }
+}
+
+#[test]
 fn aborted_transactions_are_hidden_from_committed_readers_only() {
     let batches = [
         data(0, 2, 7),

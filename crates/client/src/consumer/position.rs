@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-use types::{Offset, Uuid};
+use types::{LeaderEpoch, Offset, Uuid};
 
 /// How many fetched responses of one partition may wait until `poll` returns them.
 const WAITING_MAX: usize = 2;
@@ -56,7 +56,7 @@ pub(super) struct PartitionFetchState {
     pub(super) next_offset: Offset,
     /// Offset of the next record to fetch.
     pub(super) fetch_offset: Offset,
-    /// Epoch of the leader that appended the last record returned, -1 if unknown.
+    /// Epoch of the leader that appended the last record returned or skipped, -1 if unknown.
     pub(super) leader_epoch: i32,
     /// Epoch of the leader that appended the last record fetched, -1 if unknown.
     pub(super) fetched_epoch: i32,
@@ -104,6 +104,14 @@ impl PartitionFetchState {
             offset: self.next_offset,
             leader_epoch: self.leader_epoch,
             topic_id: self.topic_id,
+        }
+    }
+
+    /// Moves past records of this leader epoch, whether they were returned or skipped. A position with the epoch of an
+    /// earlier record would lie after the end of that epoch, which looks like a truncated log.
+    pub(super) fn advance(&mut self, next_offset: Offset, leader_epoch: LeaderEpoch) {
+        if next_offset > self.next_offset {
+            (self.next_offset, self.leader_epoch) = (next_offset, leader_epoch.0);
         }
     }
 
