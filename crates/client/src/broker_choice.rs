@@ -8,6 +8,9 @@
 //! is. Requests are answered in order, so a new request on the same connection would wait, too. Suspects are
 //! therefore asked on another connection. The bootstrap addresses come last. They are needed if the connection from
 //! bootstrap died unnoticed, although its broker is alive.
+//!
+//! A broker that is cut off from the controller answers at once, with outdated leaders and coordinators. A client that
+//! keeps retrying therefore moves on to the next broker.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -25,31 +28,50 @@ use crate::{Address, Client, Result};
 const ANY_WITHIN: Duration = Duration::from_secs(1);
 /// How long a broker stays a suspect.
 const DOUBT_FOR: Duration = Duration::from_secs(5);
+/// How long retries rely on the metadata of one broker. A pause of this length ends a series of retries.
+const STALE_AFTER: Duration = Duration::from_secs(3);
 
 /// A reason to avoid a broker, ordered by increasing severity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum BrokerSuspicion {
     #[default]
     None,
+    /// Requests keep failing with its metadata.
+    Stale,
     /// It has not answered a request for records, or has denied being the leader.
     OwesAnswer,
     /// It did not accept a connection or did not answer a request that needs no waiting.
     Silent,
 }
 
-/// The suspect brokers, each with the time at which the suspicion expires.
+/// The brokers to avoid.
 #[derive(Debug, Default)]
-pub(crate) struct SuspectBrokers(Mutex<HashMap<Address, (BrokerSuspicion, Instant)>>);
+pub(crate) struct SuspectBrokers {
+    /// Each suspect with the time at which the suspicion expires.
+    suspects: Mutex<HashMap<Address, (BrokerSuspicion, Instant)>>,
+    /// The first and the latest retry with the current source of metadata.
+    retries: Mutex<Option<(Instant, Instant)>>,
+}
 
 impl SuspectBrokers {
+    /// Records a retry. Returns whether the retries have lasted long enough to change the source of metadata.
+    fn record_retry(&self, now: Instant) -> bool {
+        let mut retries = self.retries.lock();
+        let ongoing = retries.filter(|(_, latest)| now < *latest + STALE_AFTER);
+        let first = ongoing.map_or(now, |(first, _)| first);
+        let is_due = now >= first + STALE_AFTER;
+        *retries = Some((if is_due { now } else { first }, now));
+        is_due
+    }
+
     fn of(&self, address: &Address, now: Instant) -> BrokerSuspicion {
-        let all = self.0.lock();
+        let all = self.suspects.lock();
         let found = all.get(address).filter(|(_, until)| *until > now);
         found.map_or(BrokerSuspicion::None, |(doubt, _)| *doubt)
     }
 
     fn add(&self, address: &Address, doubt: BrokerSuspicion, now: Instant) {
-        let mut all = self.0.lock();
+        let mut all = self.suspects.lock();
         all.retain(|_, (_, until)| *until > now);
         let until = now + DOUBT_FOR;
         let known = all.entry(address.clone()).or_insert((doubt, until));
@@ -118,7 +140,7 @@ impl Client {
                     (Rank::Connected, ConnectionPurpose::Data)
                 }
                 BrokerSuspicion::None => (Rank::Unconnected, ConnectionPurpose::Data),
-                BrokerSuspicion::OwesAnswer | BrokerSuspicion::Silent => {
+                BrokerSuspicion::Stale | BrokerSuspicion::OwesAnswer | BrokerSuspicion::Silent => {
                     (Rank::First, ConnectionPurpose::Metadata)
                 }
             };
@@ -161,15 +183,33 @@ impl Client {
         self.doubts().add(address, doubt, Instant::now());
     }
 
-    /// Whether the broker at that address is a suspect.
+    /// Call it before refreshing the metadata for a retry. When retries have lasted for [`STALE_AFTER`], the first
+    /// candidate becomes a suspect.
+    pub(crate) fn rotate_metadata_source(&self) {
+        if self.doubts().record_retry(Instant::now())
+            && let Some(address) = self.candidates().first().and_then(BrokerCandidate::address)
+        {
+            self.doubt(address, BrokerSuspicion::Stale);
+        }
+    }
+
+    /// Whether the broker at that address is suspected of more than outdated metadata.
     pub(crate) fn is_in_doubt(&self, address: &Address) -> bool {
-        self.doubts().of(address, Instant::now()) != BrokerSuspicion::None
+        self.doubts().of(address, Instant::now()) > BrokerSuspicion::Stale
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_continued_retries_change_the_source_of_metadata() {
+        let (suspects, start) = (SuspectBrokers::default(), Instant::now());
+        let mut seconds = vec![0, 300, 600, 601, 602, 603, 604, 605, 606, 900];
+        seconds.retain(|&second| suspects.record_retry(start + Duration::from_secs(second)));
+        assert_eq!(seconds, [603, 606]);
+    }
 
     #[test]
     fn a_silent_broker_stays_silent_while_it_owes_answers_too_and_is_asked_again_later() {

@@ -121,6 +121,7 @@ impl Client {
 
     pub(crate) fn forget_coordinator_of(&self, key_type: CoordinatorKeyType, key: &str) {
         self.coordinators(key_type).lock().remove(key);
+        self.rotate_metadata_source();
     }
 }
 

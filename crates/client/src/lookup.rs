@@ -90,6 +90,7 @@ impl Client {
                 return Err(error);
             }
             tokio::time::sleep(pause).await;
+            self.rotate_metadata_source();
         }
     }
 

@@ -224,6 +224,7 @@ impl<'a> RequestRetry<'a> {
         }
         let pause = self.backoff.next_pause();
         self.pause(error, pause)?.await;
+        self.client.rotate_metadata_source();
         if let Ok(Err(error)) = timeout_at(self.deadline, self.client.refresh(&[], false)).await {
             self.last = Some(error);
         }

@@ -323,6 +323,7 @@ impl Consumer {
     fn refresh(&mut self) {
         self.is_refreshing = true;
         self.wants_refresh = false;
+        self.client.rotate_metadata_source();
         let client = self.client.clone();
         let partitions = self.reading.positions.keys();
         let topics: HashSet<Arc<str>> = partitions.map(|p| Arc::clone(&p.topic)).collect();

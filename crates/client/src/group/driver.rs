@@ -70,6 +70,7 @@ impl HeartbeatTask {
         let mut in_flight: Option<BoxFuture<'static, Result<Response>>> = None;
         let mut looking: Option<BoxFuture<'static, Result<TopicLookupResult>>> = None;
         let mut look_at = Instant::now();
+        let mut is_retrying = false;
         self.subscribe_to_names(Instant::now());
         while !self.member.is_over() {
             let now = Instant::now();
@@ -90,7 +91,7 @@ impl HeartbeatTask {
             }
             if looking.is_none() {
                 let is_due = look_at <= now;
-                match is_due || self.lacks_topics() {
+                match is_due || (self.lacks_topics() && !is_retrying) {
                     true => looking = Some(self.look_up()),
                     false => wake_at = wake_at.min(look_at),
                 }
@@ -103,6 +104,10 @@ impl HeartbeatTask {
                 found = pending(&mut looking) => {
                     looking = None;
                     look_at = self.on_found(Instant::now(), found);
+                    is_retrying = self.lacks_topics();
+                    if is_retrying || self.misses_topics() {
+                        self.client.rotate_metadata_source();
+                    }
                 }
                 changed = self.orders.changed() => match changed {
                     Ok(()) => if self.on_orders(Instant::now()) {

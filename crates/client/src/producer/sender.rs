@@ -201,6 +201,7 @@ impl ProducerSender {
                     Err(error) => {
                         tracing::debug!(%error, "no producer id yet");
                         self.identify_after = now + rest;
+                        self.shared.client.rotate_metadata_source();
                         self.on_no_identity(&error);
                     }
                 }
@@ -355,6 +356,7 @@ impl ProducerSender {
             return;
         }
         self.is_refreshing = true;
+        self.shared.client.rotate_metadata_source();
         let client = self.shared.client.clone();
         let names: Vec<Arc<str>> = {
             let mut accumulator = self.shared.accumulator.lock();

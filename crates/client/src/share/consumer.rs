@@ -16,6 +16,7 @@ use super::acquired::ShareRecord;
 use super::config::{ShareAcquireMode, ShareConfig};
 use super::membership::Membership;
 use super::session::{FetchSet, SessionOutput, SessionResponse, ShareSession};
+use crate::broker_choice::BrokerSuspicion;
 use crate::client::ConnectionPurpose;
 use crate::connection::BrokerConnection;
 use crate::consumer::{SILENT_AFTER, SILENT_LOOK_EVERY};
@@ -283,6 +284,8 @@ impl ShareConsumer {
         let is_broken = |node_id: &i32, session: &ShareSession| match session.busy_since() {
             None => session.connection.is_closed(),
             Some(since) if since.elapsed() > overdue_after => {
+                let address = &session.connection.address;
+                self.client.doubt(address, BrokerSuspicion::OwesAnswer);
                 self.membership.request_refresh();
                 !self.partitions_by_leader().contains_key(node_id)
             }

@@ -216,6 +216,7 @@ async fn refresh_metadata(
     let topics: Vec<_> = topics.iter().map(String::as_str).collect();
     loop {
         wanted.notified().await;
+        client.rotate_metadata_source();
         if let Err(error) = client.refresh(&topics, false).await {
             tracing::debug!(%error, "could not refresh the metadata of a share consumer");
         }

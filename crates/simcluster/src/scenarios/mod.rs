@@ -21,6 +21,7 @@ mod open_transactions;
 mod recovery;
 mod replicas;
 mod shares;
+mod stale_metadata;
 mod startup;
 mod tiered;
 mod under_load;
@@ -47,6 +48,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         under_load::ALL,
         open_transactions::ALL,
         replicas::ALL,
+        stale_metadata::ALL,
         startup::ALL,
         groups::ALL,
         recovery::damaged_logs::ALL,

@@ -1,0 +1,102 @@
+//! Clients that get their metadata from a broker that is cut off from the other nodes.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use client::producer::Record;
+use client::{
+    Admin, Client, Consumer, ConsumerConfig, GroupProtocol, Producer, ProducerConfig, ShareConfig,
+    ShareConsumer,
+};
+use simos::LinkFault;
+use tokio::time::sleep;
+use types::TopicPartition;
+
+use crate::cluster::{SimCluster, client_config};
+use crate::librdkafka::consume_once;
+use crate::share_group::{EARLIEST, GROUP, JOBS, SERVER_SETTINGS, configure_group, high_watermark};
+use crate::topic::TrackedTopic;
+use crate::violation::within;
+
+scenarios![
+    clients_find_a_new_leader_that_their_bootstrap_broker_does_not_know,
+    groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know,
+];
+
+const POLL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The former leader is dead, so no response names its successor.
+async fn clients_find_a_new_leader_that_their_bootstrap_broker_does_not_know() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3, 4], &[1], SERVER_SETTINGS).await;
+    let jobs = TrackedTopic::create(&cluster, JOBS, &[3, 2, 1], "").await?;
+    configure_group(&jobs.admin, &[EARLIEST]).await?;
+    let connect = || Client::connect(client_config(cluster.bootstrap().split_off(3)));
+    let producer = Producer::new(connect().await?, ProducerConfig::default())?;
+    let mut consumer = Consumer::new(connect().await?, ConsumerConfig::default());
+    consumer.assign(jobs.partition(), 0);
+    let admin = Admin::new(connect().await?);
+    let share = ShareConfig::new(GROUP, [JOBS]);
+    let mut worker =
+        ShareConsumer::connect(admin.client(), ConsumerConfig::default(), &share).await?;
+    let record = Record {
+        topic: JOBS.into(),
+        ..Record::default()
+    };
+    let mut pass_record = async || {
+        let offset = within("R12", 10, async || {
+            Ok(producer.send(&record).await?.wait().await?.offset)
+        })
+        .await;
+        within("R12", 10, async || {
+            let records = consumer.poll(POLL_TIMEOUT).await?;
+            ensure!(records.iter().any(|it| it.offset == offset), "not consumed");
+            Ok(())
+        })
+        .await;
+        within("R12", 10, async || {
+            let records = worker.poll(POLL_TIMEOUT).await?.records;
+            let is_acquired = records.iter().any(|it| it.record.offset == offset);
+            ensure!(is_acquired, "not acquired");
+            Ok(())
+        })
+        .await;
+        within("R12", 10, async || {
+            high_watermark(&admin, &jobs.partition()).await
+        })
+        .await;
+    };
+    pass_record().await;
+    // The coordinators have to survive both faults.
+    let moves = ["__consumer_offsets", "__share_group_state"]
+        .map(|topic| [0, 1].map(|index| (TopicPartition::new(topic, index), Some(vec![1, 2, 3]))));
+    jobs.admin.alter_reassignments(moves.as_flattened()).await?;
+    sleep(Duration::from_secs(1)).await;
+    cluster.break_links(4, LinkFault::Cut);
+    cluster.node(3).kill();
+    pass_record().await;
+    Ok(())
+}
+
+async fn groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3, 4], &[1], "").await;
+    // Broker 4 is down while the offsets topic is created, so that it has no reason to close its connections.
+    cluster.node(4).stop().await;
+    let old = TrackedTopic::create(&cluster, "old", &[1, 2, 3], "").await?;
+    old.produce(1).await?;
+    consume_once(&old.admin, "billing", GroupProtocol::Classic, "old").await?;
+    cluster.start_all().await;
+    cluster.break_links(4, LinkFault::Cut);
+    let config = client_config(cluster.bootstrap().split_off(3));
+    let admin = Admin::new(Client::connect(config).await?);
+    // Once broker 4 is fenced, the request that creates the topic cannot be sent to it.
+    sleep(Duration::from_secs(5)).await;
+    let new = TrackedTopic::create(&cluster, "new", &[1, 2, 3], "").await?;
+    for protocol in [GroupProtocol::Classic, GroupProtocol::Consumer] {
+        new.produce(1).await?;
+        within("R12", 10, async || {
+            consume_once(&admin, "billing", protocol, "new").await
+        })
+        .await;
+    }
+    Ok(())
+}
