@@ -6,7 +6,9 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
-use similar::{ChangeTag, TextDiff};
+use similar::ChangeTag;
+use similar::algorithms::{Capture, Compact, Replace, myers};
+use tokio::time::Instant;
 use utoipa::ToSchema;
 
 /// After this the differences that are left are shown as whole blocks.
@@ -114,10 +116,13 @@ fn split_lines(text: &str) -> Vec<&str> {
 #[must_use]
 pub fn differences(old: &str, new: &str) -> Vec<SchemaLine> {
     let (old, new) = (split_lines(old), split_lines(new));
-    let diff = TextDiff::configure()
-        .timeout(COMPARE_WITHIN)
-        .diff_slices(&old, &new);
-    let lines = diff.iter_all_changes().map(|line| SchemaLine {
+    // `capture_diff` would compile every algorithm of the crate.
+    let mut diff = Compact::new(Replace::new(Capture::new()), &old, &new);
+    let deadline = Some(Instant::now().into_std() + COMPARE_WITHIN);
+    let Ok(()) = myers::diff_deadline(&mut diff, &old, 0..old.len(), &new, 0..new.len(), deadline);
+    let operations = diff.into_inner().into_inner().into_ops();
+    let changes = operations.iter().flat_map(|it| it.iter_changes(&old, &new));
+    let lines = changes.map(|line| SchemaLine {
         change: match line.tag() {
             ChangeTag::Equal => LineChange::Same,
             ChangeTag::Delete => LineChange::Removed,

@@ -3,6 +3,7 @@
 //! Threads start when there is work and none is free, up to a maximum, and stay until the broker stops. The queue is
 //! bounded; what does not fit is refused at once. Work that cannot be refused uses [`run_blocking`].
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -200,6 +201,14 @@ impl Queue {
 pub(crate) async fn run_blocking<T: Send + 'static>(
     job: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, BrokerError> {
+    let result = run_erased(Box::new(move || Box::new(job()))).await?;
+    Ok(*result.downcast().expect("the job returns a T"))
+}
+
+type AnyResult = Box<dyn Any + Send>;
+
+/// Not generic, so that tokio's task is compiled only once.
+async fn run_erased(job: Box<dyn FnOnce() -> AnyResult + Send>) -> Result<AnyResult, BrokerError> {
     let joined = tokio::task::spawn_blocking(job).await;
     joined.map_err(|error| BrokerError::Metadata(format!("cannot apply metadata: {error}")))
 }

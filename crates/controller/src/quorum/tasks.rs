@@ -5,6 +5,7 @@ use std::future::Future;
 use std::panic::AssertUnwindSafe;
 
 use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -20,6 +21,11 @@ pub(crate) struct QuorumTasks {
 impl QuorumTasks {
     /// Runs until it is done or the node stops, whichever is first.
     pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_boxed(Box::pin(work));
+    }
+
+    /// Not generic, so that tokio's task is compiled only once.
+    fn spawn_boxed(&self, work: BoxFuture<'static, ()>) {
         let (stop, panic) = (self.stop.clone(), self.panic.clone());
         self.tracker.spawn(async move {
             let work = AssertUnwindSafe(stop.run_until_cancelled(work));
