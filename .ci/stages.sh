@@ -6,6 +6,8 @@
 mkdir -p .work
 # Nothing is compiled twice here, so incremental caches would only cost time.
 export CARGO_INCREMENTAL=0
+# Python compiles only the modules that are imported, and only once.
+export PIP_COMPILE=false PYTHONDONTWRITEBYTECODE=
 
 declare -A background
 # The minutes that a stage, or "total", should take on two cores. Machines differ, so more is reported but does not fail.

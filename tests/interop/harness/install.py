@@ -90,7 +90,7 @@ def java_programs(here, libs, source, target):
         run(["javac", *quick, "-proc:none", "-cp", f"{libs}/*", "-d", target, *source.glob("*.java")])
         done(source, target, compiled_with)
     log4j = here / "harness" / "log4j.properties"
-    return ["java", *JVM_OPTIONS, f"-Dlog4j.configuration=file:{log4j}", "-cp", f"{target}:{source}:{libs}/*"]
+    return ["java", *JVM_OPTIONS, f"-Dlog4j.configuration=file:{log4j}", "-cp", f"{libs}/*:{target}:{source}"]
 
 
 def python_client(name, sources, cache):

@@ -14,8 +14,33 @@
 use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use regex::Regex;
+
+/// What differs from run to run, and the text that replaces it.
+static VARYING_TEXTS: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
+    [
+        (
+            r"(TopicId: |directoryId.: .|ClusterId: +|Cluster ID: )[\w-]{22}",
+            "${1}ID",
+        ),
+        (r"(127\.0\.0\.1|localhost):\d+", "HOST:PORT"),
+        (r"(127\.0\.0\.1|localhost) \d+ +", "HOST PORT "),
+        (r"  Epoch: \d+", "  Epoch: N"),
+        (r#""logDir":"[^"]+""#, r#""logDir":"DIR""#),
+        // Kafka's rollback plans name directories, and kcli's do not.
+        (r#""log_dirs":\["[^"]+"\]"#, r#""log_dirs":["DIR"]"#),
+        (r"(?m)^(\d+ (steady state )?records sent,).*$", "$1 FIGURES"),
+        (r"CreateTime:\d+", "CreateTime:TIME"),
+        (
+            r"(HighWatermark|LeaderEpoch|MaxFollowerLagTimeMs): +-?\d+",
+            "$1: N",
+        ),
+    ]
+    .map(|(pattern, instead)| (Regex::new(pattern).expect("a pattern"), instead))
+    .into()
+});
 
 /// All steps, with the text that stands in front of them.
 #[derive(Debug)]
@@ -157,26 +182,8 @@ impl Call {
     /// An answer as it stands in the transcript, with the same words for what differs from run to run.
     pub(crate) fn shown(&self, answer: &Answer) -> Answer {
         let mut text = answer.output.replace('\t', "→");
-        for (pattern, instead) in [
-            (
-                r"(TopicId: |directoryId.: .|ClusterId: +|Cluster ID: )[\w-]{22}",
-                "${1}ID",
-            ),
-            (r"(127\.0\.0\.1|localhost):\d+", "HOST:PORT"),
-            (r"(127\.0\.0\.1|localhost) \d+ +", "HOST PORT "),
-            (r"  Epoch: \d+", "  Epoch: N"),
-            (r#""logDir":"[^"]+""#, r#""logDir":"DIR""#),
-            // Kafka's rollback plans name directories, and kcli's do not.
-            (r#""log_dirs":\["[^"]+"\]"#, r#""log_dirs":["DIR"]"#),
-            (r"(?m)^(\d+ (steady state )?records sent,).*$", "$1 FIGURES"),
-            (r"CreateTime:\d+", "CreateTime:TIME"),
-            (
-                r"(HighWatermark|LeaderEpoch|MaxFollowerLagTimeMs): +-?\d+",
-                "$1: N",
-            ),
-        ] {
-            let pattern = Regex::new(pattern).expect("a pattern");
-            text = pattern.replace_all(&text, instead).into_owned();
+        for (pattern, instead) in VARYING_TEXTS.iter() {
+            text = pattern.replace_all(&text, *instead).into_owned();
         }
         // Kafka 4.4 tells on standard output which options have other names now. kcli keeps data and remarks apart.
         let is_remark =

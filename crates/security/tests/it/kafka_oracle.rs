@@ -225,7 +225,7 @@ fn ask_kafka(libs: &Path, questions: &str) -> String {
     fs::write(&input, questions).expect("room");
     let answered = Command::new("java")
         .args(["-XX:+UseSerialGC", "-Xmx512m", "-cp"])
-        .arg(format!("{}:{jars}", folder.path().display()))
+        .arg(format!("{jars}:{}", folder.path().display()))
         .args([Path::new("Authorizer"), &input])
         .stderr(Stdio::inherit())
         .output();

@@ -88,7 +88,7 @@ async fn java(dir: &Path) -> Result<Command> {
     command.args(["-Xmx128M", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
     let log4j = clients().join("../harness/log4j.properties");
     command.arg(format!("-Dlog4j.configuration=file:{}", log4j.display()));
-    let path = std::env::join_paths([classes, libs])?;
+    let path = std::env::join_paths([libs, classes])?;
     command.arg("-cp").arg(path).arg("Client");
     Ok(command)
 }
