@@ -71,7 +71,7 @@ endif
 
 .PHONY: announce
 announce:
-	@echo "Builds raudal and kcli, then starts them. The first time takes about 13 minutes on two 2 GHz processors, later seconds."
+	@echo "Builds raudal and kcli, then starts them. The first time takes about 11 minutes on two 2 GHz processors, later seconds."
 
 .PHONY: quick
 quick: setup ## build raudal and kcli in minutes, to try them out: target/quick
