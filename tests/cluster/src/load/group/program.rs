@@ -73,6 +73,7 @@ async fn java(dir: &Path) -> Result<Command> {
     let classes = dir.join("classes");
     if !classes.try_exists()? {
         let mut compiler = Command::new("javac");
+        compiler.args(["-J-XX:TieredStopAtLevel=1", "-proc:none"]);
         compiler.arg("-cp").arg(&libs).arg("-d").arg(&classes);
         let sources = std::fs::read_dir(clients().join("java"))?.flatten();
         compiler.args(sources.map(|source| source.path()));
