@@ -174,6 +174,10 @@ impl RaudalVersion {
         Self(level)
     }
 
+    pub(crate) const fn level(self) -> i16 {
+        self.0
+    }
+
     /// Whether every node knows the configuration keys that came with that level.
     #[must_use]
     pub const fn knows_keys_since(self, level: i16) -> bool {

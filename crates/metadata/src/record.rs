@@ -21,7 +21,7 @@ use security::sasl::scram::StoredScramCredential;
 use security::token::TokenInformation;
 
 use crate::ConfigResourceType;
-use crate::feature::RAUDAL_VERSION;
+use crate::feature::{RAUDAL_VERSION, RaudalVersion};
 
 pub use v1::MetadataRecord;
 pub use v1::metadata_record::Kind;
@@ -64,7 +64,7 @@ impl Kind {
 
     /// The newest version of this kind that replay understands. All older versions stay understood.
     #[must_use]
-    pub const fn newest_version(&self) -> u32 {
+    pub fn newest_version(&self) -> u32 {
         match self {
             // 1: `log_dirs`. 2: `cordoned_log_dirs`. 3: `demotion`.
             Self::BrokerChange(_) => 3,
@@ -72,8 +72,7 @@ impl Kind {
             Self::Topic(_) => 1,
             // 1: `pinned` and `moved_by_balancer`.
             Self::Partition(_) | Self::PartitionChange(_) => 1,
-            // 1 to 13: levels 2 to 14 of `raudal.version`.
-            Self::FeatureLevel(_) => 13,
+            Self::FeatureLevel(_) => level_record_version(RaudalVersion::NEWEST.level().into()),
             _ => 0,
         }
     }
@@ -133,16 +132,20 @@ impl From<v1::PartitionChange> for MetadataRecord {
     }
 }
 
+/// Each level of `raudal.version` above the first has a record version of its own. So a node that does not serve
+/// the level refuses the record, also in a snapshot, instead of misreading the records after it.
+fn level_record_version(level: i32) -> u32 {
+    u32::try_from(level.saturating_sub(1)).unwrap_or(0)
+}
+
 impl From<v1::FeatureLevel> for MetadataRecord {
-    /// Each level of `raudal.version` above the first has a record version of its own. So a node that does not serve
-    /// the level refuses the record, also in a snapshot, instead of misreading the records after it.
     fn from(body: v1::FeatureLevel) -> Self {
-        let levels_above_first = match &*body.name {
-            RAUDAL_VERSION => body.level.saturating_sub(1),
+        let version = match &*body.name {
+            RAUDAL_VERSION => level_record_version(body.level),
             _ => 0,
         };
         Self {
-            version: u32::try_from(levels_above_first).unwrap_or(0),
+            version,
             kind: Some(Kind::FeatureLevel(body)),
         }
     }
