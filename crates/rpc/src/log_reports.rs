@@ -1,7 +1,7 @@
 //! A broker reports its logs of partitions that lack a complete replica to the controller: see [`metadata::recovery`].
 
 use metadata::derive::ReplicaLoss;
-use metadata::recovery::{LogDamage, LogPosition, LogReport, RecoveryState};
+use metadata::recovery::{LogDamage, LogPosition, LogReport, RecoveryState, ReportedLog};
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId, Uuid};
 
 use crate::error::{InvalidRequest, invalid};
@@ -47,13 +47,11 @@ pub(crate) fn request_to_wire(
 fn log_to_wire(
     ((topic_id, index), report): &((TopicId, PartitionIndex), LogReport),
 ) -> wire::FoundLog {
-    let (log, damage) = match report.damage.clone() {
-        Some(damage) if damage.is_end_known => (damage.position, WireDamage::Gaps),
-        Some(damage) => (damage.position, WireDamage::Unopened),
-        None => (
-            report.position.clone().unwrap_or_default(),
-            WireDamage::Unspecified,
-        ),
+    let (log, damage) = match &report.log {
+        ReportedLog::Intact(position) => (position, WireDamage::Unspecified),
+        ReportedLog::Damaged(damage) if damage.is_end_known => (&damage.position, WireDamage::Gaps),
+        ReportedLog::Damaged(damage) => (&damage.position, WireDamage::Unopened),
+        ReportedLog::Unknown => (&LogPosition::default(), WireDamage::Unspecified),
     };
     let (former_epoch, former_end_offset) = match log.epochs[..] {
         [.., (former, _), (_, end)] => (former, end),
@@ -66,7 +64,7 @@ fn log_to_wire(
     wire::FoundLog {
         topic_id: uuid_to_wire(topic_id.0),
         partition: *index,
-        unreadable: report.position.is_none(),
+        unreadable: report.log.intact().is_none(),
         last_epoch: log.last_epoch().unwrap_or(LeaderEpoch::NONE).0,
         log_end_offset: log.end,
         former_epoch: former_epoch.0,
@@ -133,13 +131,16 @@ fn log_from_wire(
         high_watermark: log.high_watermark,
         epochs,
     };
-    let damage = (log.damage() != WireDamage::Unspecified).then(|| LogDamage {
-        position: position.clone(),
-        is_end_known: log.damage() == WireDamage::Gaps,
-    });
+    let reported = match log.damage() {
+        WireDamage::Unspecified if log.unreadable => ReportedLog::Unknown,
+        WireDamage::Unspecified => ReportedLog::Intact(position),
+        damage => ReportedLog::Damaged(LogDamage {
+            position,
+            is_end_known: damage == WireDamage::Gaps,
+        }),
+    };
     let report = LogReport {
-        position: (!log.unreadable).then_some(position),
-        damage,
+        log: reported,
         is_durable: log.durable,
     };
     Ok(((TopicId(Uuid::from_bytes(topic_id)), log.partition), report))
@@ -151,26 +152,22 @@ mod tests {
 
     fn report() -> BrokerLogReport {
         let epochs = [(LeaderEpoch(2), 3), (LeaderEpoch(4), 9)];
-        let positions = [
-            Some(LogPosition::new(3, 17, 5, &epochs)),
-            Some(LogPosition::default()),
-            None,
-            None,
-            None,
+        let damaged = |is_end_known| {
+            ReportedLog::Damaged(LogDamage {
+                position: LogPosition::new(3, 17, 5, &epochs),
+                is_end_known,
+            })
+        };
+        let logs = [
+            ReportedLog::Intact(LogPosition::new(3, 17, 5, &epochs)),
+            ReportedLog::Intact(LogPosition::default()),
+            ReportedLog::Unknown,
+            damaged(true),
+            damaged(false),
         ];
-        let log = |(index, position)| {
+        let entry = |(index, log)| {
             let is_durable = index == 0;
-            (
-                (TopicId(Uuid::ONE), index),
-                LogReport {
-                    position,
-                    damage: (index > 2).then(|| LogDamage {
-                        position: LogPosition::new(3, 17, 5, &epochs),
-                        is_end_known: index == 3,
-                    }),
-                    is_durable,
-                },
-            )
+            ((TopicId(Uuid::ONE), index), LogReport { log, is_durable })
         };
         BrokerLogReport {
             state: RecoveryState {
@@ -178,7 +175,7 @@ mod tests {
                 loss: Some(ReplicaLoss::Unflushed),
                 ..RecoveryState::default()
             },
-            logs: (0..).zip(positions).map(log).collect(),
+            logs: (0..).zip(logs).map(entry).collect(),
         }
     }
 
@@ -206,7 +203,13 @@ mod tests {
         wire.logs[0].epochs.clear();
         let (_, _, read) = request_from_wire(&wire).expect("valid");
         assert_eq!(read.state, RecoveryState::default());
-        let epochs = |index: usize| read.logs[index].1.position.clone().map(|log| log.epochs);
+        let epochs = |index: usize| {
+            read.logs[index]
+                .1
+                .log
+                .intact()
+                .map(|log| log.epochs.clone())
+        };
         let last_two = vec![(LeaderEpoch(2), 8), (LeaderEpoch(4), 9)];
         assert_eq!((epochs(0), epochs(1)), (Some(last_two), Some(vec![])));
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::TopicImage;
-use metadata::recovery::{LogDamage, LogPosition, LogReport};
+use metadata::recovery::{LogDamage, LogPosition, LogReport, ReportedLog};
 use rpc::log_reports::{BrokerLogReport, LOGS_MAX};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -88,13 +88,8 @@ fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
     for of_topic in incomplete.chunk_by(|a, b| a.0.id() == b.0.id()) {
         let is_durable = (state.topic_settings(&image, of_topic[0].0.name())).is_durable();
         logs.extend(of_topic.iter().map(|&(topic, index)| {
-            let found = position(state, topic, index);
-            let report = LogReport {
-                position: found.clone().ok(),
-                damage: found.err().flatten(),
-                is_durable,
-            };
-            ((topic.id(), index), report)
+            let log = inspect_log(state, topic, index);
+            ((topic.id(), index), LogReport { log, is_durable })
         }));
     }
     let request = |logs: &[_]| BrokerLogReport {
@@ -104,17 +99,14 @@ fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
     logs.chunks(LOGS_MAX).map(request).collect()
 }
 
-/// Fails if there may be a log that cannot be read, with what is known of it.
-fn position(
-    state: &BrokerState,
-    topic: &TopicImage,
-    index: PartitionIndex,
-) -> Result<LogPosition, Option<LogDamage>> {
+fn inspect_log(state: &BrokerState, topic: &TopicImage, index: PartitionIndex) -> ReportedLog {
     let name = TopicPartition::new(Arc::clone(topic.name()), index);
     let log_dirs = &state.log_dirs;
-    let unopened = |high_watermark| LogDamage {
-        position: LogPosition::new(0, 0, high_watermark, &[]),
-        is_end_known: false,
+    let unopened = |high_watermark| {
+        ReportedLog::Damaged(LogDamage {
+            position: LogPosition::new(0, 0, high_watermark, &[]),
+            is_end_known: false,
+        })
     };
     let key = (topic.id(), index);
     let (log, has_failed) = {
@@ -124,30 +116,28 @@ fn position(
     };
     let Some(log) = log.filter(|_| !log_dirs.is_on_failed_disk(&name)) else {
         if state.unclaimed.has(key) || log_dirs.status().iter().any(|dir| dir.offline.is_some()) {
-            return Err(None);
+            return ReportedLog::Unknown;
         }
         if has_failed {
-            return Err(Some(unopened(
-                log_dirs.highest_checkpointed_high_watermark(&name),
-            )));
+            return unopened(log_dirs.highest_checkpointed_high_watermark(&name));
         }
-        return Ok(LogPosition::default());
+        return ReportedLog::Intact(LogPosition::default());
     };
     let high_watermark = log_dirs.checkpointed_high_watermark(&name);
     let log = log.lock();
     if log.topic_id().is_some_and(|id| id != topic.id()) {
-        return Ok(LogPosition::default());
+        return ReportedLog::Intact(LogPosition::default());
     }
     if log.is_offline() {
-        return Err(Some(unopened(high_watermark)));
+        return unopened(high_watermark);
     }
     let (start, end) = (log.log_start_offset(), log.log_end_offset());
     let position = LogPosition::new(start, end, high_watermark, log.epochs());
     if !log.missing().is_empty() {
-        return Err(Some(LogDamage {
+        return ReportedLog::Damaged(LogDamage {
             position,
             is_end_known: true,
-        }));
+        });
     }
-    Ok(position)
+    ReportedLog::Intact(position)
 }

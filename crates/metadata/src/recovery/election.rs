@@ -16,12 +16,32 @@ pub const LOSSLESS_REASON: &str = "a recovery without loss";
 /// What a broker reports about one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogReport {
-    /// The log, which is empty if the broker has none. `None` if there may be a log that cannot be read.
-    pub position: Option<LogPosition>,
-    /// What is still known of a log that has no `position`.
-    pub damage: Option<LogDamage>,
+    /// What the broker has found on its disks.
+    pub log: ReportedLog,
     /// Whether the broker syncs records before it acknowledges them (`flush.messages=1`).
     pub is_durable: bool,
+}
+
+/// The condition of a replica's log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ReportedLog {
+    /// The log is readable. It is empty if the broker has none.
+    Intact(LogPosition),
+    /// The log cannot lead, but something is known of its extent.
+    Damaged(LogDamage),
+    /// There may be a log, for example in an offline directory.
+    Unknown,
+}
+
+impl ReportedLog {
+    /// The position of an intact log.
+    #[must_use]
+    pub const fn intact(&self) -> Option<&LogPosition> {
+        match self {
+            Self::Intact(position) => Some(position),
+            Self::Damaged(_) | Self::Unknown => None,
+        }
+    }
 }
 
 /// A log that lacks segments, has corrupt ones, or does not open.
@@ -177,13 +197,13 @@ pub fn decide<'a>(
             is_durable: report.is_durable,
             state,
         };
-        match (&report.position, &report.damage) {
-            (Some(log), _) => candidates.push(candidate(log)),
+        match &report.log {
+            ReportedLog::Intact(log) => candidates.push(candidate(log)),
             _ if !needs_all && !is_needed(broker) => {}
-            (None, Some(damage)) => {
+            ReportedLog::Damaged(damage) => {
                 damaged.push((candidate(&damage.position), damage.is_end_known));
             }
-            (None, None) => unreadable.push(broker),
+            ReportedLog::Unknown => unreadable.push(broker),
         }
     }
     block_if_any(missing, RecoveryBlocker::BrokersMissing)?;
@@ -217,11 +237,13 @@ pub fn decide<'a>(
         accepted
     };
     let factor = partition.replication_factor();
-    let min_isr = image.min_insync_replicas(topic.name(), factor);
     let is_lossless = match (accepted, last_complete) {
         (AcceptedLoss::Anything, _) => false,
         (_, Some(last)) => check_last_complete(&candidates, last)?,
-        (_, None) => check_restored(&candidates, best, min_isr)?,
+        (_, None) => {
+            let min_isr = image.min_insync_replicas(topic.name(), factor);
+            check_restored(&candidates, best, min_isr)?
+        }
     };
     let is_lossless =
         is_lossless && (candidates.iter()).all(|found| found.log.high_watermark <= best.end);
@@ -293,11 +315,13 @@ fn fallback_for<'a>(
     partition: &PartitionRegistration,
     report_of: &dyn Fn(NodeId) -> Option<(&'a LogReport, &'a RecoveryState)>,
 ) -> Option<NodeId> {
-    let damage = report_of(last)?.0.damage.as_ref()?;
+    let ReportedLog::Damaged(damage) = &report_of(last)?.0.log else {
+        return None;
+    };
     let fallback = partition.fallback_replica?;
     let (report, _) = report_of(fallback).filter(|found| has_kept_synced(*found))?;
     // It may have been damaged too, and have truncated its log for a repair.
-    (report.position.as_ref()?.end >= damage.position.high_watermark).then_some(fallback)
+    (report.log.intact()?.end >= damage.position.high_watermark).then_some(fallback)
 }
 
 /// After a power cut: `last` had all acknowledged records before it lost power. Returns whether it still has them.
@@ -437,8 +461,7 @@ mod tests {
             ..RecoveryState::default()
         };
         let [first, second] = logs.map(|log| LogReport {
-            position: Some(log),
-            damage: None,
+            log: ReportedLog::Intact(log),
             is_durable: false,
         });
         let report_of = |id| Some((if id == NodeId(1) { &first } else { &second }, &state));

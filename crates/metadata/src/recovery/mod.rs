@@ -17,7 +17,8 @@ mod state;
 mod tests;
 
 pub use election::{
-    AcceptedLoss, LOSSLESS_REASON, LogDamage, LogReport, RecoveryBlocker, RecoveryElection, decide,
+    AcceptedLoss, LOSSLESS_REASON, LogDamage, LogReport, RecoveryBlocker, RecoveryElection,
+    ReportedLog, decide,
 };
 pub use placement::{LogPlacement, wanted_stray};
 pub use position::LogPosition;

@@ -54,8 +54,7 @@ impl Scene {
             self.image = then(&self.image, &[process.into()]);
         }
         let report = LogReport {
-            position: Some(log),
-            damage: None,
+            log: ReportedLog::Intact(log),
             is_durable: false,
         };
         let state = RecoveryState {
@@ -83,11 +82,11 @@ impl Scene {
 
     fn damage(&mut self, id: i32, is_end_known: bool) {
         let (report, _) = self.reports.get_mut(&NodeId(id)).expect("reported");
-        let mut position = report.position.take().expect("intact");
+        let mut position = report.log.intact().expect("intact").clone();
         if !is_end_known {
             position = log(&[], 0, position.high_watermark);
         }
-        report.damage = Some(LogDamage {
+        report.log = ReportedLog::Damaged(LogDamage {
             position,
             is_end_known,
         });
@@ -210,7 +209,7 @@ fn a_restore_waits_for_an_operator_where_a_disk_may_have_had_the_only_copy() {
         scene.lossless(),
         Err(RecoveryBlocker::PeersUnknown(nodes(&[2])))
     );
-    scene.report(2, LogPosition::default()).0.position = None;
+    scene.report(2, LogPosition::default()).0.log = ReportedLog::Unknown;
     assert_eq!(
         scene.lossless(),
         Err(RecoveryBlocker::LogsUnreadable(nodes(&[2])))

@@ -1,5 +1,5 @@
 use metadata::derive::ReplicaLoss;
-use metadata::recovery::LogPosition;
+use metadata::recovery::{LogPosition, ReportedLog};
 use metadata::v1::Restart;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 
@@ -28,8 +28,7 @@ impl Cluster {
     fn report(&mut self, broker: i32, end: Offset, loss: Option<ReplicaLoss>) {
         let broker = NodeId(broker);
         let log = LogReport {
-            position: Some(LogPosition::new(0, end, 0, &[(LeaderEpoch(0), 0)])),
-            damage: None,
+            log: ReportedLog::Intact(LogPosition::new(0, end, 0, &[(LeaderEpoch(0), 0)])),
             is_durable: false,
         };
         let report = BrokerLogReport {
