@@ -9,7 +9,6 @@ use client::{
     ShareConsumer,
 };
 use simos::LinkFault;
-use tokio::time::sleep;
 use types::TopicPartition;
 
 use crate::cluster::{SimCluster, client_config};
@@ -70,7 +69,12 @@ async fn clients_find_a_new_leader_that_their_bootstrap_broker_does_not_know() -
     let moves = ["__consumer_offsets", "__share_group_state"]
         .map(|topic| [0, 1].map(|index| (TopicPartition::new(topic, index), Some(vec![1, 2, 3]))));
     jobs.admin.alter_reassignments(moves.as_flattened()).await?;
-    sleep(Duration::from_secs(1)).await;
+    within("reassignment", 60, async || {
+        let ongoing = jobs.admin.list_reassignments(None).await?;
+        ensure!(ongoing.is_empty(), "{ongoing:?}");
+        Ok(())
+    })
+    .await;
     cluster.break_links(4, LinkFault::Cut);
     cluster.node(3).kill();
     pass_record().await;
@@ -89,7 +93,14 @@ async fn groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know() -> 
     let config = client_config(cluster.bootstrap().split_off(3));
     let admin = Admin::new(Client::connect(config).await?);
     // Once broker 4 is fenced, the request that creates the topic cannot be sent to it.
-    sleep(Duration::from_secs(5)).await;
+    for id in 1..=3 {
+        within("fencing", 30, async || {
+            let view = old.admin.client().all_topics_from(id).await?;
+            ensure!(!view.brokers.contains_key(&4), "broker {id} lists broker 4");
+            Ok(())
+        })
+        .await;
+    }
     let new = TrackedTopic::create(&cluster, "new", &[1, 2, 3], "").await?;
     for protocol in [GroupProtocol::Classic, GroupProtocol::Consumer] {
         new.produce(1).await?;
