@@ -167,12 +167,21 @@ impl Search {
 
     fn look(&self) -> Result<Option<TimestampOffset>, ReadError> {
         let reader = self.view.visible_reader();
-        match self.query {
-            TimestampQuery::Largest => reader.max_timestamp_offset(self.searched_end),
+        let (found, searched_end) = match self.query {
+            TimestampQuery::Largest => (
+                reader.max_timestamp_offset(self.searched_end)?,
+                self.searched_end,
+            ),
             TimestampQuery::AtOrAfter(timestamp) => {
-                reader.offset_for_timestamp(timestamp, self.searched_end)
+                let found = reader.offset_for_timestamp(timestamp, self.searched_end)?;
+                (
+                    found,
+                    found.map_or(self.searched_end, |record| record.offset),
+                )
             }
-        }
+        };
+        self.view.gaps.check(0, searched_end)?;
+        Ok(found)
     }
 
     async fn complete(

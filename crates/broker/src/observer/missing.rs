@@ -62,16 +62,6 @@ impl BrokerState {
         known.is_some_and(|known| self.other_in_sync_count(&image, known) > 0)
     }
 
-    /// Has a follower leave the ISR for a repair. It is tried once per loss, because the leader may lack the same files.
-    fn leave_isr_if_dispensable(&self, partition: &Partition) {
-        let (image, (topic_id, index)) = (self.image(), partition.key());
-        let topic = image.topic_by_id(topic_id);
-        let found = topic.zip(image.partition(topic_id, index));
-        if found.is_some_and(|(topic, known)| self.is_dispensable(&image, topic, known)) {
-            partition.leave_isr();
-        }
-    }
-
     /// Whether this replica may start again with an empty log: another broker leads, and it cannot be elected. Metadata
     /// from before this process registered prove neither.
     pub(super) fn may_rebuild(&self, image: &MetadataImage, known: &PartitionRegistration) -> bool {
@@ -98,9 +88,8 @@ impl BrokerState {
         self.report_damage(partition);
         if missing != before {
             self.tell_of_missing(partition, &missing);
-            self.leave_isr_if_dispensable(partition);
-            // Consumers skip what is missing, so another leader is asked for at once. If all workers are busy, the next
-            // round of housekeeping does it.
+            // Consumers wait for what is missing, so another leader or a repair is requested at once. If all workers are busy,
+            // the next round of housekeeping does it.
             let state = Arc::clone(self);
             drop(self.workers.run(move || state.retry_failed_partitions()));
         }

@@ -38,9 +38,14 @@ impl BrokerState {
                 continue;
             }
             let replica = self.partitions.get(topic_id, index);
-            let damaged = replica.as_deref().filter(|replica| replica.is_damaged());
-            let is_dispensable = self.is_dispensable(&image, topic, known);
             let leads = known.leader == Some(self.node_id());
+            // The replicas that a reassignment adds get their records from this one.
+            let is_only_replica = known.replicas.len() == known.adding_replicas.len() + 1;
+            if let Some(replica) = replica.as_deref().filter(|_| leads && is_only_replica) {
+                replica.accept_gaps();
+            }
+            let damaged = replica.as_deref().filter(|replica| replica.needs_repair());
+            let is_dispensable = self.is_dispensable(&image, topic, known);
             let gives_up = if !leads {
                 retry.on_other_leader();
                 false
@@ -48,9 +53,9 @@ impl BrokerState {
                 .as_deref()
                 .is_some_and(Partition::leads_with_missing)
             {
-                // Consumers cannot skip damage, which justifies a short pause of writes.
-                let is_urgent = damaged.is_some() && self.other_in_sync_count(&image, known) > 0;
-                (is_dispensable || is_urgent) && retry.may_hand_over(now, damaged.is_some())
+                // Consumers wait at the damage, which justifies a short pause of writes.
+                let has_substitute = self.other_in_sync_count(&image, known) > 0;
+                damaged.is_some() && has_substitute && retry.may_hand_over(now)
             } else {
                 retry.is_overdue(now)
             };
@@ -98,7 +103,7 @@ impl BrokerState {
     }
 
     /// Whether writes with `acks=all` continue while this broker replicates the partition again.
-    pub(super) fn is_dispensable(
+    fn is_dispensable(
         &self,
         image: &MetadataImage,
         topic: &TopicImage,

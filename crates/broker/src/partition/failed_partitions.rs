@@ -63,8 +63,6 @@ pub(crate) struct RetryState {
     repair: AttemptSchedule,
     /// When another replica was last asked to lead because records are missing here.
     asked_at: Option<Duration>,
-    /// Whether another replica has led since then.
-    has_handed_over: bool,
 }
 
 impl FailedPartitions {
@@ -98,7 +96,7 @@ impl RetryState {
         self.opening.is_due(now, OPENING_BACKOFF)
     }
 
-    /// Whether a damaged follower should leave the ISR now, in order to be repaired.
+    /// Whether a follower that lacks records should leave the ISR now, in order to be repaired.
     pub(crate) fn may_leave_isr(&mut self, now: Duration) -> bool {
         self.repair.is_due(now, REPAIR_BACKOFF)
     }
@@ -108,12 +106,9 @@ impl RetryState {
         self.asked_at.is_some_and(|at| now < at + HANDOVER_BACKOFF)
     }
 
-    /// Whether to ask now for another leader than this one, which serves although records are missing. Only until one
-    /// has led: if the others lack records as well, each of them asks once, and then the leader stays.
-    ///
-    /// A damaged replica asks whenever it leads, because consumers cannot skip damage.
-    pub(crate) fn may_hand_over(&mut self, now: Duration, is_damaged: bool) -> bool {
-        if self.has_just_asked(now) || (self.has_handed_over && !is_damaged) {
+    /// Whether to ask now for another leader than this one, which serves although it needs a repair.
+    pub(crate) fn may_hand_over(&mut self, now: Duration) -> bool {
+        if self.has_just_asked(now) {
             return false;
         }
         self.asked_at = Some(now);
@@ -121,9 +116,8 @@ impl RetryState {
     }
 
     /// Another replica leads.
-    pub(crate) fn on_other_leader(&mut self) {
+    pub(crate) const fn on_other_leader(&mut self) {
         self.since = None;
-        self.has_handed_over |= self.asked_at.is_some();
     }
 
     /// Whether it is time to ask for another leader. Call it only while this broker is the leader. `true` restarts the delay.
@@ -151,17 +145,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_damaged_replica_hands_over_again_after_the_backoff() {
-        for is_damaged in [false, true] {
-            let mut retry = RetryState::default();
-            assert!(retry.may_hand_over(Duration::ZERO, is_damaged));
-            retry.on_other_leader();
-            assert!(!retry.may_hand_over(SECOND, is_damaged));
-            assert_eq!(
-                retry.may_hand_over(HANDOVER_BACKOFF, is_damaged),
-                is_damaged
-            );
-        }
+    fn a_replica_hands_over_again_only_after_the_backoff() {
+        let mut retry = RetryState::default();
+        assert!(retry.may_hand_over(Duration::ZERO));
+        retry.on_other_leader();
+        assert!(!retry.may_hand_over(SECOND));
+        assert!(retry.may_hand_over(HANDOVER_BACKOFF));
     }
 
     #[test]

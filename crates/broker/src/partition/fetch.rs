@@ -7,6 +7,7 @@ use replication::{LeaderState, ReplicaRole};
 use storage::{LogReader, ProducerDescription};
 use types::{LeaderEpoch, NodeId, Offset};
 
+use super::gaps::RepairableGaps;
 use super::{Partition, State};
 use crate::fetch_session::{FetchWait, IdlePartitionWatch};
 
@@ -40,6 +41,8 @@ pub(crate) struct PartitionReadView {
     pub(crate) is_latest_known: bool,
     /// Whether this broker leads the partition, or reads as one of its followers.
     pub(crate) is_leader: bool,
+    /// What `reader` would skip, although another replica may have it.
+    pub(crate) gaps: RepairableGaps,
 }
 
 impl PartitionReadView {
@@ -190,6 +193,7 @@ impl Partition {
             leader_epoch,
             is_latest_known: leader.is_some_and(LeaderState::may_answer_latest),
             is_leader: leader.is_some(),
+            gaps: RepairableGaps::of(&log, &state.health.accepted_gaps),
         })
     }
 

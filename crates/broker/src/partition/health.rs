@@ -8,15 +8,16 @@
 //!  follower  ─► tells its leader, follows none until it is well
 //!
 //!  lacks records:
-//!  leader    ─► serves what it has, until another one is in sync: asks it to lead
+//!  leader    ─► asks another replica to lead, as soon as one is in sync
 //!  follower  ─► in the ISR or the ELR? ─┬─ yes ─► keeps what it has: it may be elected
-//!                                       └─ no ──► asks whether the leader has all from the first missing offset on
+//!                                       └─ no ──► asks whether the leader has all that a truncation would remove
 //!                                                   ├─ yes, it has verified its files  ─► truncates there, and replicates again
 //!                                                   └─ no, or in doubt ────────────────► keeps what it has
 //! ```
 //!
-//! So the only copy of a record stays where it is. Whatever keeps a hole stays named. A broker that starts is not in the
-//! ISR, so its replicas are copied then, unless too few others are in sync. A damaged follower leaves the ISR by itself.
+//! So the only copy of a record stays where it is, and every gap is reported. An in-sync follower leaves the ISR for a
+//! repair as soon as enough other replicas are in sync. Consumers wait at a gap until then. Only a gap that the replica
+//! shares with the leader that it last followed is accepted: reads skip it, and nothing is done about it.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -29,6 +30,7 @@ use storage::Log;
 use tokio::time::Instant;
 use types::{NodeId, Offset};
 
+use super::gaps::{self, RepairableGaps};
 use super::{FollowPartitionError, Partition, State};
 
 impl State {
@@ -146,9 +148,26 @@ impl Partition {
         self.ask_log(|log| log.lost()).unwrap_or_default()
     }
 
-    /// Whether reads have found a damaged segment.
-    pub(crate) fn is_damaged(&self) -> bool {
+    /// Empty while the log is being cut.
+    pub(super) fn repairable_gaps(&self) -> RepairableGaps {
+        let state = self.state.lock();
+        if state.is_cutting {
+            return RepairableGaps::default();
+        }
+        RepairableGaps::of(&self.log.lock(), &state.health.accepted_gaps)
+    }
+
+    /// Whether the log is damaged, or has lost records that another replica may have.
+    pub(crate) fn needs_repair(&self) -> bool {
         self.ask_log(|log| log.is_damaged()).unwrap_or_default()
+            || !self.repairable_gaps().is_empty()
+    }
+
+    /// Lets reads skip the records that are lost by now.
+    pub(crate) fn accept_gaps(&self) {
+        if let Some(lost) = self.ask_log(|log| log.lost()) {
+            self.state.lock().health.accepted_gaps = lost;
+        }
     }
 
     /// The missing offsets, if reads have found another damaged segment since the last call.
@@ -209,20 +228,13 @@ impl Partition {
         !log.is_offline() && !log.missing().is_empty()
     }
 
-    /// From where on the log is to be copied anew, if records are missing here that the leader has, with all that
-    /// follow them. What it has deleted is not missing.
+    /// The offset from which to replicate the log again, if the leader has records that are missing here.
     pub(crate) fn recopy_offset(&self, leader: &LeaderRanges) -> Option<Offset> {
         if self.state.lock().health.postpones_repair {
             return None;
         }
-        let missing = self.missing();
-        let first = missing.iter().find(|it| it.end > leader.log_start_offset)?;
-        let from = first.start.max(leader.log_start_offset);
-        leader
-            .missing
-            .iter()
-            .all(|it| it.end <= from)
-            .then_some(from)
+        let (missing, lost) = self.ask_log(|log| (log.missing(), log.lost()))?;
+        gaps::recopy_offset(&missing, &lost, leader)
     }
 
     /// Gives up everything from there on: the leader sends it again. Waits for the disk. Not for a replica that may be
@@ -253,6 +265,7 @@ impl Partition {
 
     /// The log is about to be continued by a leader that lacks these records.
     pub(crate) fn on_missing_at_leader(&self, missing: &[Range<Offset>]) {
+        missing.clone_into(&mut self.state.lock().health.accepted_gaps);
         self.ask_log(|log| log.note_missing_at_leader(missing));
     }
 }

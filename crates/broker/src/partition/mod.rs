@@ -29,6 +29,7 @@ pub(crate) mod failed_partitions;
 mod fetch;
 mod flush;
 mod follower;
+mod gaps;
 mod health;
 mod leader;
 pub(crate) mod map;
@@ -48,6 +49,7 @@ pub(crate) mod unclaimed;
 mod waits;
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
@@ -152,6 +154,9 @@ struct Health {
     postpones_repair: bool,
     /// When [`Partition::leave_isr`] was called, until a leader opens the partition again.
     left_isr_at: Option<tokio::time::Instant>,
+    /// The offsets that reads may skip: those that the last leader which this replica followed lacked too, or all that
+    /// the only replica lacks.
+    accepted_gaps: Vec<Range<Offset>>,
 }
 
 impl fmt::Debug for Partition {

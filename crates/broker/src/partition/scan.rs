@@ -18,6 +18,7 @@ impl Partition {
         mut act: impl FnMut(&Batch, Offset) -> Result<(), E>,
     ) -> Result<(), E> {
         let mut reader = self.log.lock().reader();
+        self.repairable_gaps().check(offsets.start, offsets.end)?;
         let mut offset = offsets.start.max(reader.log_start_offset());
         while offset < offsets.end {
             let read = match reader.read(offset, chunk_bytes, offsets.end, true) {

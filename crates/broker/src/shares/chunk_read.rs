@@ -214,6 +214,7 @@ impl ChunkRead {
         } else {
             reader.try_read_cached(start, size, self.visible_end, true)?
         };
+        self.view.gaps.check(start, read.next_offset)?;
         let aborted = match (self.is_read_committed, may_block) {
             (false, _) => None,
             (true, false) => Some(reader.try_aborted_cached(&read)?),

@@ -190,6 +190,11 @@ impl FetchTurn {
             return TurnOutcome::Empty;
         };
 
+        if view.gaps.check(plan.offset, plan.offset).is_err() {
+            // The fetch waits, because members repeat a failed one without a pause.
+            self.log_end = None;
+            return TurnOutcome::Empty;
+        }
         if is_in_the_way {
             return TurnOutcome::Available(usize::MAX);
         }

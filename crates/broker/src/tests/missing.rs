@@ -342,7 +342,7 @@ async fn replicas_that_are_damaged_in_different_places_discard_nothing_whichever
         pair.leader.produce(&batch(&["new"]));
         pair.ends_at(END + 1).await;
         for (node, damaged) in [(&pair.leader, at_leader), (&pair.follower, at_follower)] {
-            assert!(node.partition().is_damaged());
+            assert!(node.partition().log().lock().is_damaged());
             let reader = node.partition().log().lock().reader();
             for segment in (0..COUNT).filter(|segment| *segment != damaged) {
                 let read = reader.read(segment * EACH, 1, END, true).expect("readable");
@@ -403,6 +403,26 @@ async fn what_only_the_follower_has_stays_there() {
     let reader = pair.follower.partition().log().lock().reader();
     let read = reader.read(4 * EACH, 1, END, true).expect("readable");
     assert_eq!(read.first_offset, 4 * EACH);
+}
+
+#[tokio::test]
+async fn a_follower_needs_no_repair_for_a_gap_that_its_leader_shares() {
+    for (lost_by_follower, has_own_gap) in [(&[2][..], false), (&[1], true)] {
+        let pair = pair(&[2], lost_by_follower).await;
+        let follower = pair.follower.partition();
+        let scanned = follower.scan::<Box<dyn std::error::Error>>(0..END, 1000, |_, _| Ok(()));
+        assert_eq!(scanned.is_err(), has_own_gap);
+        assert_eq!(follower.needs_repair(), has_own_gap);
+    }
+}
+
+#[tokio::test]
+async fn a_follower_gets_the_part_of_its_gap_that_its_leader_has() {
+    for lost_by_follower in [&[1, 2][..], &[2, 3], &[1, 2, 3], &[2, 4]] {
+        let pair = pair(&[2], lost_by_follower).await;
+        assert_eq!(pair.follower.partition().missing(), [of(2..3)]);
+        assert!(!pair.follower.partition().needs_repair());
+    }
 }
 
 #[tokio::test]
@@ -473,7 +493,7 @@ async fn a_leader_with_missing_records_leads_on_if_the_controller_wants_it() {
 }
 
 #[tokio::test]
-async fn a_leader_with_missing_records_asks_no_more_once_another_replica_has_led() {
+async fn a_leader_with_missing_records_asks_no_more_once_another_leader_has_lacked_them() {
     let broker = TestBroker::start().await;
     leave_log(&broker.disk, &[2]);
     let id = broker.create_replicated("t", &[1, 2, 3]).await;
@@ -483,25 +503,21 @@ async fn a_leader_with_missing_records_asks_no_more_once_another_replica_has_led
     broker.apply(vec![record]).await;
     broker.keep_house(1).await;
     // The other one lacks them as well, and the leadership comes back.
+    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    partition.on_missing_at_leader(&partition.missing());
     broker
         .apply(vec![change(2, &[1, 2, 3], &[1, 2, 3], Some(1))])
         .await;
     broker.keep_house(200).await;
     assert!(broker.state.replication.isr.take_given_up().is_empty());
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
     assert!(partition.leads_with_missing());
 }
 
 #[tokio::test]
-async fn a_leader_with_missing_records_leads_on_where_writes_need_its_replica() {
+async fn a_leader_with_missing_records_hands_over_even_at_min_isr() {
     let broker = TestBroker::start().await;
     leave_log(&broker.disk, &[2]);
     let id = broker.create_replicated("t", &[1, 2]).await;
-    broker.keep_house(10).await;
-    assert!(broker.state.replication.isr.take_given_up().is_empty());
-    broker
-        .apply(vec![change(1, &[1, 2, 3], &[1, 2, 3], None)])
-        .await;
     broker.keep_house(1).await;
     assert_eq!(broker.state.replication.isr.take_given_up(), [(id, 0)]);
 }

@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use client::{ConsumerConfig, IsolationLevel, OffsetSpec, ShareConfig, ShareConsumer};
 use simos::LinkFault;
 use storage::disk::Disk as _;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::cluster::SimCluster;
 use crate::load::identical_log;
+use crate::node::SimulatedNode;
+use crate::share_group::{EARLIEST, GROUP, configure_group};
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
 
@@ -16,7 +19,19 @@ scenarios![
     a_damaged_follower_is_repaired_although_its_metadata_lags,
     log_recovery_keeps_no_batch_whose_offset_was_raised,
     a_removed_segment_is_replicated_again_after_a_power_failure,
+    a_removed_segment_is_replicated_again_once_the_isr_can_spare_its_replica,
+    a_follower_serves_no_gap_where_its_leader_has_records,
+    a_leader_serves_no_gap_where_an_in_sync_replica_has_records,
+    a_leader_serves_no_gap_where_an_offline_replica_has_records,
+    a_share_group_skips_no_gap_where_an_offline_replica_has_records,
+    a_leader_serves_a_gap_that_all_replicas_share,
+    the_only_replica_serves_its_gap_also_during_a_reassignment,
+    replicas_with_overlapping_gaps_keep_only_the_gap_that_they_share,
 ];
+
+/// The internal topics can then be created while only one broker is up.
+const COORDINATORS_ON_ANY_BROKER: &str = "offsets.topic.replication.factor=1 \
+    share.coordinator.state.topic.replication.factor=1 share.coordinator.state.topic.min.isr=1";
 
 async fn a_damaged_follower_is_repaired_although_its_metadata_lags() -> Result<()> {
     let cluster = SimCluster::start_with_roles(&[1, 2], &[3], "").await;
@@ -100,4 +115,150 @@ async fn a_removed_segment_is_replicated_again_after_a_power_failure() -> Result
         topic.check_records("R1").await;
     }
     Ok(())
+}
+
+async fn a_removed_segment_is_replicated_again_once_the_isr_can_spare_its_replica() -> Result<()> {
+    let (cluster, orders) = rejoin_isr_without_first_segment().await?;
+    cluster.start_all().await;
+    identical_log(&cluster, "orders", 0).await?;
+    orders.wait_for_full_isr("R13").await;
+    orders.check_records("R1").await;
+    Ok(())
+}
+
+async fn a_follower_serves_no_gap_where_its_leader_has_records() -> Result<()> {
+    let (_cluster, orders) = rejoin_isr_without_first_segment().await?;
+    orders.fetch_from(1).await?;
+    let fetched = orders.fetch_from(2).await;
+    check!("R1", fetched.is_err(), "the follower skipped offset 0");
+    Ok(())
+}
+
+async fn a_leader_serves_no_gap_where_an_in_sync_replica_has_records() -> Result<()> {
+    let (_cluster, orders) = rejoin_isr_without_first_segment().await?;
+    orders.transfer_leadership(2).await?;
+    orders.check_records("R1").await;
+    orders.produce(1).await
+}
+
+async fn a_leader_serves_no_gap_where_an_offline_replica_has_records() -> Result<()> {
+    let (cluster, orders) = rejoin_isr_without_first_segment().await?;
+    cluster.node(1).stop().await;
+    orders.wait_for_leader(2).await;
+    let fetched = orders.fetch_from(2).await;
+    check!("R1", fetched.is_err(), "the leader skipped offset 0");
+    let first = [(orders.partition(), OffsetSpec::Timestamp(0))];
+    let listing = orders
+        .admin
+        .list_offsets(&first, IsolationLevel::ReadUncommitted);
+    let listed = timeout(Duration::from_secs(2), listing).await;
+    let has_offset = matches!(&listed, Ok(Ok(offsets)) if offsets.values().any(Result::is_ok));
+    check!(
+        "R1",
+        !has_offset,
+        "a timestamp lookup skipped offset 0: {listed:?}"
+    );
+    cluster.node(1).start();
+    orders.check_records("R1").await;
+    Ok(())
+}
+
+async fn a_share_group_skips_no_gap_where_an_offline_replica_has_records() -> Result<()> {
+    let (cluster, orders) = rejoin_isr_without_first_segment().await?;
+    configure_group(&orders.admin, &[EARLIEST]).await?;
+    cluster.node(1).stop().await;
+    orders.wait_for_leader(2).await;
+    let share = ShareConfig::new(GROUP, ["orders"]);
+    let client = orders.admin.client();
+    let mut worker = ShareConsumer::connect(client, ConsumerConfig::default(), &share).await?;
+    let polling = within("Q1", 60, async || {
+        let records = worker.poll(Duration::from_secs(1)).await?.records;
+        Ok(records.first().context("no record")?.record.offset)
+    });
+    let restarting = async {
+        sleep(Duration::from_secs(15)).await;
+        cluster.node(1).start();
+    };
+    let (first_offset, ()) = tokio::join!(polling, restarting);
+    check!("Q1", first_offset == 0, "the group began at {first_offset}");
+    Ok(())
+}
+
+async fn a_leader_serves_a_gap_that_all_replicas_share() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
+    for id in 1..=3 {
+        cluster.node(id).stop().await;
+        remove_segment(cluster.node(id), 0)?;
+    }
+    cluster.start_all().await;
+    orders.acknowledged.borrow_mut().remove(&0);
+    orders.check_records("R13").await;
+    orders.wait_for_full_isr("R13").await;
+    let settled = orders.describe().await?;
+    sleep(Duration::from_secs(70)).await;
+    let later = orders.describe().await?;
+    let is_stable = later.leader_epoch == settled.leader_epoch;
+    check!("R13", is_stable, "{settled:?} became {later:?}");
+    Ok(())
+}
+
+async fn the_only_replica_serves_its_gap_also_during_a_reassignment() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1]).await?;
+    cluster.node(1).stop().await;
+    remove_segment(cluster.node(1), 0)?;
+    orders.acknowledged.borrow_mut().remove(&0);
+    cluster.node(2).stop().await;
+    orders.start_reassignment(&[2]).await?;
+    cluster.node(1).start();
+    orders.check_records("R13").await;
+    Ok(())
+}
+
+/// Replica 1 lacks offsets 0 and 1, and replica 2 offsets 1 and 2.
+async fn replicas_with_overlapping_gaps_keep_only_the_gap_that_they_share() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2]).await?;
+    orders.set_configs("min.insync.replicas=1").await?;
+    for (node, index) in [(cluster.node(1), 0), (cluster.node(2), 1)] {
+        node.stop().await;
+        remove_segment(node, index)?;
+        remove_segment(node, index)?;
+    }
+    orders.acknowledged.borrow_mut().remove(&1);
+    cluster.start_all().await;
+    // The second handover waits for its backoff.
+    sleep(Duration::from_secs(60)).await;
+    identical_log(&cluster, "orders", 0).await?;
+    orders.check_records("R13").await;
+    Ok(())
+}
+
+/// Broker 3 is down, so follower 2 is in the ELR when it starts. It must keep its log, and rejoins the ISR with the gap.
+async fn rejoin_isr_without_first_segment() -> Result<(SimCluster, TrackedTopic)> {
+    let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
+    let follower = cluster.node(2);
+    cluster.node(3).stop().await;
+    follower.stop().await;
+    remove_segment(follower, 0)?;
+    follower.start();
+    orders
+        .wait_until("R1", |partition| partition.isr.contains(&2))
+        .await;
+    orders.produce(1).await?;
+    Ok((cluster, orders))
+}
+
+/// Each of the four segments has one record.
+async fn write_segments(replicas: &[i32]) -> Result<(SimCluster, TrackedTopic)> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], COORDINATORS_ON_ANY_BROKER).await;
+    let orders = TrackedTopic::create(&cluster, "orders", replicas, "segment.ms=100").await?;
+    for _ in 0..4 {
+        orders.produce(1).await?;
+        sleep(Duration::from_millis(150)).await;
+    }
+    Ok((cluster, orders))
+}
+
+fn remove_segment(node: &SimulatedNode, index: usize) -> Result<()> {
+    let disk = node.disk();
+    Ok(disk.files.remove(&disk.segment_paths("orders", 0)[index])?)
 }

@@ -1,6 +1,7 @@
 //! One pass over all partitions of a fetch, in the order of its fetch context.
 
 use std::cell::{Cell, RefCell};
+use std::ops::Range;
 use std::sync::Arc;
 
 use protocol::messages::fetch::{
@@ -64,8 +65,8 @@ pub(super) struct FetchPartitionStatus {
     pub(super) is_leader: bool,
     /// More can be read than the limits, or the end of a segment, let it return.
     pub(super) has_more: bool,
-    /// The next records have to be downloaded, so appends do not concern the fetch.
-    pub(super) awaits_bucket: bool,
+    /// The next records have to be downloaded or repaired, so appends do not concern the fetch.
+    pub(super) awaits_storage: bool,
     /// The consumer has read up to the high watermark, and no transaction is open below it.
     pub(super) is_at_end: bool,
     pub(super) record_bytes: usize,
@@ -130,7 +131,7 @@ impl FetchPass {
         // Such a client would take a response without any record for the end of the log.
         if params.is_one_shot && round.record_bytes == 0 {
             for index in round.remote.downloading.drain(..) {
-                round.answers[index] = bucket_error(params, hints, &requested_partitions[index]);
+                round.answers[index] = storage_error(params, hints, &requested_partitions[index]);
             }
         }
         round.is_cut_short = memory.has_cut_short.get();
@@ -158,18 +159,18 @@ impl FetchPass {
             ) {
                 Ok((answer, seen)) => {
                     self.is_urgent |= seen.has_more;
-                    if seen.awaits_bucket {
+                    if seen.awaits_storage {
                         self.remote.downloading.push(self.answers.len());
                     }
                     self.seen.push(seen);
                     break answer;
                 }
                 // This error does not end the wait, or the client would repeat the fetch in a busy loop.
-                Err(Refusal::Bucket(seen)) => {
+                Err(Refusal::Storage(seen)) => {
                     seen.partition.traffic().on_failed_fetch();
                     self.seen.push(seen);
                     self.answers
-                        .push(bucket_error(look.params, hints, requested_partition));
+                        .push(storage_error(look.params, hints, requested_partition));
                     return Ok(());
                 }
                 Err(Refusal::Cold) => return Err(PageCacheMiss),
@@ -197,8 +198,8 @@ enum Refusal {
     Cold,
     /// The log was compacted, truncated or deleted under the reader.
     Changed,
-    /// The records cannot be read from the bucket.
-    Bucket(FetchPartitionStatus),
+    /// The records cannot be read from the bucket, or this replica has lost them.
+    Storage(FetchPartitionStatus),
     Code(ErrorCode),
 }
 
@@ -267,7 +268,7 @@ impl Look<'_> {
             up_to: self.up_to(&readable),
             is_leader: readable.is_leader,
             has_more: false,
-            awaits_bucket: false,
+            awaits_storage: false,
             is_at_end: false,
             record_bytes: 0,
             partition,
@@ -301,14 +302,17 @@ impl Look<'_> {
             is_first,
             is_committed_only: self.params.is_committed_only,
         };
+        check_gaps(&readable, read.offset..read.offset, &seen)?;
         let (records, next_offset, aborted) = if readable.is_remote(read.offset) {
             self.read_remote(&readable, read, &mut seen, remote)?
         } else {
             self.read(&readable.reader, read, &seen.partition)?
         };
+        // In a log that Kafka has compacted, the segment before a gap can end below it.
+        check_gaps(&readable, read.offset..next_offset, &seen)?;
         answer.aborted_transactions = read.is_committed_only.then_some(aborted);
         // What does not fit behind other partitions' records comes first the next time.
-        seen.has_more = !seen.awaits_bucket
+        seen.has_more = !seen.awaits_storage
             && next_offset < read.up_to
             && (!records.is_empty() || !read.is_first);
         seen.is_at_end =
@@ -453,12 +457,12 @@ impl Look<'_> {
                 )
             }
             RemoteFetchOutcome::Downloading => {
-                seen.awaits_bucket = true;
+                seen.awaits_storage = true;
                 Ok((RecordSet::new(), read.offset, Vec::new()))
             }
             RemoteFetchOutcome::Failed => {
-                seen.awaits_bucket = true;
-                Err(Refusal::Bucket(seen.clone()))
+                seen.awaits_storage = true;
+                Err(Refusal::Storage(seen.clone()))
             }
         }
     }
@@ -503,6 +507,19 @@ impl Look<'_> {
     }
 }
 
+fn check_gaps(
+    readable: &PartitionReadView,
+    read: Range<Offset>,
+    seen: &FetchPartitionStatus,
+) -> Result<(), Refusal> {
+    readable.gaps.check(read.start, read.end).map_err(|_gap| {
+        Refusal::Storage(FetchPartitionStatus {
+            awaits_storage: true,
+            ..seen.clone()
+        })
+    })
+}
+
 pub(super) fn topic_ref(topic: &FetchTopicKey) -> TopicRef<'_> {
     match topic {
         FetchTopicKey::Name(name) => TopicRef::Name(name),
@@ -510,7 +527,7 @@ pub(super) fn topic_ref(topic: &FetchTopicKey) -> TopicRef<'_> {
     }
 }
 
-fn bucket_error(
+fn storage_error(
     params: &FetchParams,
     hints: &mut ResponseLeaderHints<'_>,
     requested_partition: &FetchPartitionParams,

@@ -253,7 +253,7 @@ impl Watching {
         is_committed_only: bool,
     ) -> Self {
         seen.retain(|one| {
-            if one.awaits_bucket {
+            if one.awaits_storage {
                 return false;
             }
             let (partition, epoch) = (&one.partition, one.leader_epoch);

@@ -79,6 +79,7 @@ impl OriginalReader {
         if offset < view.log_start_offset {
             return Ok(Some(SourceLookup::Deleted));
         }
+        view.gaps.check(offset, offset)?;
         let remote = if view.is_remote(offset) {
             let params = RemoteReadParams {
                 offset,
