@@ -19,10 +19,11 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// How long it may take until every broker is in the cluster.
 const READY_WITHIN: Duration = Duration::from_secs(90);
 
-/// `broker.session.timeout.ms` where scenarios kill brokers. It is short, so that they do not wait long.
+const SESSION_KEY: &str = "broker.session.timeout.ms";
+/// The session timeout where scenarios kill brokers. It is short, so that they do not wait long.
 const SHORT_SESSION: Duration = Duration::from_secs(3);
-/// `broker.session.timeout.ms` of the shared broker, which is never killed. On a busy machine its heartbeats can be
-/// seconds late, and topics cannot be created while it is fenced.
+/// The session timeout of a single broker. On a busy machine its heartbeats can be seconds late, and topics
+/// cannot be created while it is fenced.
 const LONG_SESSION: Duration = Duration::from_secs(60);
 
 /// Failure detection is quicker than by default, so that tests are. There are rules, and the tests may do everything.
@@ -90,7 +91,7 @@ impl Target {
 
     /// A cluster for one test alone, which may ill-treat it.
     pub(crate) fn own_cluster(&self) -> Result<Cluster, String> {
-        Cluster::start(self.software()?, 1, SHORT_SESSION)
+        Cluster::start(self.software()?, 1, LONG_SESSION)
     }
 
     /// The running cluster; the first caller starts it.
@@ -132,8 +133,12 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Kills its first node without warning and starts it again on the same data.
+    /// Kills its only node without warning and starts it again on the same data.
     pub(crate) fn kill_and_restart(&mut self) {
+        // Kafka rejects the new process until the session of the killed one has expired.
+        let session_ms = SHORT_SESSION.as_millis().to_string();
+        let written = self.nodes.reconfigure(SESSION_KEY, &session_ms);
+        written.expect("its files can be written");
         self.kill(1);
         self.restart(1);
     }
@@ -196,7 +201,8 @@ impl Cluster {
             let written = self.nodes.reconfigure(key, &value);
             written.expect("its files can be written");
         }
-        self.kill(1);
+        RUNTIME.block_on(self.nodes.stop(1)).expect("it ends");
+        self.restart(1);
         self.make_well().expect("it comes back");
         port
     }
@@ -217,7 +223,7 @@ impl Cluster {
         session_timeout: Duration,
     ) -> Result<Self, String> {
         let session_ms = session_timeout.as_millis().to_string();
-        let session = ("broker.session.timeout.ms", session_ms.as_str());
+        let session = (SESSION_KEY, session_ms.as_str());
         let properties = PROPERTIES.into_iter().chain([session]);
         let properties = properties.map(|(key, value)| (key.to_owned(), value.to_owned()));
         let layout = ClusterLayout {
