@@ -59,6 +59,9 @@ fn redirect_clients(state: &BrokerState) {
     for partition in stuck {
         partition.expire_acks();
     }
+    for coordinator in &state.coordinators {
+        coordinator.redirect_waiting_clients();
+    }
 }
 
 #[cfg(test)]

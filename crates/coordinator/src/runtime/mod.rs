@@ -265,6 +265,11 @@ impl<S: CoordinatorShard, C> ShardRuntime<S, C> {
 
     fn fail_not_coordinator(&mut self) {
         self.deferred = DeferredResponses::default();
+        self.reject_waiting();
+    }
+
+    /// Fails the waiting clients with `NOT_COORDINATOR`. Their requests may still take effect, as after a disconnect.
+    pub fn reject_waiting(&mut self) {
         let mut clients = Vec::from_iter(std::mem::take(&mut self.waiting));
         // The simulator needs an order that does not depend on hashing.
         clients.sort_unstable_by_key(|(id, _)| *id);

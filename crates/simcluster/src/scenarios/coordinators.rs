@@ -10,7 +10,7 @@ use protocol::messages::offset_commit::{
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use simos::LinkFault;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use types::{Offset, TopicPartition};
 
 use crate::cluster::{SimCluster, client_config, heal_links};
@@ -23,6 +23,7 @@ scenarios![
     a_resigned_coordinator_returns_no_old_offset,
     a_coordinator_loads_commits_above_its_high_watermark,
     a_commit_of_an_older_generation_is_rejected,
+    a_coordinator_that_is_cut_off_keeps_no_client_waiting,
 ];
 
 const GROUP: &str = "billing";
@@ -90,22 +91,24 @@ async fn a_commit_of_an_older_generation_is_rejected() -> Result<()> {
     }
     let described = admin.describe_groups(&[GROUP]).await?.remove(GROUP);
     let member = described.context("the response is empty")??.members.pop();
-    let request = OffsetCommitRequest {
-        group_id: GROUP.into(),
-        generation_id_or_member_epoch: 0,
-        member_id: member.context("no member")?.member_id.into(),
-        topics: vec![OffsetCommitRequestTopic {
-            name: "orders".into(),
-            partitions: vec![OffsetCommitRequestPartition::default()],
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
-    };
     let broker = coordinator(&admin).await?;
-    // Later versions need the topic's ID.
-    admin.raw_bytes(Some(broker), &request, 9).await?;
+    commit_at(&admin, broker, 0, member.context("no member")?.member_id).await?;
     let offset = fetch_offset(&admin, broker).await?;
     check!("G3", offset == Some(1), "the group is at {offset:?}");
+    Ok(())
+}
+
+/// Each commit would otherwise wait for the write timeout of 5 s, although another broker has taken over.
+async fn a_coordinator_that_is_cut_off_keeps_no_client_waiting() -> Result<()> {
+    let (cluster, admin) = start_with_commit().await?;
+    let former = coordinator(&admin).await?;
+    cluster.break_links(former, LinkFault::Cut);
+    // The first commit also waits until the lease has expired.
+    for seconds in [4, 2, 2, 2] {
+        let committing = commit_at(&admin, former, -1, String::new());
+        let outcome = timeout(Duration::from_secs(seconds), committing).await;
+        check!("R12", outcome.is_ok(), "a commit waits for {seconds} s");
+    }
     Ok(())
 }
 
@@ -141,6 +144,24 @@ async fn commit(admin: &Admin, offset: Offset) -> Result<()> {
     Ok(results.pop_first().context("the response is empty")?.1?)
 }
 
+/// Sends one commit of offset 0 to the broker, and ignores the error codes of the response.
+async fn commit_at(admin: &Admin, broker: i32, generation: i32, member_id: String) -> Result<()> {
+    let request = OffsetCommitRequest {
+        group_id: GROUP.into(),
+        generation_id_or_member_epoch: generation,
+        member_id: member_id.into(),
+        topics: vec![OffsetCommitRequestTopic {
+            name: "orders".into(),
+            partitions: vec![OffsetCommitRequestPartition::default()],
+            ..OffsetCommitRequestTopic::default()
+        }],
+        ..OffsetCommitRequest::default()
+    };
+    // Later versions need the topic's ID.
+    admin.raw_bytes(Some(broker), &request, 9).await?;
+    Ok(())
+}
+
 async fn coordinator(admin: &Admin) -> Result<i32> {
     let described = admin.describe_groups(&[GROUP]).await?.remove(GROUP);
     described
@@ -159,8 +180,7 @@ async fn fetch_offset(admin: &Admin, broker: i32) -> Result<Option<Offset>> {
         groups: vec![group],
         ..OffsetFetchRequest::default()
     };
-    let response =
-        tokio::time::timeout(Duration::from_secs(2), admin.raw(Some(broker), &request)).await??;
+    let response = timeout(Duration::from_secs(2), admin.raw(Some(broker), &request)).await??;
     let group = response.groups.first().context("the response is empty")?;
     ensure!(group.error_code == 0, "error {}", group.error_code);
     let partition = group

@@ -173,6 +173,9 @@ pub(crate) trait AnyCoordinator: Debug + Send + Sync {
     /// the next coordinator already accepts writes.
     fn close(&self);
 
+    /// Makes the clients look for the coordinator again if they wait for a shard that cannot commit.
+    fn redirect_waiting_clients(&self);
+
     /// The partition has a new role. Starts a load if this broker has become the leader of one of the topic's partitions.
     fn on_assigned(&self, partition: &Arc<Partition>);
 
@@ -354,6 +357,14 @@ impl<S: SharedShard> AnyCoordinator for CoordinatorRuntime<S> {
     fn close(&self) {
         self.is_closed.store(true, Ordering::SeqCst);
         self.shards().iter().for_each(|shard| shard.unload(self));
+    }
+
+    fn redirect_waiting_clients(&self) {
+        for shard in self.shards() {
+            if shard.partition.lacks_in_sync_follower() {
+                shard.with_runtime(self, |runtime, _writer, _cx| runtime.reject_waiting());
+            }
+        }
     }
 
     fn on_assigned(&self, partition: &Arc<Partition>) {
