@@ -94,9 +94,13 @@ server: setup
 test: server ## unit tests, simulated clusters, and failovers of three real brokers; FILTER=text selects tests by name
 	$(NEXTEST) run --tests $(call SELECT,not ($(SECOND_TIER))) --test-threads $(SLOTS) $(FILTER)
 
-# FILTER may match in only one of the tiers.
+# FILTER has to match in at least one of the tiers.
 .PHONY: test-all
 test-all: ## the same, and then all other tests; those that need Kafka's jars use KAFKA_LIBS
+ifneq ($(FILTER),)
+	@$(MAKE) --silent test-list test-rest-list LIST='oneline $(FILTER)' | grep . >/dev/null || \
+		{ echo "no test matches FILTER=$(FILTER), or the tests do not build" >&2; exit 1; }
+endif
 	NEXTEST_NO_TESTS=warn $(MAKE) --no-print-directory --jobs=1 --keep-going test test-rest
 
 .PHONY: test-rest
@@ -106,11 +110,12 @@ ifeq ($(FILTER),)
 	$(CARGO) test --quiet --locked --workspace --doc
 endif
 
+LIST = json
 .PHONY: test-list test-rest-list
-test-list:
-	@$(NEXTEST) list --tests $(call SELECT,all()) --message-format json
-test-rest-list:
-	@$(NEXTEST) list $(INTEGRATION) $(call SELECT,all()) --message-format json
+test-list: setup
+	@$(NEXTEST) list --tests $(call SELECT,all()) --message-format $(LIST)
+test-rest-list: setup
+	@$(NEXTEST) list $(INTEGRATION) $(call SELECT,all()) --message-format $(LIST)
 
 .PHONY: scenarios
 scenarios: setup ## the fault scenarios, including those that take too long for `make test-all`; full disks need root
