@@ -1,15 +1,28 @@
 //! Requests to one chosen broker, for what a client would not send by itself.
 
 use anyhow::{Context as _, Result};
+use client::Admin;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::records::{BatchBuilder, Compression};
+use protocol::{Request, frame};
 use types::{Clock as _, ProducerIdAndEpoch, SystemClock};
 
 use crate::topic::TrackedTopic;
 
 /// The last version of `Produce` that belongs to transaction protocol v1.
 const PRODUCE_VERSION: i16 = 11;
+
+/// Sends a request in the given version, and does not retry it.
+pub(crate) async fn request_once<R: Request>(
+    admin: &Admin,
+    broker: i32,
+    request: &R,
+    version: i16,
+) -> Result<R::Response> {
+    let frame = admin.raw_bytes(Some(broker), request, version).await?;
+    Ok(frame::decode_response::<R>(frame, version)?.1)
+}
 
 impl TrackedTopic {
     /// Sends the producer's first batch, of one record, with `acks=1`. The response's error code is ignored.

@@ -203,15 +203,7 @@ impl TrackedTopic {
     /// Reassigns the partition, and waits until that is complete. A leader that remains a replica keeps leading.
     pub(crate) async fn reassign(&self, replicas: &[i32]) -> Result<()> {
         self.start_reassignment(replicas).await?;
-        within("reassignment", 60, async || {
-            let ongoing = self
-                .admin
-                .list_reassignments(Some(&[self.partition()]))
-                .await?;
-            ensure!(ongoing.is_empty(), "{ongoing:?}");
-            Ok(())
-        })
-        .await;
+        wait_for_reassignments(&self.admin, &[self.partition()]).await;
         self.wait_until("reassignment", |partition| partition.replicas == replicas)
             .await;
         Ok(())
@@ -254,6 +246,16 @@ pub(crate) async fn create_topic(
     };
     tracing::info!("creating {topic:?}");
     only_result(admin.create_topics(&[topic], false).await?).map(drop)
+}
+
+/// Waits until none of the partitions is being reassigned, for at most a minute.
+pub(crate) async fn wait_for_reassignments(admin: &Admin, partitions: &[TopicPartition]) {
+    within("reassignment", 60, async || {
+        let ongoing = admin.list_reassignments(Some(partitions)).await?;
+        ensure!(ongoing.is_empty(), "{ongoing:?}");
+        Ok(())
+    })
+    .await;
 }
 
 /// Sets `key=value` pairs. A broker with an empty name stands for all brokers.

@@ -4,17 +4,22 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use client::group::Selection;
-use client::{Admin, ConsumerConfig, GroupConfig, GroupConsumer, GroupProtocol, Reset};
+use client::{
+    Admin, ConsumerConfig, GroupConfig, GroupConsumer, GroupProtocol, ProducerConfig, Reset,
+    TransactionConfig, TransactionalProducer,
+};
+use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use simos::LinkFault;
 use tokio::time::{sleep, timeout};
-use types::{Offset, TopicPartition};
+use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::cluster::{SimCluster, client_config, heal_links};
 use crate::node::SimulatedNode;
+use crate::raw_requests::request_once;
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
 
@@ -24,6 +29,7 @@ scenarios![
     a_coordinator_loads_commits_above_its_high_watermark,
     a_commit_of_an_older_generation_is_rejected,
     a_coordinator_that_is_cut_off_keeps_no_client_waiting,
+    a_transaction_coordinator_that_is_cut_off_keeps_no_client_waiting,
 ];
 
 const GROUP: &str = "billing";
@@ -105,11 +111,43 @@ async fn a_coordinator_that_is_cut_off_keeps_no_client_waiting() -> Result<()> {
     cluster.break_links(former, LinkFault::Cut);
     // The first commit also waits until the lease has expired.
     for seconds in [4, 2, 2, 2] {
-        let committing = commit_at(&admin, former, -1, String::new());
-        let outcome = timeout(Duration::from_secs(seconds), committing).await;
-        check!("R12", outcome.is_ok(), "a commit waits for {seconds} s");
+        check_redirected(seconds, commit_at(&admin, former, -1, String::new())).await;
     }
     Ok(())
+}
+
+async fn a_transaction_coordinator_that_is_cut_off_keeps_no_client_waiting() -> Result<()> {
+    let (cluster, admin) = start_with_commit().await?;
+    let (client, config) = (cluster.client().await?, TransactionConfig::new(GROUP));
+    TransactionalProducer::init(client, ProducerConfig::default(), config).await?;
+    let described = admin.describe_transactions(&[GROUP]).await?.remove(GROUP);
+    let transaction = described.context("the response is empty")??;
+    cluster.break_links(transaction.coordinator, LinkFault::Cut);
+    let abort = EndTxnRequest {
+        transactional_id: GROUP.into(),
+        producer_id: transaction.producer.id.0,
+        producer_epoch: transaction.producer.epoch.0,
+        committed: false,
+    };
+    // In version 5, the abort of an empty transaction is also written to the log.
+    let aborting = request_once(&admin, transaction.coordinator, &abort, 5);
+    check_redirected(4, async { Ok(aborting.await?.error_code) }).await;
+    Ok(())
+}
+
+/// Checks that a request ends in time, with a closed connection or with an error code that makes clients look for the coordinator.
+async fn check_redirected(seconds: u64, request: impl Future<Output = Result<i16>>) {
+    let outcome = timeout(Duration::from_secs(seconds), request).await;
+    let redirects = [
+        ErrorCode::NotCoordinator,
+        ErrorCode::CoordinatorNotAvailable,
+    ];
+    let is_redirected = match &outcome {
+        Ok(Ok(code)) => redirects.iter().any(|error| error.to_wire() == *code),
+        Ok(Err(_disconnected)) => true,
+        Err(_elapsed) => false,
+    };
+    check!("R12", is_redirected, "within {seconds} s: {outcome:?}");
 }
 
 /// Cuts off the coordinator, whose ID it returns, and commits offset 2 at the next one.
@@ -144,8 +182,8 @@ async fn commit(admin: &Admin, offset: Offset) -> Result<()> {
     Ok(results.pop_first().context("the response is empty")?.1?)
 }
 
-/// Sends one commit of offset 0 to the broker, and ignores the error codes of the response.
-async fn commit_at(admin: &Admin, broker: i32, generation: i32, member_id: String) -> Result<()> {
+/// Sends one commit of offset 0 to the broker, and returns the error code.
+async fn commit_at(admin: &Admin, broker: i32, generation: i32, member_id: String) -> Result<i16> {
     let request = OffsetCommitRequest {
         group_id: GROUP.into(),
         generation_id_or_member_epoch: generation,
@@ -158,8 +196,9 @@ async fn commit_at(admin: &Admin, broker: i32, generation: i32, member_id: Strin
         ..OffsetCommitRequest::default()
     };
     // Later versions need the topic's ID.
-    admin.raw_bytes(Some(broker), &request, 9).await?;
-    Ok(())
+    let topics = request_once(admin, broker, &request, 9).await?.topics;
+    let partition = topics.iter().find_map(|topic| topic.partitions.first());
+    Ok(partition.context("the response is empty")?.error_code)
 }
 
 async fn coordinator(admin: &Admin) -> Result<i32> {

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use client::{ConsumerConfig, IsolationLevel, OffsetSpec, ShareConfig, ShareConsumer};
 use simos::LinkFault;
 use storage::disk::Disk as _;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::SimCluster;
-use crate::load::identical_log;
+use crate::load::{identical_log, identical_log_within};
 use crate::node::SimulatedNode;
 use crate::share_group::{EARLIEST, GROUP, configure_group};
 use crate::topic::TrackedTopic;
@@ -171,15 +171,24 @@ async fn a_share_group_skips_no_gap_where_an_offline_replica_has_records() -> Re
     let share = ShareConfig::new(GROUP, ["orders"]);
     let client = orders.admin.client();
     let mut worker = ShareConsumer::connect(client, ConsumerConfig::default(), &share).await?;
-    let polling = within("Q1", 60, async || {
+    let mut assigned_poll_count = 0;
+    within("Q1", 60, async || {
+        let records = worker.poll(Duration::from_secs(1)).await?.records;
+        check!("Q1", records.is_empty(), "the group skipped offset 0");
+        assigned_poll_count += u32::from(worker.has_assignment());
+        ensure!(
+            assigned_poll_count == 5,
+            "the group has not reached the gap"
+        );
+        Ok(())
+    })
+    .await;
+    cluster.node(1).start();
+    let first_offset = within("Q1", 60, async || {
         let records = worker.poll(Duration::from_secs(1)).await?.records;
         Ok(records.first().context("no record")?.record.offset)
-    });
-    let restarting = async {
-        sleep(Duration::from_secs(15)).await;
-        cluster.node(1).start();
-    };
-    let (first_offset, ()) = tokio::join!(polling, restarting);
+    })
+    .await;
     check!("Q1", first_offset == 0, "the group began at {first_offset}");
     Ok(())
 }
@@ -226,8 +235,7 @@ async fn replicas_with_overlapping_gaps_keep_only_the_gap_that_they_share() -> R
     orders.acknowledged.borrow_mut().remove(&1);
     cluster.start_all().await;
     // The second handover waits for its backoff.
-    sleep(Duration::from_secs(60)).await;
-    identical_log(&cluster, "orders", 0).await?;
+    identical_log_within(100, &cluster, "orders", 0).await?;
     orders.check_records("R13").await;
     Ok(())
 }

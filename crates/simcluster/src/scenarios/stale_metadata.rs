@@ -14,7 +14,7 @@ use types::TopicPartition;
 use crate::cluster::{SimCluster, client_config};
 use crate::librdkafka::consume_once;
 use crate::share_group::{EARLIEST, GROUP, JOBS, SERVER_SETTINGS, configure_group, high_watermark};
-use crate::topic::TrackedTopic;
+use crate::topic::{TrackedTopic, wait_for_reassignments};
 use crate::violation::within;
 
 scenarios![
@@ -66,15 +66,12 @@ async fn clients_find_a_new_leader_that_their_bootstrap_broker_does_not_know() -
     };
     pass_record().await;
     // The coordinators have to survive both faults.
-    let moves = ["__consumer_offsets", "__share_group_state"]
-        .map(|topic| [0, 1].map(|index| (TopicPartition::new(topic, index), Some(vec![1, 2, 3]))));
-    jobs.admin.alter_reassignments(moves.as_flattened()).await?;
-    within("reassignment", 60, async || {
-        let ongoing = jobs.admin.list_reassignments(None).await?;
-        ensure!(ongoing.is_empty(), "{ongoing:?}");
-        Ok(())
-    })
-    .await;
+    let shards = ["__consumer_offsets", "__share_group_state"]
+        .map(|topic| [0, 1].map(|index| TopicPartition::new(topic, index)))
+        .concat();
+    let moves = Vec::from_iter(shards.iter().map(|it| (it.clone(), Some(vec![1, 2, 3]))));
+    jobs.admin.alter_reassignments(&moves).await?;
+    wait_for_reassignments(&jobs.admin, &shards).await;
     cluster.break_links(4, LinkFault::Cut);
     cluster.node(3).kill();
     pass_record().await;
