@@ -83,6 +83,9 @@ impl SearchRun<'_> {
             Ok(())
         };
         tokio::try_join!(try_join_all(working), Box::pin(injecting))?;
+        for (name, workload) in &self.workloads {
+            step(name, "settle", workload.settle()).await?;
+        }
         self.cluster.wait_for_recovery().await;
         info!("the final checks begin");
         let verifying = self

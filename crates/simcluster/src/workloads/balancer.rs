@@ -62,12 +62,16 @@ impl SearchWorkload for BalancerWorkload {
             }
         })
         .await;
+        Ok(())
+    }
+
+    /// The final checks of all workloads need replicas that stay in place.
+    async fn settle(&self) -> Result<()> {
         let rest_seconds = if rand::random_bool(0.2) {
             LONG_REST_SECONDS
         } else {
             SHORT_REST_SECONDS
         };
-        // The final checks of all workloads need replicas that stay in place.
         within("balancer", 300, async || {
             set_configs(
                 &self.admin,

@@ -54,7 +54,13 @@ pub(crate) trait SearchWorkload: Sized + 'static {
         Vec::new()
     }
 
-    /// Makes the final checks, after `run` has returned and all nodes are up.
+    /// Waits for background work that would disturb the final checks. `run` is too early for that, because the `run` of another
+    /// workload may still cause faults of its own.
+    async fn settle(&self) -> Result<()> {
+        Ok(())
+    }
+
+    /// Makes the final checks, after `settle` has returned and all nodes are up.
     async fn verify(&self, cluster: &SimCluster) -> Result<()>;
 }
 
@@ -92,6 +98,7 @@ impl WorkloadKind {
 pub(crate) trait AnyWorkload {
     fn run<'a>(&'a self, cluster: &'a SimCluster, stop: &'a CancellationToken) -> Pending<'a, ()>;
     fn progress(&self, fault: TolerableFault) -> Vec<(String, u64)>;
+    fn settle(&self) -> Pending<'_, ()>;
     fn verify<'a>(&'a self, cluster: &'a SimCluster) -> Pending<'a, ()>;
 }
 
@@ -102,6 +109,10 @@ impl<W: SearchWorkload> AnyWorkload for W {
 
     fn progress(&self, fault: TolerableFault) -> Vec<(String, u64)> {
         SearchWorkload::progress(self, fault)
+    }
+
+    fn settle(&self) -> Pending<'_, ()> {
+        Box::pin(SearchWorkload::settle(self))
     }
 
     fn verify<'a>(&'a self, cluster: &'a SimCluster) -> Pending<'a, ()> {
