@@ -61,7 +61,7 @@ struct Inner {
     /// Allows one refresh of the metadata at a time.
     refreshing: Semaphore,
     /// Brokers that are asked last when any broker can answer.
-    doubts: SuspectBrokers,
+    doubts: Arc<SuspectBrokers>,
 }
 
 /// The purpose of a connection. A broker answers the requests of one connection in order, so a heartbeat must not be
@@ -143,7 +143,7 @@ impl Client {
         let mut cluster = Cluster::clone(&self.cluster());
         cluster.brokers.insert(broker.id, broker.clone());
         let (config, access) = (self.inner.config.clone(), self.inner.access.clone());
-        Self::from_parts(config, access, self.bootstrap(), cluster)
+        Self::from_parts(config, access, self.bootstrap(), cluster, Arc::default())
     }
 
     /// As [`Client::connect_to_controllers`], with the settings and the security of this client.
@@ -193,6 +193,7 @@ impl Client {
         access: ConnectionSecurity,
         bootstrap: Arc<BrokerConnection>,
         cluster: Cluster,
+        doubts: Arc<SuspectBrokers>,
     ) -> Self {
         Self {
             inner: Arc::new(Inner {
@@ -205,7 +206,7 @@ impl Client {
                 cluster: RwLock::new(Arc::new(cluster)),
                 refreshed: Mutex::default(),
                 refreshing: Semaphore::new(1),
-                doubts: SuspectBrokers::default(),
+                doubts,
             }),
         }
     }
@@ -215,8 +216,9 @@ impl Client {
         access: ConnectionSecurity,
     ) -> BoxFuture<'static, Result<Self>> {
         Box::pin(async move {
-            let bootstrap = open_bootstrap(&config, &access).await?;
-            let client = Self::from_parts(config, access, Arc::new(bootstrap), Cluster::default());
+            let doubts = Arc::default();
+            let bootstrap = Arc::new(open_bootstrap(&config, &access, &doubts).await?);
+            let client = Self::from_parts(config, access, bootstrap, Cluster::default(), doubts);
             let refreshed = client.refresh(&[], false).await;
             refreshed.map_err(|error| client.inner.access.explain(error))?;
             Ok(client)
@@ -292,6 +294,7 @@ impl Client {
             expected,
             &self.inner.config,
             &self.inner.access,
+            &self.inner.doubts,
         ))
     }
 
@@ -405,7 +408,9 @@ impl Client {
     /// Connects to a bootstrap address again.
     pub(crate) fn bootstrap_again(&self) -> BoxFuture<'_, Result<Arc<BrokerConnection>>> {
         Box::pin(async move {
-            let found = Arc::new(open_bootstrap(&self.inner.config, &self.inner.access).await?);
+            let inner = &*self.inner;
+            let found =
+                Arc::new(open_bootstrap(&inner.config, &inner.access, &inner.doubts).await?);
             *self.inner.bootstrap.lock() = Arc::clone(&found);
             Ok(found)
         })
@@ -471,14 +476,20 @@ impl Client {
 
 /// Dials the bootstrap addresses in order, the next one when the others have failed or not answered for
 /// [`NEXT_DIAL_AFTER`]. The first connection that succeeds is used.
-async fn open_bootstrap(config: &Config, access: &ConnectionSecurity) -> Result<BrokerConnection> {
+async fn open_bootstrap(
+    config: &Config,
+    access: &ConnectionSecurity,
+    suspects: &Arc<SuspectBrokers>,
+) -> Result<BrokerConnection> {
     let mut dialling = FuturesUnordered::new();
     let mut left = config.bootstrap.iter();
     let (mut attempts, mut refused) = (Vec::new(), None);
     loop {
         let next = left.next();
         let has_next = next.is_some();
-        dialling.extend(next.map(|address| BrokerConnection::open(address, None, config, access)));
+        dialling.extend(
+            next.map(|address| BrokerConnection::open(address, None, config, access, suspects)),
+        );
         let dialled = match has_next {
             true => timeout(NEXT_DIAL_AFTER, dialling.next()).await,
             false => Ok(dialling.next().await),

@@ -2,6 +2,7 @@
 //!
 //! Errors of the crate `net` are converted here and get the broker's address.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,6 +16,7 @@ use protocol::{ApiKey, Request, Str};
 use tokio::time::Instant;
 use types::ErrorCode;
 
+use crate::broker_choice::{BrokerSuspicion, SuspectBrokers};
 use crate::login::LoginCredential;
 use crate::security::ConnectionSecurity;
 use crate::versions::BrokerVersions;
@@ -31,6 +33,8 @@ pub(crate) struct BrokerConnection {
     connection: ClientConnection,
     /// When the login is too old to send further requests. The broker would close the connection soon after.
     expires: Option<Instant>,
+    /// The broker is added to them when it drops a request.
+    suspects: Arc<SuspectBrokers>,
 }
 
 /// The broker that the metadata lists at an address. Another one may have that address by now (KIP-1242).
@@ -91,6 +95,7 @@ impl BrokerConnection {
         expected: Option<ExpectedBroker<'_>>,
         config: &Config,
         access: &ConnectionSecurity,
+        suspects: &Arc<SuspectBrokers>,
     ) -> Result<Self, ConnectFailure> {
         let start = Instant::now();
         let reroute = access.reroute.as_ref();
@@ -164,6 +169,7 @@ impl BrokerConnection {
             connection,
             // Early enough for requests that are on their way.
             expires: lifetime.map(|lifetime| since + lifetime.mul_f32(0.85)),
+            suspects: Arc::clone(suspects),
         })
     }
 
@@ -272,9 +278,14 @@ impl BrokerConnection {
         response.map_err(|error| self.error_of("a Raudal request", &error))
     }
 
-    /// Converts an error of the crate `net`.
+    /// Converts an error of the crate `net`. After a disconnect, other brokers are preferred as the source of metadata.
     pub(crate) fn error(&self, key: ApiKey, error: &net::client::Error) -> Error {
-        self.error_of(key.name(), error)
+        let error = self.error_of(key.name(), error);
+        if matches!(error, Error::Disconnected { .. }) {
+            self.suspects
+                .add(&self.address, BrokerSuspicion::Silent, Instant::now());
+        }
+        error
     }
 
     fn error_of(&self, request: &'static str, error: &net::client::Error) -> Error {

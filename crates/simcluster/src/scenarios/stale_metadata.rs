@@ -2,24 +2,26 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use client::producer::Record;
 use client::{
     Admin, Client, Consumer, ConsumerConfig, GroupProtocol, Producer, ProducerConfig, ShareConfig,
     ShareConsumer,
 };
 use simos::LinkFault;
+use tokio::time::sleep;
 use types::TopicPartition;
 
 use crate::cluster::{SimCluster, client_config};
 use crate::librdkafka::consume_once;
 use crate::share_group::{EARLIEST, GROUP, JOBS, SERVER_SETTINGS, configure_group, high_watermark};
-use crate::topic::{TrackedTopic, wait_for_reassignments};
+use crate::topic::{TrackedTopic, only_result, wait_for_reassignments};
 use crate::violation::within;
 
 scenarios![
     clients_find_a_new_leader_that_their_bootstrap_broker_does_not_know,
     groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know,
+    clients_do_not_ask_a_broker_that_dropped_their_request_for_its_successor,
 ];
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -106,5 +108,40 @@ async fn groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know() -> 
         })
         .await;
     }
+    Ok(())
+}
+
+/// The clients are connected only to the broker that is cut off, so it would be their first choice.
+async fn clients_do_not_ask_a_broker_that_dropped_their_request_for_its_successor() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
+    let commit = async |admin: &Admin| {
+        let offsets = [(orders.partition(), 0.into())];
+        let results = admin.alter_offsets(GROUP, &offsets).await?;
+        only_result(results.into_iter().collect())
+    };
+    commit(&orders.admin).await?;
+    let group = orders.admin.describe_groups(&[GROUP]).await?.remove(GROUP);
+    let former = group.context("no group")??.coordinator;
+    let former = former.context("no coordinator")?;
+    orders.transfer_leadership(former).await?;
+    let address = cluster.bootstrap().remove(usize::try_from(former - 1)?);
+    let connect = || Client::connect(client_config(vec![address.clone()]));
+    let admin = Admin::new(connect().await?);
+    admin.client().all_topics_from(former).await?;
+    commit(&admin).await?;
+    let producer = Producer::new(connect().await?, ProducerConfig::default())?;
+    let record = Record {
+        topic: orders.name.as_str().into(),
+        ..Record::default()
+    };
+    let produce = async || anyhow::Ok(producer.send(&record).await?.wait().await?);
+    produce().await?;
+
+    cluster.break_links(former, LinkFault::Cut);
+    // The broker is replaced by then, and has begun to close its clients' connections.
+    sleep(Duration::from_secs(5)).await;
+    within("R12", 1, async || commit(&admin).await).await;
+    within("R12", 1, async || produce().await).await;
     Ok(())
 }
