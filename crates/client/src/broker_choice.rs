@@ -9,8 +9,8 @@
 //! therefore asked on another connection. The bootstrap addresses come last. They are needed if the connection from
 //! bootstrap died unnoticed, although its broker is alive.
 //!
-//! A broker that is cut off from the controller answers at once, with outdated leaders and coordinators. It also drops
-//! requests, which makes it a suspect. Otherwise, a client that keeps retrying moves on to the next broker.
+//! A broker that is cut off from the controller answers at once, with outdated leaders and coordinators. It also closes
+//! its clients' connections, which makes it a suspect. Without a disconnect, a client moves on after 3 s of retries.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -40,7 +40,10 @@ pub(crate) enum BrokerSuspicion {
     Stale,
     /// It has not answered a request for records, or has denied being the leader.
     OwesAnswer,
-    /// It did not accept a connection, has dropped a request, or did not answer one that needs no waiting.
+    /// A request has failed because its connection was lost. This is worse than `OwesAnswer`, which also applies to the
+    /// healthy leaders that wait for a broker that is cut off.
+    Disconnected,
+    /// It did not accept a connection or did not answer a request that needs no waiting.
     Silent,
 }
 
@@ -64,11 +67,10 @@ impl SuspectBrokers {
         is_due
     }
 
-    /// The suspicion of a broker, and when it expires. The best broker has the lowest value.
-    fn of(&self, address: &Address, now: Instant) -> (BrokerSuspicion, Instant) {
+    fn of(&self, address: &Address, now: Instant) -> BrokerSuspicion {
         let all = self.suspects.lock();
         let found = all.get(address).filter(|(_, until)| *until > now);
-        found.copied().unwrap_or((BrokerSuspicion::None, now))
+        found.map_or(BrokerSuspicion::None, |(doubt, _)| *doubt)
     }
 
     pub(crate) fn add(&self, address: &Address, doubt: BrokerSuspicion, now: Instant) {
@@ -120,8 +122,8 @@ impl BrokerCandidate {
 }
 
 impl Client {
-    /// All brokers in the order in which to try them. Among equal suspects, the most recent one comes last: healthy
-    /// brokers fail only until the failover, whereas one that is cut off keeps failing.
+    /// All brokers in the order in which to try them. Suspects are in random order: one that is cut off answers at
+    /// once, but does not know the current leaders, so it must not always be the first.
     pub(crate) fn candidates(&self) -> Vec<BrokerCandidate> {
         let now = Instant::now();
         let mut all = Vec::new();
@@ -136,14 +138,12 @@ impl Client {
                 continue;
             }
             let doubt = self.doubts().of(&broker.address, now);
-            let (rank, purpose) = match doubt.0 {
+            let (rank, purpose) = match doubt {
                 BrokerSuspicion::None if self.is_connected(ConnectionPurpose::Data, broker.id) => {
                     (Rank::Connected, ConnectionPurpose::Data)
                 }
                 BrokerSuspicion::None => (Rank::Unconnected, ConnectionPurpose::Data),
-                BrokerSuspicion::Stale | BrokerSuspicion::OwesAnswer | BrokerSuspicion::Silent => {
-                    (Rank::First, ConnectionPurpose::Metadata)
-                }
+                _suspect => (Rank::First, ConnectionPurpose::Metadata),
             };
             let route = Route::Broker(purpose, broker.id, broker.address.clone());
             all.push((doubt, rank, route));
@@ -194,9 +194,13 @@ impl Client {
         }
     }
 
-    /// Whether the broker at that address is suspected of more than outdated metadata.
+    /// Whether the broker at that address may keep a request waiting. A disconnect does not count, because a controller
+    /// that has reset a connection may be the only node that can serve the retry.
     pub(crate) fn is_in_doubt(&self, address: &Address) -> bool {
-        self.doubts().of(address, Instant::now()).0 > BrokerSuspicion::Stale
+        matches!(
+            self.doubts().of(address, Instant::now()),
+            BrokerSuspicion::OwesAnswer | BrokerSuspicion::Silent
+        )
     }
 }
 
@@ -213,29 +217,18 @@ mod tests {
     }
 
     #[test]
-    fn the_broker_that_failed_last_is_the_worst_of_equal_suspects() {
-        let (suspects, start) = (SuspectBrokers::default(), Instant::now());
-        let [healthy, cut_off] = [1, 2].map(|port| Address::new("h", port));
-        let at = |seconds| start + Duration::from_secs(seconds);
-        for (second, address) in (0..).zip([&cut_off, &healthy, &cut_off]) {
-            suspects.add(address, BrokerSuspicion::Silent, at(second));
-        }
-        assert!(suspects.of(&healthy, at(3)) < suspects.of(&cut_off, at(3)));
-    }
-
-    #[test]
     fn a_silent_broker_stays_silent_while_it_owes_answers_too_and_is_asked_again_later() {
         let (doubts, address) = (SuspectBrokers::default(), Address::new("h", 1));
         let start = Instant::now();
-        assert_eq!(doubts.of(&address, start).0, BrokerSuspicion::None);
+        assert_eq!(doubts.of(&address, start), BrokerSuspicion::None);
         doubts.add(&address, BrokerSuspicion::OwesAnswer, start);
         doubts.add(&address, BrokerSuspicion::Silent, start);
         let later = start + DOUBT_FOR / 2;
         doubts.add(&address, BrokerSuspicion::OwesAnswer, later);
-        assert_eq!(doubts.of(&address, later).0, BrokerSuspicion::Silent);
+        assert_eq!(doubts.of(&address, later), BrokerSuspicion::Silent);
         let over = start + DOUBT_FOR;
-        assert_eq!(doubts.of(&address, over).0, BrokerSuspicion::None);
+        assert_eq!(doubts.of(&address, over), BrokerSuspicion::None);
         doubts.add(&address, BrokerSuspicion::OwesAnswer, over);
-        assert_eq!(doubts.of(&address, over).0, BrokerSuspicion::OwesAnswer);
+        assert_eq!(doubts.of(&address, over), BrokerSuspicion::OwesAnswer);
     }
 }

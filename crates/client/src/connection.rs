@@ -33,7 +33,7 @@ pub(crate) struct BrokerConnection {
     connection: ClientConnection,
     /// When the login is too old to send further requests. The broker would close the connection soon after.
     expires: Option<Instant>,
-    /// The broker is added to them when it drops a request.
+    /// The client's suspects. A disconnect adds this broker.
     suspects: Arc<SuspectBrokers>,
 }
 
@@ -283,7 +283,7 @@ impl BrokerConnection {
         let error = self.error_of(key.name(), error);
         if matches!(error, Error::Disconnected { .. }) {
             self.suspects
-                .add(&self.address, BrokerSuspicion::Silent, Instant::now());
+                .add(&self.address, BrokerSuspicion::Disconnected, Instant::now());
         }
         error
     }

@@ -330,7 +330,7 @@ impl ProducerSender {
         self.routes.on_connecting(node_id);
         let client = self.shared.client.clone();
         self.events.push(Box::pin(async move {
-            if let Some(former) = former {
+            if let Some(former) = former.filter(|former| !former.is_closed()) {
                 // Its login ends. With `acks=0` there may be requests that are not written yet, and dialling anew closes it.
                 drop(tokio::time::timeout(IDLE_INTERVAL, former.flush()).await);
             }

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use client::admin::NewTopic;
 use client::{Address, Admin, Client, Config, Error};
+use parking_lot::Mutex;
 use protocol::messages::create_partitions::{
     CreatePartitionsResponse, CreatePartitionsTopicResult,
 };
@@ -103,6 +104,35 @@ async fn admin(lost_count: usize) -> Admin {
     let bootstrap = Address::new(address.ip().to_string(), address.port());
     let client = Client::connect(Config::new(vec![bootstrap])).await;
     Admin::new(client.expect("connects"))
+}
+
+/// With ZooKeeper, and at the ports of Kafka's controllers, no other node forwards the request.
+#[tokio::test]
+async fn a_retry_after_a_disconnect_goes_to_the_controller_again() {
+    let nodes = [(1, listener().await), (2, listener().await)];
+    let addresses = nodes.each_ref().map(|(id, (_, address))| (*id, *address));
+    let receivers = Arc::new(Mutex::new(Vec::new()));
+    for (id, (listener, _)) in nodes {
+        let receivers = Arc::clone(&receivers);
+        serve(
+            listener,
+            Arc::new(move |header, _body| match header.api_key {
+                ApiKey::ApiVersions => reply(header, &all_versions()),
+                ApiKey::Metadata => reply(header, &metadata(&addresses, 1, 0)),
+                _ => {
+                    let mut receivers = receivers.lock();
+                    receivers.push(id);
+                    reply(header, &DeleteTopicsResponse::default()).filter(|_| receivers.len() > 1)
+                }
+            }),
+        );
+    }
+    let (_, address) = addresses[0];
+    let bootstrap = Address::new(address.ip().to_string(), address.port());
+    let client = Client::connect(Config::new(vec![bootstrap])).await;
+    let admin = Admin::new(client.expect("connects"));
+    let _empty = admin.delete_topics(&["t".to_owned()]).await;
+    assert_eq!(*receivers.lock(), [1, 1]);
 }
 
 async fn create(admin: &Admin, partition_count: i32) -> Result<i32, Error> {

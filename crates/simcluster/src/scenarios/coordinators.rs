@@ -144,7 +144,10 @@ async fn check_redirected(seconds: u64, request: impl Future<Output = Result<i16
     ];
     let is_redirected = match &outcome {
         Ok(Ok(code)) => redirects.iter().any(|error| error.to_wire() == *code),
-        Ok(Err(_disconnected)) => true,
+        Ok(Err(error)) => matches!(
+            error.downcast_ref(),
+            Some(client::Error::Disconnected { .. })
+        ),
         Err(_elapsed) => false,
     };
     check!("R12", is_redirected, "within {seconds} s: {outcome:?}");

@@ -21,7 +21,7 @@ use crate::violation::within;
 scenarios![
     clients_find_a_new_leader_that_their_bootstrap_broker_does_not_know,
     groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know,
-    clients_do_not_ask_a_broker_that_dropped_their_request_for_its_successor,
+    clients_avoid_a_broker_after_a_disconnect,
 ];
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -111,8 +111,9 @@ async fn groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know() -> 
     Ok(())
 }
 
-/// The clients are connected only to the broker that is cut off, so it would be their first choice.
-async fn clients_do_not_ask_a_broker_that_dropped_their_request_for_its_successor() -> Result<()> {
+/// The broker that is cut off would be the first choice of both clients. One is connected to no other broker. The other
+/// suspects both healthy brokers, because their produce responses wait for the follower that is cut off.
+async fn clients_avoid_a_broker_after_a_disconnect() -> Result<()> {
     let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], "").await;
     let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
     let commit = async |admin: &Admin| {
@@ -128,7 +129,18 @@ async fn clients_do_not_ask_a_broker_that_dropped_their_request_for_its_successo
     let address = cluster.bootstrap().remove(usize::try_from(former - 1)?);
     let connect = || Client::connect(client_config(vec![address.clone()]));
     let admin = Admin::new(connect().await?);
-    admin.client().all_topics_from(former).await?;
+    let waiting_producer = Producer::new(admin.client().clone(), ProducerConfig::default())?;
+    let mut waiting_records = Vec::new();
+    for leader in (1..=3).filter(|&id| id != former) {
+        let name = format!("led-by-{leader}");
+        TrackedTopic::create(&cluster, &name, &[leader, former, 6 - leader - former], "").await?;
+        let record = Record {
+            topic: name.into(),
+            ..Record::default()
+        };
+        waiting_producer.send(&record).await?.wait().await?;
+        waiting_records.push(record);
+    }
     commit(&admin).await?;
     let producer = Producer::new(connect().await?, ProducerConfig::default())?;
     let record = Record {
@@ -139,6 +151,9 @@ async fn clients_do_not_ask_a_broker_that_dropped_their_request_for_its_successo
     produce().await?;
 
     cluster.break_links(former, LinkFault::Cut);
+    for record in &waiting_records {
+        waiting_producer.send(record).await?;
+    }
     // The broker is replaced by then, and has begun to close its clients' connections.
     sleep(Duration::from_secs(5)).await;
     within("R12", 1, async || commit(&admin).await).await;

@@ -54,8 +54,8 @@ pub(crate) trait SearchWorkload: Sized + 'static {
         Vec::new()
     }
 
-    /// Waits for background work that would disturb the final checks. `run` is too early for that, because the `run` of another
-    /// workload may still cause faults of its own.
+    /// Waits for background work that would disturb the final checks. It is called after all workloads have run, because
+    /// `run` may inject faults.
     async fn settle(&self) -> Result<()> {
         Ok(())
     }
