@@ -1,10 +1,11 @@
 //! Carries out the verdicts of the [`FaultDetector`] (ADR 32). Heartbeats drive it, so it needs no timer.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use metadata::{DemotionCause, MetadataOffset};
 use rpc::HeartbeatState;
-use types::{BrokerEpoch, NodeId};
+use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
 use super::batch::DecisionBatch;
 use super::engine::{ControllerEngine, record};
@@ -18,8 +19,12 @@ const RESIGNATION_INTERVAL: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(super) struct DemotionProgress {
     pub(super) detector: FaultDetector,
-    /// The metadata offset and the time at which the demoted broker last lost leaderships, at the latest.
-    moved: (MetadataOffset, Duration),
+    /// The metadata offset and the time at which the demotion or this term began.
+    began: (MetadataOffset, Duration),
+    /// The partitions that the demoted broker led at the last check.
+    led: BTreeSet<(TopicId, PartitionIndex)>,
+    /// The offset and the time, at the latest, of each leader change that the demoted broker may not have applied.
+    moved: BTreeMap<(TopicId, PartitionIndex), (MetadataOffset, Duration)>,
     /// The metadata offset at which its partitions were last checked, and the peers that it could not reach then.
     checked: Option<(MetadataOffset, Vec<NodeId>)>,
     /// Whether this controller should let another voter lead.
@@ -30,10 +35,24 @@ impl DemotionProgress {
     pub(super) const fn begin(controller: NodeId, offset: MetadataOffset, now: Duration) -> Self {
         Self {
             detector: FaultDetector::new(controller, now),
-            moved: (offset, now),
+            began: (offset, now),
+            led: BTreeSet::new(),
+            moved: BTreeMap::new(),
             checked: None,
             wants_resignation: false,
         }
+    }
+
+    /// Adds the leaderships that the broker has lost since the last call to `moved`, whichever decision has moved them.
+    fn track_leaderships(&mut self, batch: &DecisionBatch, broker: NodeId, now: Duration) {
+        let partitions = batch.image().partitions_of(broker);
+        let led = partitions
+            .filter(|(_, _, partition)| partition.leader == Some(broker))
+            .map(|(topic, index, _)| (topic.id(), index));
+        let formerly_led = std::mem::replace(&mut self.led, led.collect());
+        let lost = formerly_led.difference(&self.led);
+        self.moved
+            .extend(lost.map(|key| (*key, (batch.offset(), now))));
     }
 }
 
@@ -63,7 +82,7 @@ impl ControllerEngine {
             }
             let records = demotion::set_demoted(image, verdict);
             record(batch, records, "comparing the health of the brokers");
-            self.demotions.moved = (batch.offset(), now);
+            self.demotions.began = (batch.offset(), now);
             self.demotions.checked = None;
         }
         if verdict.is_some_and(|(demoted, _)| demoted == broker) {
@@ -101,17 +120,21 @@ impl ControllerEngine {
         if progress.checked == checked {
             return;
         }
+        progress.track_leaderships(batch, broker, now);
         // While its lease holds, a broker that has not applied the move still answers as the leader.
-        let (moved_offset, moved_at) = progress.moved;
-        if applied_offset >= moved_offset || now >= moved_at + self.config.session_timeout {
-            let shrunk = demotion::leave_isrs(batch.image(), broker);
+        let session = self.config.session_timeout;
+        let may_be_unknown = |(offset, at)| applied_offset < offset && now < at + session;
+        progress.moved.retain(|_, moved| may_be_unknown(*moved));
+        if !may_be_unknown(progress.began) {
+            let may_still_lead = |topic_id, index| progress.moved.contains_key(&(topic_id, index));
+            let shrunk = demotion::leave_isrs(batch.image(), broker, may_still_lead);
             record(batch, shrunk, REASON);
-            progress.checked = checked;
+            progress.checked = checked.filter(|_| progress.moved.is_empty());
         }
         let moved = demotion::move_leaderships(batch.image(), broker, &unreachable);
         if !moved.is_empty() {
             record(batch, moved, REASON);
-            progress.moved = (batch.offset(), now);
+            progress.track_leaderships(batch, broker, now);
         }
     }
 }

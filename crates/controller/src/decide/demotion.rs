@@ -4,7 +4,7 @@ use metadata::feature::RaudalVersion;
 use metadata::{
     ConfigResourceType, DemotionCause, MetadataImage, MetadataRecord, PartitionRegistration, v1,
 };
-use types::NodeId;
+use types::{NodeId, PartitionIndex, TopicId};
 
 use super::ControllerSettings;
 use super::partition_change::change;
@@ -70,13 +70,20 @@ pub(crate) fn move_leaderships(
     changes.take(ROUND_MAX).collect()
 }
 
-/// Removes the demoted broker from the ISRs that can spare it.
-pub(crate) fn leave_isrs(image: &MetadataImage, broker: NodeId) -> Vec<MetadataRecord> {
-    let spared = image.partitions_of(broker).filter(|(topic, _, partition)| {
-        partition.leader.is_some_and(|leader| leader != broker)
-            && partition.isr.contains(&broker)
-            && image.keeps_out_of_isr(topic.id(), partition, broker)
-    });
+/// Removes the demoted broker from the ISRs that can spare it, unless it may still believe that it leads the partition.
+pub(crate) fn leave_isrs(
+    image: &MetadataImage,
+    broker: NodeId,
+    may_still_lead: impl Fn(TopicId, PartitionIndex) -> bool,
+) -> Vec<MetadataRecord> {
+    let spared = image
+        .partitions_of(broker)
+        .filter(|(topic, index, partition)| {
+            partition.leader.is_some_and(|leader| leader != broker)
+                && partition.isr.contains(&broker)
+                && image.keeps_out_of_isr(topic.id(), partition, broker)
+                && !may_still_lead(topic.id(), *index)
+        });
     upkeep::changes(spared, |partition| {
         let mut next = partition.clone();
         next.isr.retain(|node| *node != broker);

@@ -211,7 +211,10 @@ pub(super) fn with_replicas(
     };
     let isr = kept(&partition.isr);
     let leader = partition.leader.filter(|leader| isr.contains(leader));
-    let successor = || isr.iter().copied().find(|node| image.is_live(*node));
+    let successor = || {
+        let live = isr.iter().copied().filter(|node| image.is_live(*node));
+        live.min_by_key(|node| image.avoids_leadership(*node))
+    };
     PartitionRegistration {
         leader: leader.or_else(successor),
         elr: kept(&partition.elr),

@@ -182,6 +182,52 @@ fn a_demoted_leader_stays_in_the_isr_while_it_may_still_hold_its_lease() {
 }
 
 #[test]
+fn a_later_leader_change_keeps_a_demoted_broker_only_in_the_isr_of_that_partition() {
+    let mut scene = Scene::new(100);
+    scene.cluster.create("late", &[&[1, 2, 3]]);
+    scene.cluster.set_min_isr("late", "1");
+    scene.cluster.set_isr("late", 0, &[1]);
+    scene.applied_offset = Some(scene.cluster.image.offset());
+    scene.run(2, cut_off());
+    scene.cluster.set_isr("late", 0, &[1, 2]);
+    scene.run(2, cut_off());
+    scene.expect("t", 2, &[2, 3]);
+    scene.expect("late", 2, &[1, 2]);
+    scene.run(2, cut_off());
+    scene.expect("late", 2, &[2]);
+}
+
+#[test]
+fn a_demoted_broker_that_misses_only_a_later_leader_change_stays_in_that_isr() {
+    for is_moved_by_drain in [false, true] {
+        let mut scene = Scene::new(100);
+        scene.cluster.set_min_isr("t", "1");
+        scene.cluster.set_isr("t", 0, &[1]);
+        scene.run(2, cut_off());
+        scene.cluster.set_isr("t", 0, &[1, 2]);
+        scene.applied_offset = Some(scene.cluster.image.offset());
+        if is_moved_by_drain {
+            let drain = metadata::BROKER_DRAIN;
+            scene.cluster.configure_broker("1", drain, "true").unwrap();
+        }
+        scene.run(3, cut_off());
+        scene.expect("t", 2, &[1, 2]);
+        scene.run(1, cut_off());
+        scene.expect("t", 2, &[2]);
+    }
+}
+
+#[test]
+fn a_reassignment_that_removes_the_leader_elects_no_demoted_broker() {
+    let mut scene = Scene::new(100);
+    scene.applied_offset = Some(scene.cluster.image.offset());
+    scene.run(1, cut_off());
+    scene.expect("t", 2, &[1, 2, 3]);
+    scene.cluster.reassign("t", Some(&[1, 3])).unwrap();
+    scene.expect("t", 3, &[1, 3]);
+}
+
+#[test]
 fn only_a_replica_with_all_acknowledged_records_succeeds_a_demoted_leader() {
     for (min_isr, leader, isr) in [("2", 3, &[1, 3][..]), ("1", 1, &[1])] {
         let mut scene = Scene::new(100);
