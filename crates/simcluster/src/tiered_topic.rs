@@ -100,6 +100,7 @@ impl TrackedTopic {
         &self,
         cluster: &SimCluster,
         bucket: &SimulatedBucket,
+        rejoin_seconds_max: u64,
     ) -> Result<()> {
         bucket.fail_all(BucketFault::Unavailable);
         let partition = self.describe().await?;
@@ -117,7 +118,13 @@ impl TrackedTopic {
         self.wait_until("R12", |partition| !partition.isr.contains(&follower))
             .await;
         bucket.heal();
-        self.wait_for_full_isr("R11").await;
+        within("R11", rejoin_seconds_max, async || {
+            let partition = self.describe().await?;
+            let is_full = partition.isr.len() == partition.replicas.len();
+            ensure!(is_full, "{}: {partition:?}", self.name);
+            Ok(())
+        })
+        .await;
         cluster.node(follower).disk().set_free_bytes(None);
         Ok(())
     }

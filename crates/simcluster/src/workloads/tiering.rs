@@ -14,7 +14,7 @@ use types::{ErrorCode, Offset};
 
 use super::{SearchWorkload, TolerableFault};
 use crate::bucket::{BucketFault, SimulatedBucket};
-use crate::cluster::SimCluster;
+use crate::cluster::{RECOVERY_SECONDS_MAX, SimCluster};
 use crate::tiered_topic::{BACKED_UP, DOWNLOAD, OFFLOADED, SWITCH_OFF};
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
@@ -88,7 +88,7 @@ impl SearchWorkload for TieringWorkload {
             cluster.wait_for_recovery().await;
             self.topic.wait_for_offload().await;
             self.topic
-                .check_full_follower(cluster, &self.bucket)
+                .check_full_follower(cluster, &self.bucket, RECOVERY_SECONDS_MAX)
                 .await?;
         }
         Ok(())

@@ -50,7 +50,7 @@ async fn local_records_stay_readable_while_the_bucket_fails() -> Result<()> {
 async fn a_follower_frees_its_full_disk_after_a_bucket_outage() -> Result<()> {
     let (cluster, bucket) = start(&[1, 2, 3], 1, "").await;
     let archive = TrackedTopic::create(&cluster, "archive", &[1, 2, 3], OFFLOADED).await?;
-    archive.check_full_follower(&cluster, &bucket).await?;
+    archive.check_full_follower(&cluster, &bucket, 60).await?;
     archive.check_records("R11").await;
     Ok(())
 }
