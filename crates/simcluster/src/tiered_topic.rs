@@ -118,13 +118,8 @@ impl TrackedTopic {
         self.wait_until("R12", |partition| !partition.isr.contains(&follower))
             .await;
         bucket.heal();
-        within("R11", rejoin_seconds_max, async || {
-            let partition = self.describe().await?;
-            let is_full = partition.isr.len() == partition.replicas.len();
-            ensure!(is_full, "{}: {partition:?}", self.name);
-            Ok(())
-        })
-        .await;
+        self.wait_for_full_isr_within("R11", rejoin_seconds_max)
+            .await;
         cluster.node(follower).disk().set_free_bytes(None);
         Ok(())
     }

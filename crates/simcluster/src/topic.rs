@@ -174,7 +174,16 @@ impl TrackedTopic {
         guarantee: &str,
         holds: impl Fn(&PartitionDetail) -> bool,
     ) -> PartitionDetail {
-        within(guarantee, 60, async || {
+        self.wait_within(guarantee, 60, holds).await
+    }
+
+    async fn wait_within(
+        &self,
+        guarantee: &str,
+        seconds: u64,
+        holds: impl Fn(&PartitionDetail) -> bool,
+    ) -> PartitionDetail {
+        within(guarantee, seconds, async || {
             let partition = self.describe().await?;
             ensure!(holds(&partition), "{}: {partition:?}", self.name);
             Ok(partition)
@@ -188,7 +197,11 @@ impl TrackedTopic {
     }
 
     pub(crate) async fn wait_for_full_isr(&self, guarantee: &str) {
-        self.wait_until(guarantee, |partition| {
+        self.wait_for_full_isr_within(guarantee, 60).await;
+    }
+
+    pub(crate) async fn wait_for_full_isr_within(&self, guarantee: &str, seconds: u64) {
+        self.wait_within(guarantee, seconds, |partition| {
             partition.isr.len() == partition.replicas.len()
         })
         .await;

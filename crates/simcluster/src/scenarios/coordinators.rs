@@ -67,7 +67,7 @@ async fn a_coordinator_loads_commits_above_its_high_watermark() -> Result<()> {
     simos::set_latency(Duration::from_millis(20)..=Duration::from_millis(30));
     cluster.start_all().await;
     let offset = within("G1", 30, async || {
-        fetch_offset(&admin, coordinator(&admin).await?).await
+        fetch_offset(&admin, coordinator(&admin, GROUP).await?).await
     })
     .await;
     check!("G1", offset == Some(2), "the group is at {offset:?}");
@@ -97,7 +97,7 @@ async fn a_commit_of_an_older_generation_is_rejected() -> Result<()> {
     }
     let described = admin.describe_groups(&[GROUP]).await?.remove(GROUP);
     let member = described.context("the response is empty")??.members.pop();
-    let broker = coordinator(&admin).await?;
+    let broker = coordinator(&admin, GROUP).await?;
     commit_at(&admin, broker, 0, member.context("no member")?.member_id).await?;
     let offset = fetch_offset(&admin, broker).await?;
     check!("G3", offset == Some(1), "the group is at {offset:?}");
@@ -107,7 +107,7 @@ async fn a_commit_of_an_older_generation_is_rejected() -> Result<()> {
 /// Each commit would otherwise wait for the write timeout of 5 s, although another broker has taken over.
 async fn a_coordinator_that_is_cut_off_keeps_no_client_waiting() -> Result<()> {
     let (cluster, admin) = start_with_commit().await?;
-    let former = coordinator(&admin).await?;
+    let former = coordinator(&admin, GROUP).await?;
     cluster.break_links(former, LinkFault::Cut);
     // The first commit also waits until the lease has expired.
     for seconds in [4, 2, 2, 2] {
@@ -156,7 +156,7 @@ async fn check_redirected(seconds: u64, request: impl Future<Output = Result<i16
 /// Cuts off the coordinator, whose ID it returns, and commits offset 2 at the next one.
 async fn replace_coordinator() -> Result<(SimCluster, Admin, i32)> {
     let (cluster, admin) = start_with_commit().await?;
-    let former = coordinator(&admin).await?;
+    let former = coordinator(&admin, GROUP).await?;
     cluster.break_links(former, LinkFault::Cut);
     // A commit that reached the former coordinator would hold back its later responses, so wait for the failover.
     sleep(Duration::from_secs(6)).await;
@@ -204,8 +204,8 @@ async fn commit_at(admin: &Admin, broker: i32, generation: i32, member_id: Strin
     Ok(partition.context("the response is empty")?.error_code)
 }
 
-async fn coordinator(admin: &Admin) -> Result<i32> {
-    let described = admin.describe_groups(&[GROUP]).await?.remove(GROUP);
+pub(super) async fn coordinator(admin: &Admin, group: &str) -> Result<i32> {
+    let described = admin.describe_groups(&[group]).await?.remove(group);
     described
         .context("the response is empty")??
         .coordinator

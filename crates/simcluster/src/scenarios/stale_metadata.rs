@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use client::producer::Record;
 use client::{
     Admin, Client, Consumer, ConsumerConfig, GroupProtocol, Producer, ProducerConfig, ShareConfig,
@@ -12,6 +12,7 @@ use simos::LinkFault;
 use tokio::time::sleep;
 use types::TopicPartition;
 
+use super::coordinators::coordinator;
 use crate::cluster::{SimCluster, client_config};
 use crate::librdkafka::consume_once;
 use crate::share_group::{EARLIEST, GROUP, JOBS, SERVER_SETTINGS, configure_group, high_watermark};
@@ -122,9 +123,7 @@ async fn clients_avoid_a_broker_after_a_disconnect() -> Result<()> {
         only_result(results.into_iter().collect())
     };
     commit(&orders.admin).await?;
-    let group = orders.admin.describe_groups(&[GROUP]).await?.remove(GROUP);
-    let former = group.context("no group")??.coordinator;
-    let former = former.context("no coordinator")?;
+    let former = coordinator(&orders.admin, GROUP).await?;
     orders.transfer_leadership(former).await?;
     let address = cluster.bootstrap().remove(usize::try_from(former - 1)?);
     let connect = || Client::connect(client_config(vec![address.clone()]));
