@@ -203,6 +203,13 @@ impl LeaderState {
             .map(|(node, progress)| (*node, *progress))
     }
 
+    /// Whether a follower may have records from `offset` on: it has last reported a longer log, or has not followed in
+    /// this epoch.
+    #[must_use]
+    pub fn may_follower_have_records_from(&self, offset: Offset) -> bool {
+        (self.followers.values()).any(|it| it.last_known_end.is_none_or(|end| end > offset))
+    }
+
     /// What is known of one follower; `None` if it is not a replica.
     #[must_use]
     pub fn follower(&self, node: NodeId) -> Option<FollowerProgress> {

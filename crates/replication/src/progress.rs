@@ -50,6 +50,8 @@ pub struct FollowerProgress {
     pub(crate) session: Option<ReplicationSession>,
     pub(crate) phase: SessionPhase,
     log_end_offset: Option<Offset>,
+    /// Where the follower's log ended when it last reported. This survives a disconnect, and acknowledges nothing.
+    pub(crate) last_known_end: Option<Offset>,
     log_start: ReportedLogStart,
     /// The follower lacked committed records when it connected, because it lost them or is new, and
     /// has not caught up since.
@@ -80,6 +82,7 @@ impl FollowerProgress {
             session: None,
             phase: SessionPhase::Disconnected,
             log_end_offset: None,
+            last_known_end: None,
             log_start: ReportedLogStart::Unknown,
             is_incomplete: false,
             cannot_write: false,
@@ -138,6 +141,7 @@ impl FollowerProgress {
     /// that arrives late changes nothing.
     pub(crate) fn advance(&mut self, log_end_offset: Offset) {
         self.log_end_offset = self.log_end_offset.max(Some(log_end_offset));
+        self.last_known_end = self.last_known_end.max(self.log_end_offset);
     }
 
     pub(crate) const fn log_start(self) -> ReportedLogStart {

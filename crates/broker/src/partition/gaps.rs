@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use replication::LeaderRanges;
-use storage::{Log, ReadError};
+use storage::{Log, ReadError, ReadResult};
 use types::Offset;
 
 /// The ranges that a log has lost, and in which another replica may still have records. Nearly always empty.
@@ -34,6 +34,20 @@ impl RepairableGaps {
             let reason = format!("this replica lacks the records at offsets {gap:?}");
             Err(storage::Error::Invalid(reason).into())
         })
+    }
+
+    /// Runs a read that begins at `offset`, with a [`check`](Self::check) before and after it.
+    ///
+    /// # Errors
+    /// Those of the checks, and of the read.
+    pub(crate) fn checked_read(
+        &self,
+        offset: Offset,
+        read: impl FnOnce() -> Result<ReadResult, ReadError>,
+    ) -> Result<ReadResult, ReadError> {
+        self.check(offset, offset)?;
+        let result = read()?;
+        self.check(offset, result.next_offset).map(|()| result)
     }
 }
 

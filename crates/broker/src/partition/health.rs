@@ -17,7 +17,8 @@
 //!
 //! So the only copy of a record stays where it is, and every gap is reported. An in-sync follower leaves the ISR for a
 //! repair as soon as enough other replicas are in sync. Consumers wait at a gap until then. Only a gap that the replica
-//! shares with the leader that it last followed is accepted: reads skip it, and nothing is done about it.
+//! shares with the leader that it last followed is accepted: reads skip it, and nothing is done about it. So a follower
+//! waits at its leader's gap too, unless the leader has accepted it, or all other logs are known to end before it.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -267,5 +268,9 @@ impl Partition {
     pub(crate) fn on_missing_at_leader(&self, missing: &[Range<Offset>]) {
         missing.clone_into(&mut self.state.lock().health.accepted_gaps);
         self.ask_log(|log| log.note_missing_at_leader(missing));
+        // This leader may have the records of a gap that was copied from an earlier one.
+        if self.needs_repair() {
+            self.shared.failed_partitions.add(self.key());
+        }
     }
 }

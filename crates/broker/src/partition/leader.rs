@@ -13,6 +13,7 @@ use replication::{
 use storage::{LogReader, ProducerSnapshotJob};
 use types::{BrokerEpoch, NodeId, Offset};
 
+use super::gaps::RepairableGaps;
 use super::{Effects, FollowerConnection, History, Partition, PendingWakeups, State, position};
 
 /// What to send for one partition.
@@ -26,6 +27,8 @@ pub(crate) enum ReplicationPayload {
         from: Offset,
         /// A follower that has read up to here is near.
         horizon: Offset,
+        /// What the read must not skip.
+        gaps: RepairableGaps,
     },
     Offsets(LeaderOffsets),
     Nothing,
@@ -136,7 +139,12 @@ impl Partition {
     /// What there is to send on the session: at most about `bytes_max` of records.
     pub(crate) fn take(&self, session: SessionId, bytes_max: usize) -> ReplicationPayload {
         let mut state = self.state.lock();
-        let State { replica, tail, .. } = &mut *state;
+        let State {
+            replica,
+            tail,
+            health,
+            ..
+        } = &mut *state;
         let Some(leading) = replica.leading_mut() else {
             return ReplicationPayload::Gone;
         };
@@ -148,10 +156,18 @@ impl Partition {
             None => return ReplicationPayload::Gone,
         };
         let Some(run) = tail.run(from, bytes_max) else {
+            let log = self.log.lock();
+            // A follower that skips a gap accepts it, and may replace the replica that has its records.
+            let gaps = if leading.leader.may_follower_have_records_from(from) {
+                RepairableGaps::of(&log, &health.accepted_gaps)
+            } else {
+                RepairableGaps::default()
+            };
             return ReplicationPayload::Read {
-                reader: self.log.lock().reader(),
+                reader: log.reader(),
                 from,
                 horizon: tail.horizon(),
+                gaps,
             };
         };
         let Some(sent) = leading.on_sent(session, from, run.end_offset, log_start_offset) else {

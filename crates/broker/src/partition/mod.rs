@@ -74,6 +74,7 @@ pub(crate) use delete::{DeleteRecordsError, DeletionWaitGuard};
 pub(crate) use disk_work::SyncTurnOutcome;
 pub(crate) use fetch::{EpochEnd, PartitionAccessError, PartitionReadView};
 pub(crate) use follower::FollowPartitionError;
+pub(crate) use gaps::RepairableGaps;
 pub(crate) use leader::ReplicationPayload;
 pub(crate) use produce::{
     AppendPrecheckError, CommitWait, PartitionAppendError, PartitionAppendInfo,

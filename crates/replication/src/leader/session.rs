@@ -110,6 +110,7 @@ impl LeaderState {
             }
             progress.phase = SessionPhase::Following;
             progress.cannot_write = false;
+            progress.last_known_end = Some(offset);
             progress.is_incomplete = offset < high_watermark;
             if counts {
                 progress.advance(offset);

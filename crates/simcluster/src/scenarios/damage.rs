@@ -10,9 +10,9 @@ use tokio::time::{sleep, timeout};
 
 use crate::cluster::SimCluster;
 use crate::load::{identical_log, identical_log_within};
-use crate::node::SimulatedNode;
+use crate::node::{SimulatedNode, empty_disk};
 use crate::share_group::{EARLIEST, GROUP, configure_group};
-use crate::topic::TrackedTopic;
+use crate::topic::{TrackedTopic, wait_for_reassignments};
 use crate::violation::{check, within};
 
 scenarios![
@@ -27,11 +27,17 @@ scenarios![
     a_leader_serves_a_gap_that_all_replicas_share,
     the_only_replica_serves_its_gap_also_during_a_reassignment,
     replicas_with_overlapping_gaps_keep_only_the_gap_that_they_share,
+    a_reassignment_copies_no_gap_where_an_offline_replica_has_records,
+    an_empty_follower_copies_no_gap_where_an_offline_replica_has_records,
+    a_copied_gap_is_repaired_once_the_leader_has_its_files_back,
 ];
 
 /// The internal topics can then be created while only one broker is up.
 const COORDINATORS_ON_ANY_BROKER: &str = "offsets.topic.replication.factor=1 \
     share.coordinator.state.topic.replication.factor=1 share.coordinator.state.topic.min.isr=1";
+
+/// Long enough for a broker to start, and for a follower to copy all that its leader sends.
+const REPLICATION_TIME: Duration = Duration::from_secs(15);
 
 async fn a_damaged_follower_is_repaired_although_its_metadata_lags() -> Result<()> {
     let cluster = SimCluster::start_with_roles(&[1, 2], &[3], "").await;
@@ -236,6 +242,69 @@ async fn replicas_with_overlapping_gaps_keep_only_the_gap_that_they_share() -> R
     cluster.start_all().await;
     // The second handover waits for its backoff.
     identical_log_within(100, &cluster, "orders", 0).await?;
+    orders.check_records("R13").await;
+    Ok(())
+}
+
+/// The reassignment deletes the only replica that has offset 1.
+async fn a_reassignment_copies_no_gap_where_an_offline_replica_has_records() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2]).await?;
+    cluster.node(2).stop().await;
+    cluster.node(1).stop().await;
+    remove_segment(cluster.node(1), 1)?;
+    cluster.node(1).start();
+    orders.start_reassignment(&[3]).await?;
+    sleep(REPLICATION_TIME).await;
+    cluster.node(2).start();
+    wait_for_reassignments(&orders.admin, &[orders.partition()]).await;
+    orders.check_records("R13").await;
+    Ok(())
+}
+
+async fn an_empty_follower_copies_no_gap_where_an_offline_replica_has_records() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
+    orders.set_configs("flush.messages=1").await?;
+    for id in [2, 3, 1] {
+        cluster.node(id).stop().await;
+    }
+    remove_segment(cluster.node(1), 1)?;
+    cluster.node(2).replace_disk(empty_disk());
+    cluster.node(1).start();
+    cluster.node(2).start();
+    sleep(REPLICATION_TIME).await;
+    cluster.node(3).start();
+    orders.wait_for_full_isr("R13").await;
+    orders.check_records("R13").await;
+    identical_log(&cluster, "orders", 0).await?;
+    Ok(())
+}
+
+/// Both followers are empty, so they copy the gap. The topic is durable, because its positions acknowledge nothing.
+async fn a_copied_gap_is_repaired_once_the_leader_has_its_files_back() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
+    orders
+        .set_configs("flush.messages=1 min.insync.replicas=1")
+        .await?;
+    for id in [2, 3, 1] {
+        cluster.node(id).stop().await;
+    }
+    let disk = cluster.node(1).disk();
+    let segment = disk.segment_paths("orders", 0).remove(1);
+    let contents = disk.files.contents(&segment).context("no segment")?;
+    disk.files.remove(&segment)?;
+    for id in [2, 3] {
+        cluster.node(id).replace_disk(empty_disk());
+    }
+    cluster.start_all().await;
+    orders
+        .wait_until("R13", |partition| matches!(partition.leader, 2 | 3))
+        .await;
+    orders.wait_for_full_isr("R13").await;
+    cluster.node(1).stop().await;
+    disk.files.replace(&segment, &contents, true)?;
+    cluster.node(1).start();
+    orders.transfer_leadership(1).await?;
+    identical_log(&cluster, "orders", 0).await?;
     orders.check_records("R13").await;
     Ok(())
 }

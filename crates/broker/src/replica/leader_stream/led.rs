@@ -23,7 +23,7 @@ use tracing::{debug, warn};
 use types::Offset;
 
 use super::LIMITS;
-use crate::partition::{FollowerConnection, Partition, ReplicationPayload};
+use crate::partition::{FollowerConnection, Partition, RepairableGaps, ReplicationPayload};
 use crate::state::BrokerState;
 
 /// Reads of files in one turn of the connection's task. Each may have to open its file first, which takes 200 µs from the
@@ -89,12 +89,13 @@ impl StreamLeaderPartitions {
         &mut self,
         partition: &Partition,
         session: SessionId,
-        reader: &LogReader,
+        (reader, gaps): (&LogReader, &RepairableGaps),
         (from, horizon): (Offset, Offset),
     ) -> OutboundData<Vec<Bytes>> {
         self.read_count += 1;
         let end = reader.log_end_offset();
-        match reader.try_read_cached(from, LIMITS.frame_bytes, end, true) {
+        let read = || reader.try_read_cached(from, LIMITS.frame_bytes, end, true);
+        match gaps.checked_read(from, read) {
             Ok(read) if !read.bytes.is_empty() && read.next_offset >= horizon => {
                 to_records(partition, session, from, read)
                     .map_or(OutboundData::Gone, OutboundData::Records)
@@ -108,12 +109,13 @@ impl StreamLeaderPartitions {
         &mut self,
         partition: &Arc<Partition>,
         session: SessionId,
-        reader: LogReader,
+        (reader, gaps): (LogReader, RepairableGaps),
         from: Offset,
         bytes_max: usize,
     ) -> OutboundData<Vec<Bytes>> {
         let log_end_offset = reader.log_end_offset();
-        let read = move || reader.read(from, bytes_max, log_end_offset, true);
+        let read =
+            move || gaps.checked_read(from, || reader.read(from, bytes_max, log_end_offset, true));
         let Ok(result) = self.state.workers.run(read) else {
             // The threads have too much to do.
             return OutboundData::Unreadable(ReadBackoff::LogChanged);
@@ -391,17 +393,18 @@ impl LedPartitions for StreamLeaderPartitions {
                 reader,
                 from,
                 horizon,
+                gaps,
             } => match self.connection.lane {
                 ReplicationLane::Live => self.read_cached(
                     partition,
                     session,
-                    &reader.checking_epochs(),
+                    (&reader.checking_epochs(), &gaps),
                     (from, horizon),
                 ),
                 ReplicationLane::CatchUp => self.read_on_worker(
                     partition,
                     session,
-                    reader.checking_epochs(),
+                    (reader.checking_epochs(), gaps),
                     from,
                     bytes_max,
                 ),
