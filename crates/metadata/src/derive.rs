@@ -138,7 +138,8 @@ pub fn after_drain(
 /// The partition after its leader gave it up, because the leader's log cannot be opened or written although its disk
 /// works. `None` if no other replica could lead: the leader stays, and serves again once the log opens.
 ///
-/// Unless it `stays_eligible`, the former leader cannot be elected until it has caught up as a follower.
+/// Unless it `stays_eligible`, the former leader cannot be elected until it has caught up as a follower. If it was the
+/// last complete replica, and there is a fallback replica, [log recovery](crate::recovery) elects its successor.
 #[must_use]
 pub fn after_giving_up(
     context: DerivationContext<'_>,
@@ -169,7 +170,13 @@ pub fn after_giving_up(
         next.isr.push(next.elr.remove(index));
     }
     elect(context, topic, &mut next);
-    next.leader?;
+    if next.leader.is_none() {
+        let is_last = next.isr.is_empty() && next.elr.is_empty();
+        if stays_eligible || !is_last || next.fallback_replica.is_none() {
+            return None;
+        }
+        next.last_known_elr = vec![leader];
+    }
     if stays_eligible && next.isr.len() < context.min_isr(topic, &next) {
         next.elr.push(leader);
     }

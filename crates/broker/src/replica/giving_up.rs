@@ -84,12 +84,13 @@ fn is_writable_without(
 /// The request that another replica leads, and that this one leaves the ISR. `None` if this broker does not lead, or if
 /// no other replica could. `replica` is missing if its log could never be opened.
 fn request(
+    state: &BrokerState,
     image: &MetadataImage,
-    local: NodeId,
     (topic_id, index): PartitionKey,
     replica: Option<&Partition>,
 ) -> Option<PartitionUpdate> {
-    let known = image.partition(topic_id, index)?;
+    let (local, topic) = (state.node_id(), image.topic_by_id(topic_id)?);
+    let known = topic.partition(index)?;
     if known.leader != Some(local) {
         return None;
     }
@@ -100,7 +101,15 @@ fn request(
     let may_lead =
         |node: &&NodeId| !incomplete.contains(node) && image.is_replica_live(known, **node);
     let isr: Vec<_> = known.isr.iter().filter(may_lead).copied().collect();
-    if isr.is_empty() && !known.elr.iter().any(|node| may_lead(&node)) {
+    let stays_eligible = replica.is_some_and(Partition::has_all_records);
+    // Log recovery relies on the fallback replica only if that has synced what it acknowledged.
+    let can_fall_back = || {
+        !stays_eligible
+            && known.isr.len() + known.elr.len() == 1
+            && (known.fallback_replica).is_some_and(|node| image.is_replica_live(known, node))
+            && state.topic_settings(image, topic.name()).is_durable()
+    };
+    if isr.is_empty() && !known.elr.iter().any(|node| may_lead(&node)) && !can_fall_back() {
         return None;
     }
     let member = |node| IsrMember {
@@ -114,7 +123,7 @@ fn request(
         partition_epoch: known.partition_epoch,
         isr: isr.into_iter().map(member).collect(),
         incomplete,
-        stays_eligible: replica.is_some_and(Partition::has_all_records),
+        stays_eligible,
     })
 }
 
@@ -166,7 +175,7 @@ fn prepare(
 ) -> Option<(PartitionUpdate, Option<Arc<Partition>>)> {
     let partition = state.partitions.get(key.0, key.1);
     let image = state.image();
-    let update = request(&image, state.node_id(), key, partition.as_deref())?;
+    let update = request(state, &image, key, partition.as_deref())?;
     // The ISR may have shrunk since the partition was queued.
     let is_spare = is_writable_without(&image, key, &update.incomplete);
     let suspend = |leader: &Partition| {

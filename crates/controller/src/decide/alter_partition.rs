@@ -5,8 +5,8 @@
 //! and come back has another broker epoch, so it cannot be mistaken for the one that was in sync.
 //!
 //! A leader that names itself as incomplete gives the partition up, because its log cannot be opened or written. Another
-//! member of the ISR or ELR becomes the leader; if there is none, nothing changes. That member may already be dead, so a
-//! leader that has all records stays eligible.
+//! member of the ISR or ELR becomes the leader. That member may already be dead, so a leader that has all records stays
+//! eligible. If there is none, nothing changes, unless the partition has a fallback replica for log recovery.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive};
 use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};

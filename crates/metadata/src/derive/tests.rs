@@ -151,17 +151,30 @@ fn a_fallback_replica_is_kept_from_level_14_on_until_the_high_watermark_can_move
     );
     assert_eq!(fallback(13, &[lossy(3), lossy(2), lossy(1)]), None);
 
-    let expansion = v1::PartitionChange {
-        topic_id: partition(1, 0, &[1]).topic_id,
-        partition_epoch: 3,
-        isr: Some(v1::NodeList { nodes: vec![1, 3] }),
-        ..v1::PartitionChange::default()
+    let list = |nodes: &[i32]| {
+        let nodes = nodes.to_vec();
+        Some(v1::NodeList { nodes })
     };
-    for change in [
-        expansion.into(),
-        config("t", "min.insync.replicas", Some("1")),
+    let change = |replicas: &[i32], isr: &[i32], removing: &[i32]| {
+        MetadataRecord::from(v1::PartitionChange {
+            topic_id: partition(1, 0, &[1]).topic_id,
+            partition_epoch: 3,
+            replicas: list(replicas),
+            isr: list(isr),
+            removing_replicas: list(removing),
+            ..v1::PartitionChange::default()
+        })
+    };
+    for (change, is_kept) in [
+        (change(&[3, 2, 1], &[1], &[]), true),
+        (change(&[1, 2, 3, 4], &[1], &[3]), true),
+        (change(&[1, 2, 3], &[1, 3], &[]), false),
+        (change(&[1, 2, 3], &[1], &[2, 3]), false),
+        (change(&[1, 4, 3], &[1], &[]), false),
+        (config("t", "min.insync.replicas", Some("1")), false),
     ] {
-        assert_eq!(fallback(14, &[lossy(3), lossy(2), change]), None);
+        let kept = fallback(14, &[lossy(3), lossy(2), change.clone()]);
+        assert_eq!(kept.is_some(), is_kept, "{change:?}");
     }
 }
 

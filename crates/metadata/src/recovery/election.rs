@@ -309,19 +309,23 @@ fn has_kept_synced((report, state): (&LogReport, &RecoveryState)) -> bool {
     report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
 }
 
-/// The replica that takes the place of the `last` complete one, if that is damaged.
+/// The replica that takes the place of the `last` complete one, if that is damaged or has given up.
 fn fallback_for<'a>(
     last: NodeId,
     partition: &PartitionRegistration,
     report_of: &dyn Fn(NodeId) -> Option<(&'a LogReport, &'a RecoveryState)>,
 ) -> Option<NodeId> {
-    let ReportedLog::Damaged(damage) = &report_of(last)?.0.log else {
-        return None;
+    let (report, state) = report_of(last)?;
+    let position = match &report.log {
+        ReportedLog::Damaged(damage) => &damage.position,
+        // Its log has opened since. An empty one is new, and has no high watermark for the check below.
+        ReportedLog::Intact(log) if state.loss.is_none() && log.end > 0 => log,
+        _ => return None,
     };
     let fallback = partition.fallback_replica?;
     let (report, _) = report_of(fallback).filter(|found| has_kept_synced(*found))?;
     // It may have been damaged too, and have truncated its log for a repair.
-    (report.log.intact()?.end >= damage.position.high_watermark).then_some(fallback)
+    (report.log.intact()?.end >= position.high_watermark).then_some(fallback)
 }
 
 /// After a power cut: `last` had all acknowledged records before it lost power. Returns whether it still has them.

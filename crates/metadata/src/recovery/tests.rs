@@ -260,6 +260,18 @@ fn a_damaged_last_replica_is_replaced_only_by_an_intact_fallback_replica() {
 }
 
 #[test]
+fn a_last_replica_whose_log_opens_after_it_gave_up_does_not_block_recovery() {
+    let mut scene = Scene::power_cut().with([prefix(6), prefix(7), prefix(9)]);
+    scene.lose(&[1, 2], Some(ReplicaLoss::Unflushed), true);
+    assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((3, None)));
+    scene.report(3, LogPosition::default());
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::DataLost(nodes(&[3])))
+    );
+}
+
+#[test]
 fn a_restore_tolerates_fewer_lossy_brokers_than_min_insync_replicas() {
     let mut scene = Scene::restored(&[1, 2, 3]).with([prefix(3), prefix(7), prefix(5)]);
     scene.lose(&[1], Some(ReplicaLoss::Unflushed), false);

@@ -70,8 +70,16 @@ impl Replay {
         let topic = topic.ok_or(ReplayErrorKind::UnknownTopicId(topic_id))?;
         let partition = topic.partition(index);
         let partition = partition.ok_or(ReplayErrorKind::UnknownPartition { topic_id, index })?;
-        let next = changed_partition(partition, body)?;
+        let mut next = changed_partition(partition, body)?;
         check(topic_id, index, &next)?;
+        // The high watermark must stay where it is, and the replica must keep its log.
+        next.fallback_replica = next.fallback_replica.filter(|node| {
+            let min_isr = (self.image).min_insync_replicas(&topic.name, next.replication_factor());
+            next.isr.len() < min_isr
+                && next.isr.len() <= partition.isr.len()
+                && next.replicas.contains(node)
+                && next.directory_of(*node) == partition.directory_of(*node)
+        });
         self.put_partition((topic_id, index), next);
         Ok(())
     }
@@ -175,19 +183,8 @@ fn changed_partition(
         .moved_by_balancer
         .unwrap_or(before.is_moved_by_balancer);
     (next.restored_ends).extend(body.restored_ends.iter().map(crate::RestoredEnd::from));
-    let directories = body.directories.as_ref();
-    if let Some(list) = directories {
+    if let Some(list) = &body.directories {
         next.directories = convert::directories(&list.directories)?;
-    }
-    // The high watermark may move again, or the replica may get a new log.
-    let lists = [
-        &body.isr,
-        &body.replicas,
-        &body.adding_replicas,
-        &body.removing_replicas,
-    ];
-    if lists.iter().any(|list| list.is_some()) || directories.is_some() {
-        next.fallback_replica = None;
     }
     replace(&mut next.replicas, "replicas", body.replicas.as_ref())?;
     replace(&mut next.isr, "isr", body.isr.as_ref())?;

@@ -16,7 +16,11 @@ use crate::topic::TrackedTopic;
 scenarios![
     log_recovery_elects_an_intact_replica_if_the_last_one_lacks_a_segment,
     log_recovery_elects_an_intact_replica_if_the_last_log_does_not_open,
+    log_recovery_replaces_an_eligible_leader_whose_log_does_not_open,
 ];
+
+const SETTINGS: &str =
+    "log.flush.interval.messages=1 log.flush.offset.checkpoint.interval.ms=500 log.roll.ms=100";
 
 async fn log_recovery_elects_an_intact_replica_if_the_last_one_lacks_a_segment() -> Result<()> {
     recover_after(|files, segment| Ok(files.remove(segment)?)).await
@@ -31,11 +35,33 @@ async fn log_recovery_elects_an_intact_replica_if_the_last_log_does_not_open() -
     .await
 }
 
+/// Broker 1 has stopped cleanly before the power cut, so it stays in the ELR and is elected.
+async fn log_recovery_replaces_an_eligible_leader_whose_log_does_not_open() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], CONTROLLER, SETTINGS).await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
+    for _ in 0..3 {
+        orders.produce(1).await?;
+        sleep(Duration::from_secs(1)).await;
+    }
+    cluster.node(3).stop().await;
+    cluster.node(1).stop().await;
+    cluster.nodes.iter().for_each(SimulatedNode::cut_power);
+    let disk = cluster.node(1).disk();
+    let segment = disk.segment_paths("orders", 0).remove(1);
+    disk.files.overwrite(&segment, &[0xff; 100]);
+    // Without this file, opening the log reads the first header of each segment.
+    disk.files
+        .remove(&segment.with_file_name("leader-epoch-checkpoint"))?;
+    start_in_order(&cluster, &[2, 3, 1]).await;
+    orders.start_reassignment(&[3, 2, 1]).await?;
+    orders.check_records("R3").await;
+    identical_log(&cluster, "orders", 0).await?;
+    Ok(())
+}
+
 /// Broker 1 returns last, with a damaged segment in both topics. In `longer`, it alone has an uncommitted record.
 async fn recover_after(damage: fn(&FaultDisk, &Path) -> Result<()>) -> Result<()> {
-    let settings =
-        "log.flush.interval.messages=1 log.flush.offset.checkpoint.interval.ms=500 log.roll.ms=100";
-    let cluster = SimCluster::start_with_roles(&[1, 2, 3], CONTROLLER, settings).await;
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], CONTROLLER, SETTINGS).await;
     let equal = TrackedTopic::create(&cluster, "equal", &[1, 2, 3], "").await?;
     let longer = TrackedTopic::create(&cluster, "longer", &[1, 2, 3], "").await?;
     for _ in 0..3 {
