@@ -57,7 +57,7 @@ impl TopicQueues {
     }
 
     /// Applies newer metadata. The number of partitions never decreases, because records may wait for them.
-    fn update(&mut self, topic: Arc<Topic>) {
+    pub(super) fn update(&mut self, topic: Arc<Topic>) {
         while self.partitions.len() < topic.partitions.len() {
             self.partitions.push(PartitionQueue::default());
         }

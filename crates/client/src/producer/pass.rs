@@ -83,7 +83,14 @@ impl ProducerSender {
             Some(transaction) => Some(transaction.identity().into()),
             None => self.identity.filter(|_| shared.config.is_idempotent),
         };
+        let cluster = shared.client.cluster();
         for queues in topics {
+            // The metadata changes through refreshes, leader hints and other users of the client.
+            if let Some(newest) = cluster.topics.get(&queues.topic.name)
+                && !Arc::ptr_eq(newest, &queues.topic)
+            {
+                queues.update(Arc::clone(newest));
+            }
             let topic = Arc::clone(&queues.topic);
             let waiting = queues
                 .partitions

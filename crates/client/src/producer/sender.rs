@@ -211,10 +211,7 @@ impl ProducerSender {
                 self.is_refreshing = false;
                 self.refresh_after = now + rest;
                 match result {
-                    Ok(()) => {
-                        self.learn();
-                        self.abandon_silent(now);
-                    }
+                    Ok(()) => self.abandon_silent(now),
                     Err(error) => tracing::debug!(%error, "metadata could not be refreshed"),
                 }
             }
@@ -274,9 +271,6 @@ impl ProducerSender {
                 accumulator.settle(&settled);
                 freed_bytes += settled.freed_bytes;
             }
-        }
-        if !hints.is_empty() {
-            self.learn();
         }
         self.shared.buffer.add_permits(freed_bytes);
         self.shared.ended.notify_waiters();
@@ -369,17 +363,6 @@ impl ProducerSender {
             let names: Vec<&str> = names.iter().map(|name| &**name).collect();
             Event::Refreshed(client.refresh(&names, false).await.map(drop))
         }));
-    }
-
-    /// Passes refreshed metadata to the queues.
-    fn learn(&self) {
-        let mut accumulator = self.shared.accumulator.lock();
-        let names = accumulator.topics_mut().map(|q| Arc::clone(&q.topic.name));
-        for name in names.collect::<Vec<_>>() {
-            if let Some(topic) = self.shared.client.cached_topic(&name) {
-                accumulator.learn(&topic);
-            }
-        }
     }
 }
 

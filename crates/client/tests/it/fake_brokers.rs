@@ -348,6 +348,68 @@ async fn a_silent_leader_is_left_when_another_leads() {
     assert!(took < Duration::from_secs(4), "{took:?}");
 }
 
+/// Broker 1 accepts one record, is replaced, and rejects the next one. It names its successor from the second rejection on,
+/// and sends no metadata after the first. Returns the number of rejections.
+async fn rejections_by_a_former_leader(is_refreshed_by_another_task: bool) -> usize {
+    let ((listener_1, address_1), (listener_2, address_2)) = (listener().await, listener().await);
+    let brokers = [(1, address_1), (2, address_2)];
+    let produce_count = Arc::new(AtomicUsize::new(0));
+    let count = Arc::clone(&produce_count);
+    let with_hints = deposed(brokers, false, Arc::clone(&produce_count));
+    serve(
+        listener_1,
+        Arc::new(
+            move |header, body| match (header.api_key, count.load(Ordering::SeqCst)) {
+                (ApiKey::Metadata, 1) if is_refreshed_by_another_task => {
+                    reply(header, &metadata(&brokers, 2, 1))
+                }
+                (ApiKey::Metadata, 2..) => None,
+                (ApiKey::Produce, 0 | 1) => {
+                    let codes = [ErrorCode::None, ErrorCode::NotLeaderOrFollower];
+                    let code = codes[count.fetch_add(1, Ordering::SeqCst)];
+                    reply(header, &produced(code.to_wire()))
+                }
+                _ => with_hints(header, body),
+            },
+        ),
+    );
+    serve(
+        listener_2,
+        Arc::new(|header, _body| match header.api_key {
+            ApiKey::ApiVersions => reply(header, &all_versions()),
+            ApiKey::Produce => reply(header, &produced(0)),
+            _ => None,
+        }),
+    );
+    let client = Client::connect(config(address_1)).await.expect("connects");
+    let producer = Producer::new(client.clone(), ProducerConfig::default()).expect("starts");
+    let record = Record {
+        topic: "t".into(),
+        ..Record::default()
+    };
+    let produce = async || {
+        let delivery = producer.send(&record).await.expect("taken");
+        let receipt = tokio::time::timeout(Duration::from_secs(20), delivery.wait()).await;
+        receipt.expect("in time").expect("written");
+    };
+    produce().await;
+    if is_refreshed_by_another_task {
+        client.fresh_topic("t").await.expect("refreshes");
+    }
+    produce().await;
+    produce_count.load(Ordering::SeqCst) - 1
+}
+
+#[tokio::test]
+async fn a_producer_writes_to_the_leader_that_another_task_has_found() {
+    assert_eq!(rejections_by_a_former_leader(true).await, 0);
+}
+
+#[tokio::test]
+async fn a_producer_follows_a_hint_while_its_metadata_refresh_fails() {
+    assert_eq!(rejections_by_a_former_leader(false).await, 2);
+}
+
 #[tokio::test]
 async fn a_consumer_asks_another_broker_for_metadata_when_its_leader_rejects_fetches() {
     let not_leader = FetchResponse {
