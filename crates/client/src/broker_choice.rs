@@ -4,10 +4,12 @@
 //! connection from bootstrap ─▶ connected brokers ─▶ others ─▶ suspects ─▶ bootstrap addresses
 //! ```
 //!
+//! These requests never share a connection with records. A broker responds in order, so behind a long poll or a write
+//! with `acks=all`, a healthy broker would appear to hang.
+//!
 //! A broker that has not answered a request for long is a suspect: it hangs, is cut off, or waits for a broker that
-//! is. Requests are answered in order, so a new request on the same connection would wait, too. Suspects are
-//! therefore asked on another connection. The bootstrap addresses come last. They are needed if the connection from
-//! bootstrap died unnoticed, although its broker is alive.
+//! is. The bootstrap addresses come last. They are needed if the connection from bootstrap died unnoticed, although
+//! its broker is alive.
 //!
 //! A broker that is cut off from the controller answers at once, with outdated leaders and coordinators. It also closes
 //! its clients' connections, which makes it a suspect. Without a disconnect, a client moves on after 3 s of retries.
@@ -74,6 +76,7 @@ impl SuspectBrokers {
     }
 
     pub(crate) fn add(&self, address: &Address, doubt: BrokerSuspicion, now: Instant) {
+        tracing::trace!(%address, suspicion = ?doubt, "preferring other brokers for metadata");
         let mut all = self.suspects.lock();
         all.retain(|_, (_, until)| *until > now);
         let until = now + DOUBT_FOR;
@@ -90,7 +93,10 @@ impl SuspectBrokers {
 enum Rank {
     /// The connection from bootstrap, and all suspects.
     First,
+    /// The connection for metadata is open.
     Connected,
+    /// Only the connection for records is open.
+    Reachable,
     Unconnected,
 }
 
@@ -105,7 +111,7 @@ enum Route {
     /// The connection that bootstrap made.
     Bootstrap(Arc<BrokerConnection>),
     /// A connection to a broker from the metadata.
-    Broker(ConnectionPurpose, i32, Address),
+    Broker(i32, Address),
     /// The bootstrap addresses are dialled again.
     BootstrapAgain,
 }
@@ -115,7 +121,7 @@ impl BrokerCandidate {
     pub(crate) fn address(&self) -> Option<&Address> {
         match &self.route {
             Route::Bootstrap(connection) => Some(&connection.address),
-            Route::Broker(_, _, address) => Some(address),
+            Route::Broker(_, address) => Some(address),
             Route::BootstrapAgain => None,
         }
     }
@@ -138,14 +144,16 @@ impl Client {
                 continue;
             }
             let doubt = self.doubts().of(&broker.address, now);
-            let (rank, purpose) = match doubt {
-                BrokerSuspicion::None if self.is_connected(ConnectionPurpose::Data, broker.id) => {
-                    (Rank::Connected, ConnectionPurpose::Data)
+            let is_connected = |purpose| self.is_connected(purpose, broker.id);
+            let rank = match doubt {
+                BrokerSuspicion::None if is_connected(ConnectionPurpose::Metadata) => {
+                    Rank::Connected
                 }
-                BrokerSuspicion::None => (Rank::Unconnected, ConnectionPurpose::Data),
-                _suspect => (Rank::First, ConnectionPurpose::Metadata),
+                BrokerSuspicion::None if is_connected(ConnectionPurpose::Data) => Rank::Reachable,
+                BrokerSuspicion::None => Rank::Unconnected,
+                _suspect => Rank::First,
             };
-            let route = Route::Broker(purpose, broker.id, broker.address.clone());
+            let route = Route::Broker(broker.id, broker.address.clone());
             all.push((doubt, rank, route));
         }
         all.shuffle(&mut rand::rng());
@@ -159,7 +167,9 @@ impl Client {
     pub(crate) async fn reach(&self, candidate: &BrokerCandidate) -> Result<Arc<BrokerConnection>> {
         match &candidate.route {
             Route::Bootstrap(connection) => Ok(Arc::clone(connection)),
-            Route::Broker(purpose, node_id, _) => self.broker_on(*purpose, *node_id).await,
+            Route::Broker(node_id, _) => {
+                self.broker_on(ConnectionPurpose::Metadata, *node_id).await
+            }
             Route::BootstrapAgain => self.bootstrap_again().await,
         }
     }

@@ -68,11 +68,11 @@ struct Inner {
 /// sent behind a fetch that waits for records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum ConnectionPurpose {
-    /// Records, metadata and administration.
+    /// Records, and admin requests to a particular broker.
     Data,
     /// Requests of group members to their coordinator.
     Group,
-    /// Requests for metadata to a broker that has not answered a request for records yet.
+    /// Metadata, and other requests that any broker can answer.
     Metadata,
     /// Single fetches, whose responses are large and may be throttled by a quota.
     Browse,
@@ -435,8 +435,23 @@ impl Client {
             .lock()
             .remove(&(ConnectionPurpose::Data, node_id));
         if let Some(connection) = slot.as_ref().and_then(|slot| slot.connection.get()) {
-            self.doubt(&connection.address, BrokerSuspicion::Silent);
-            connection.close();
+            self.abandon_connection(node_id, connection);
+        }
+    }
+
+    /// Closes a connection to a silent broker. Requests that any broker can answer may be waiting there too, so their
+    /// connections are closed with it.
+    pub(crate) fn abandon_connection(&self, node_id: i32, connection: &BrokerConnection) {
+        self.doubt(&connection.address, BrokerSuspicion::Silent);
+        connection.close();
+        let key = (ConnectionPurpose::Metadata, node_id);
+        let slot = self.inner.connections.lock().remove(&key);
+        if let Some(metadata) = slot.as_ref().and_then(|slot| slot.connection.get()) {
+            metadata.close();
+        }
+        let bootstrap = self.bootstrap();
+        if bootstrap.address == connection.address {
+            bootstrap.close();
         }
     }
 

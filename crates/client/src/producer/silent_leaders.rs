@@ -79,8 +79,7 @@ impl ProducerSender {
                      the leader"
                 );
                 if let Some(connection) = self.routes.connection(node_id) {
-                    client.doubt(&connection.address, BrokerSuspicion::Silent);
-                    connection.close();
+                    client.abandon_connection(node_id, &connection);
                 }
             }
         }

@@ -1,14 +1,14 @@
-//! Clients that get their metadata from a broker that is cut off from the other nodes.
+//! Clients that get their metadata from a broker that hangs, or is cut off from the other nodes.
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use client::producer::Record;
 use client::{
     Admin, Client, Consumer, ConsumerConfig, GroupProtocol, Producer, ProducerConfig, ShareConfig,
     ShareConsumer,
 };
-use simos::LinkFault;
+use simos::{LinkFault, SimulatedHost};
 use tokio::time::sleep;
 use types::TopicPartition;
 
@@ -23,6 +23,9 @@ scenarios![
     clients_find_a_new_leader_that_their_bootstrap_broker_does_not_know,
     groups_find_a_new_topic_that_their_bootstrap_broker_does_not_know,
     clients_avoid_a_broker_after_a_disconnect,
+    consumers_find_a_new_leader_while_their_other_fetches_wait,
+    lookups_leave_a_paused_bootstrap_broker_with_the_producer,
+    lookups_leave_another_paused_broker_with_the_producer,
 ];
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -157,5 +160,65 @@ async fn clients_avoid_a_broker_after_a_disconnect() -> Result<()> {
     sleep(Duration::from_secs(5)).await;
     within("R12", 1, async || commit(&admin).await).await;
     within("R12", 1, async || produce().await).await;
+    Ok(())
+}
+
+/// Both healthy brokers hold a fetch of the consumer for an idle topic, so a request on the same connection would wait.
+async fn consumers_find_a_new_leader_while_their_other_fetches_wait() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[3, 1, 2], "").await?;
+    let client = Client::connect(client_config(cluster.bootstrap().split_off(2))).await?;
+    let config = ConsumerConfig {
+        fetch_wait_max: Duration::from_secs(4),
+        ..ConsumerConfig::default()
+    };
+    let mut consumer = Consumer::new(client, config);
+    consumer.assign(orders.partition(), 0);
+    // The other fetches begin later, so that they are pending whenever this one ends.
+    consumer.poll(POLL_TIMEOUT * 2).await?;
+    for leader in [1, 2] {
+        let idle = TrackedTopic::create(&cluster, &format!("idle-{leader}"), &[leader], "").await?;
+        consumer.assign(idle.partition(), 0);
+    }
+    consumer.poll(POLL_TIMEOUT).await?;
+
+    cluster.break_links(3, LinkFault::Cut);
+    let consuming = within("R12", 10, async || {
+        let records = consumer.poll(POLL_TIMEOUT).await?;
+        ensure!(!records.is_empty(), "not consumed");
+        Ok(())
+    });
+    tokio::join!(orders.produce(1), consuming).0
+}
+
+async fn lookups_leave_a_paused_bootstrap_broker_with_the_producer() -> Result<()> {
+    pause_metadata_source(3).await
+}
+
+async fn lookups_leave_another_paused_broker_with_the_producer() -> Result<()> {
+    pause_metadata_source(1).await
+}
+
+/// The client bootstraps from broker 3, is connected only to `leader`, and has the default request timeout of 30 s.
+async fn pause_metadata_source(leader: i32) -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], "").await;
+    TrackedTopic::create(&cluster, "orders", &[leader, 2, 4 - leader], "").await?;
+    let config = client::Config::new(cluster.bootstrap().split_off(2));
+    let admin = Admin::new(Client::connect(config).await?);
+    let producer = Producer::new(admin.client().clone(), ProducerConfig::default())?;
+    let record = Record {
+        topic: "orders".into(),
+        ..Record::default()
+    };
+    producer.send(&record).await?.wait().await?;
+    if leader != 3 {
+        cluster.node(3).host.reset_connections(SimulatedHost(0));
+    }
+    admin.describe_cluster().await?;
+
+    let process = cluster.node(leader).process();
+    process.context("the leader is down")?.pause();
+    producer.send(&record).await?;
+    within("R12", 10, async || Ok(admin.describe_cluster().await?)).await;
     Ok(())
 }
