@@ -273,18 +273,12 @@ fn automatic(
     topic: &CreatableTopic,
 ) -> Result<Vec<Vec<NodeId>>, CreateTopicError> {
     let factor = match topic.replication_factor {
-        // A small cluster starts with fewer replicas. More are added when there are more brokers.
         -1 if is_internal_topic(&topic.name) => {
-            let live = image.brokers().filter(|broker| {
-                broker.is_live() && !broker.is_cordoned() && !image.is_leaving(broker.id)
-            });
-            let factor = live.count().clamp(1, INTERNAL_REPLICATION_FACTOR);
-            i16::try_from(factor).unwrap_or(1)
+            internal_replication_factor(image, &topic.name).map_err(CreateTopicError::Placement)?
         }
-        -1 => settings.default_replication_factor,
-        factor => factor,
+        -1 => usize::try_from(settings.default_replication_factor).unwrap_or(0),
+        factor => usize::try_from(factor).unwrap_or(0),
     };
-    let factor = usize::try_from(factor).unwrap_or(0);
     if factor == 0 {
         return Err(CreateTopicError::ReplicationFactor);
     }
@@ -292,6 +286,24 @@ fn automatic(
         partition_count(settings, topic.num_partitions).ok_or(CreateTopicError::PartitionCount)?;
     placement::place_replicas(image, None, count, factor, random)
         .map_err(CreateTopicError::Placement)
+}
+
+/// A small cluster starts with fewer replicas, and adds more as brokers join. Brokers that are down count, because fewer
+/// replicas would also lower `min.insync.replicas`.
+fn internal_replication_factor(
+    image: &MetadataImage,
+    topic: &str,
+) -> Result<usize, ReplicaAssignmentError> {
+    let usable = || image.brokers().filter(|broker| !broker.is_cordoned());
+    let staying = usable().filter(|broker| !image.is_leaving(broker.id));
+    let factor = staying.count().clamp(1, INTERNAL_REPLICATION_FACTOR);
+    let live = usable().filter(|broker| broker.is_live()).count();
+    let min_isr = image.min_insync_replicas(topic, factor);
+    // With a smaller ISR the topic would accept no writes, and one lost disk could leave it without an eligible leader.
+    if live < min_isr {
+        return Err(ReplicaAssignmentError::TooFewLiveBrokers { live, min_isr });
+    }
+    Ok(factor)
 }
 
 fn partition_count(settings: &ControllerSettings, asked: i32) -> Option<usize> {

@@ -63,6 +63,17 @@ pub enum ReplicaAssignmentError {
         /// The replication factor.
         wanted: usize,
     },
+    /// An internal topic would begin below `min.insync.replicas`.
+    #[error(
+        "The topic needs {min_isr} in-sync replica(s), but only {live} broker(s) are live and have \
+         a log directory that is not cordoned. Start the other brokers, or decommission them."
+    )]
+    TooFewLiveBrokers {
+        /// The number of live brokers that take new replicas.
+        live: usize,
+        /// The topic's `min.insync.replicas`.
+        min_isr: usize,
+    },
     /// A manual assignment has no broker.
     #[error("The manual partition assignment includes an empty replica list.")]
     Empty,

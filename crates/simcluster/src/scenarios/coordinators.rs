@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::cluster::{SimCluster, client_config, heal_links};
-use crate::node::SimulatedNode;
+use crate::node::{SimulatedNode, empty_disk};
 use crate::raw_requests::request_once;
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
@@ -30,6 +30,8 @@ scenarios![
     a_commit_of_an_older_generation_is_rejected,
     a_coordinator_that_is_cut_off_keeps_no_client_waiting,
     a_transaction_coordinator_that_is_cut_off_keeps_no_client_waiting,
+    an_offsets_topic_created_while_a_broker_is_down_survives_a_lost_disk,
+    groups_work_after_the_only_live_broker_has_lost_its_disk,
 ];
 
 const GROUP: &str = "billing";
@@ -66,11 +68,7 @@ async fn a_coordinator_loads_commits_above_its_high_watermark() -> Result<()> {
     // The load begins before a follower has confirmed the end of the log.
     simos::set_latency(Duration::from_millis(20)..=Duration::from_millis(30));
     cluster.start_all().await;
-    let offset = within("G1", 30, async || {
-        fetch_offset(&admin, coordinator(&admin, GROUP).await?).await
-    })
-    .await;
-    check!("G1", offset == Some(2), "the group is at {offset:?}");
+    check_offset(&admin, 2).await;
     Ok(())
 }
 
@@ -135,6 +133,40 @@ async fn a_transaction_coordinator_that_is_cut_off_keeps_no_client_waiting() -> 
     Ok(())
 }
 
+/// With only two replicas, broker 2 would be the last one that is known to be complete.
+async fn an_offsets_topic_created_while_a_broker_is_down_survives_a_lost_disk() -> Result<()> {
+    let (cluster, admin) = start_without_commit().await?;
+    cluster.node(1).stop().await;
+    commit(&admin, 1).await?;
+    cluster.node(3).stop().await;
+    cluster.node(2).replace_disk(empty_disk());
+    cluster.start_all().await;
+    check_offset(&admin, 1).await;
+    Ok(())
+}
+
+/// An offsets topic that began with only broker 2 in its ISRs would wait for an operator.
+async fn groups_work_after_the_only_live_broker_has_lost_its_disk() -> Result<()> {
+    let (cluster, admin) = start_without_commit().await?;
+    cluster.node(1).stop().await;
+    cluster.node(3).stop().await;
+    let outcome = timeout(Duration::from_secs(5), commit(&admin, 1)).await;
+    check!("G1", outcome.is_err(), "with one broker: {outcome:?}");
+    cluster.node(2).replace_disk(empty_disk());
+    cluster.start_all().await;
+    within("G1", 30, async || commit(&admin, 2).await).await;
+    check_offset(&admin, 2).await;
+    Ok(())
+}
+
+async fn check_offset(admin: &Admin, expected: Offset) {
+    let offset = within("G1", 30, async || {
+        fetch_offset(admin, coordinator(admin, GROUP).await?).await
+    })
+    .await;
+    check!("G1", offset == Some(expected), "the group is at {offset:?}");
+}
+
 /// Checks that a request ends in time, with a closed connection or with an error code that makes clients look for the coordinator.
 async fn check_redirected(seconds: u64, request: impl Future<Output = Result<i16>>) {
     let outcome = timeout(Duration::from_secs(seconds), request).await;
@@ -171,11 +203,16 @@ async fn replace_coordinator() -> Result<(SimCluster, Admin, i32)> {
 }
 
 async fn start_with_commit() -> Result<(SimCluster, Admin)> {
+    let (cluster, admin) = start_without_commit().await?;
+    commit(&admin, 1).await?;
+    Ok((cluster, admin))
+}
+
+async fn start_without_commit() -> Result<(SimCluster, Admin)> {
     let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], "").await;
     let admin = TrackedTopic::create(&cluster, "orders", &[1], "")
         .await?
         .admin;
-    commit(&admin, 1).await?;
     Ok((cluster, admin))
 }
 

@@ -2,13 +2,14 @@
 
 use balance::settings::{LEAVING_KEY, LEAVING_RATE_KEY};
 use metadata::ConfigResourceType;
-use types::{NodeId, OFFSETS_TOPIC};
+use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use types::{NodeId, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 use crate::decide::placement::place_replicas;
 use crate::decide::testing::{Cluster, nodes, registration};
 use crate::decide::{
-    CreatePartitionsError, ReassignmentError, ReplicaAssignmentError, grow_internal_topics,
-    unregister_broker,
+    CreatePartitionsError, ReassignmentError, ReplicaAssignmentError, create_topics,
+    grow_internal_topics, unregister_broker,
 };
 
 fn place(cluster: &mut Cluster, factor: usize) -> Result<Vec<Vec<NodeId>>, ReplicaAssignmentError> {
@@ -79,6 +80,59 @@ fn unregister_broker_deletes_the_configs_of_a_leaving_broker() {
         cluster.image.configs_of(ConfigResourceType::Broker, "2"),
         None
     );
+}
+
+/// The replication factors that the coordinators' topics would get, or `None` where the creation is rejected.
+fn internal_factors(cluster: &mut Cluster) -> Vec<Option<usize>> {
+    let topics =
+        [OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC].map(|name| CreatableTopic {
+            name: name.into(),
+            num_partitions: 1,
+            replication_factor: -1,
+            ..CreatableTopic::default()
+        });
+    let request = CreateTopicsRequest {
+        topics: topics.into(),
+        ..CreateTopicsRequest::default()
+    };
+    let decision = create_topics(
+        &cluster.image,
+        &cluster.settings,
+        &mut cluster.random,
+        &request,
+    );
+    let results = decision.response.into_iter();
+    results
+        .map(|(_, result)| Some(result.ok()?.replication_factor))
+        .collect()
+}
+
+#[test]
+fn a_new_internal_topic_counts_fenced_brokers_and_needs_its_min_isr() {
+    for (count, fenced, factor) in [
+        (1, 0, Some(1)),
+        (2, 1, Some(2)),
+        (3, 1, Some(3)),
+        (3, 2, None),
+        (6, 4, Some(3)),
+        (6, 5, None),
+    ] {
+        let mut cluster = Cluster::of(count);
+        (1..=fenced).for_each(|id| cluster.fence(id));
+        assert_eq!(
+            internal_factors(&mut cluster),
+            [factor; 3],
+            "{fenced} of {count} are fenced"
+        );
+    }
+}
+
+#[test]
+fn a_new_internal_topic_counts_no_cordoned_or_leaving_broker() {
+    let mut cluster = Cluster::of(4);
+    cluster.cordon(3, &registration(3).log_dirs);
+    cluster.configure_broker("4", LEAVING_KEY, "true").unwrap();
+    assert_eq!(internal_factors(&mut cluster), [Some(2); 3]);
 }
 
 /// Runs the upkeep, and returns the replicas of the offsets topic.

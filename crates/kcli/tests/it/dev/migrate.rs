@@ -199,7 +199,7 @@ pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
     );
     write(source, "online", "a");
     write(source, "t", "a b c d");
-    // The first commit creates `__consumer_offsets`, here with broker 2 as its only replica.
+    // The first commit creates `__consumer_offsets`, here with broker 2 as its only in-sync replica.
     run_all(
         source,
         &[
