@@ -161,6 +161,12 @@ impl BrokerRegistration {
 }
 
 impl PartitionRegistration {
+    /// Whether the leader epoch is as high as a restore sets it. Elections alone hardly ever get that far.
+    #[must_use]
+    pub fn may_be_restored(&self) -> bool {
+        i64::from(self.leader_epoch.0) >= LEAP
+    }
+
     /// Whether the partition has had no leader since a restore, so that any broker may have its records.
     #[must_use]
     pub fn awaits_logs(&self) -> bool {

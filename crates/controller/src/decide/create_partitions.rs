@@ -168,13 +168,21 @@ fn grow(
         .map(|(_, partition)| partition.leader_epoch.0);
     let leader_epoch = epochs.min().unwrap_or_default();
     let is_pinned = request.assignments.is_some() && RaudalVersion::of(image).has_balancer();
+    let min_isr = image.min_insync_replicas(&request.name, factor);
+    let may_be_restored = topic
+        .partitions()
+        .any(|(_, partition)| partition.may_be_restored());
     (first..)
         .zip(&assignment)
         .map(|(index, replicas)| {
-            let partition = placement::new_partition(image, topic.id(), index, replicas);
+            let partition = placement::new_partition(image, topic.id(), index, replicas, min_isr);
             let mut partition = partition.map_err(CreatePartitionsError::Assignment)?;
             partition.leader_epoch = leader_epoch;
             partition.pinned = is_pinned;
+            if may_be_restored {
+                // A replica that is down must not lead before such a log has been truncated.
+                partition.elr.clear();
+            }
             Ok(partition.into())
         })
         .collect()

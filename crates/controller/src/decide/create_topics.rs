@@ -224,8 +224,9 @@ fn create_topic(
     let mut records = Vec::with_capacity(1 + assignment.len() + overrides.len());
     records.push(header.into());
     let pinned = !topic.assignments.is_empty() && RaudalVersion::of(image).has_balancer();
+    let min_isr = placement::min_isr_of_new_topic(image, &topic.name, replication_factor, &lookup);
     for (index, replicas) in (0..).zip(&assignment) {
-        let partition = placement::new_partition(image, topic_id, index, replicas);
+        let partition = placement::new_partition(image, topic_id, index, replicas, min_isr);
         let partition = partition.map_err(CreateTopicError::Assignment)?;
         records.push(
             v1::Partition {
@@ -299,7 +300,7 @@ fn internal_replication_factor(
     let factor = staying.count().clamp(1, INTERNAL_REPLICATION_FACTOR);
     let live = usable().filter(|broker| broker.is_live()).count();
     let min_isr = image.min_insync_replicas(topic, factor);
-    // With a smaller ISR the topic would accept no writes, and one lost disk could leave it without an eligible leader.
+    // The topic would accept no writes until particular brokers return, which may be gone for good.
     if live < min_isr {
         return Err(ReplicaAssignmentError::TooFewLiveBrokers { live, min_isr });
     }

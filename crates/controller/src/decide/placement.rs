@@ -16,6 +16,7 @@
 
 use std::collections::BTreeMap;
 
+use metadata::feature::ELIGIBLE_LEADER_REPLICAS;
 use metadata::{BrokerRegistration, MetadataImage, TopicImage, v1};
 use rand::RngExt;
 use types::{DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
@@ -383,13 +384,28 @@ pub(super) fn check_manual(
     }
 }
 
+/// The `min.insync.replicas` of a topic whose `overrides` are not in the image yet.
+pub(super) fn min_isr_of_new_topic<'a>(
+    image: &MetadataImage,
+    topic: &str,
+    replication_factor: usize,
+    overrides: &dyn Fn(&str) -> Option<&'a str>,
+) -> usize {
+    overrides("min.insync.replicas")
+        .and_then(|value| value.parse().ok())
+        .unwrap_or_else(|| image.min_insync_replicas(topic, replication_factor))
+}
+
 /// The record of a new partition. Its live replicas are in sync. The leader is the first of them that is not on a
 /// draining broker.
+///
+/// Below `min_isr` nothing is committed, so the other replicas are complete and form the ELR.
 pub(super) fn new_partition(
     image: &MetadataImage,
     topic_id: TopicId,
     index: PartitionIndex,
     replicas: &[NodeId],
+    min_isr: usize,
 ) -> Result<v1::Partition, ReplicaAssignmentError> {
     let isr: Vec<NodeId> = replicas
         .iter()
@@ -399,6 +415,10 @@ pub(super) fn new_partition(
     let leader = isr.iter().find(|node| !image.avoids_leadership(**node));
     let leader = leader.or_else(|| isr.first());
     let leader = *leader.ok_or(ReplicaAssignmentError::NobodyLive(index))?;
+    let has_elr = isr.len() < min_isr && image.feature_level(ELIGIBLE_LEADER_REPLICAS) > 0;
+    let elr = replicas
+        .iter()
+        .filter(|node| has_elr && !isr.contains(node));
     let directories = replicas
         .iter()
         .map(|node| id_bytes(directory_on(image, *node).0));
@@ -407,6 +427,7 @@ pub(super) fn new_partition(
         index,
         replicas: replicas.iter().map(|node| node.0).collect(),
         isr: isr.iter().map(|node| node.0).collect(),
+        elr: elr.map(|node| node.0).collect(),
         leader: Some(leader.0),
         leader_epoch: LeaderEpoch::ZERO.0,
         partition_epoch: PartitionEpoch::ZERO.0,

@@ -151,8 +151,9 @@ fn empty_topic(
         .map(|number| usize::try_from(number).unwrap_or(0).max(1));
     let assignment = placement::place_replicas(image, None, count, factor, random)
         .map_err(CreateTopicError::Placement)?;
+    let overrides = |key: &str| deleted.configs.get(key);
+    let min_isr = placement::min_isr_of_new_topic(image, &name, factor, &overrides);
     if let Some(policy) = topic_policy::of(image) {
-        let overrides = |key: &str| deleted.configs.get(key);
         let dimensions =
             topic_policy::dimensions(image, &settings.file, (count, factor), &overrides);
         policy.check(&name, None, dimensions)?;
@@ -164,8 +165,9 @@ fn empty_topic(
     };
     let mut records = vec![header.into()];
     for (index, replicas) in (0..).zip(&assignment) {
-        let mut partition = placement::new_partition(image, request.topic_id, index, replicas)
-            .map_err(CreateTopicError::Placement)?;
+        let mut partition =
+            placement::new_partition(image, request.topic_id, index, replicas, min_isr)
+                .map_err(CreateTopicError::Placement)?;
         // The names of objects contain the leader epoch, and the epochs of batches must not go back.
         partition.leader_epoch = deleted.leader_epoch.next().0;
         records.push(partition.into());

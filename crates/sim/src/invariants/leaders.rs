@@ -54,7 +54,8 @@ impl GroundTruth {
             replicas.any(|node| !after.replicas.contains(node))
         });
         truth.has_reached_min_isr &= !is_fewer || after.isr.len() + after.elr.len() >= min_isr;
-        truth.has_reached_min_isr |= after.isr.len() >= min_isr;
+        truth.has_reached_min_isr |= after.isr.len() >= min_isr
+            || before.is_none() && after.isr.len() + after.elr.len() >= min_isr;
         truth.suspects.retain(|node| after.replicas.contains(node));
         let rests_on_few = !truth.has_reached_min_isr && !truth.suspects.is_empty();
         if truth.suspects.len() >= min_isr || rests_on_few {

@@ -129,7 +129,7 @@ struct PartitionTruth {
     /// Replicas that may have lost something and are not back in the ISR.
     suspects: BTreeSet<NodeId>,
     /// The minimum now, and whether the ISR has been so large since it last grew. Before, nothing is
-    /// acknowledged, and only the ISR is known to have anything.
+    /// acknowledged, and only the ISR is known to have anything. In a new partition, the ELR counts too.
     min_isr: usize,
     has_reached_min_isr: bool,
     /// An operator took away what the promise rests on: replicas, or the minimum, while another replica

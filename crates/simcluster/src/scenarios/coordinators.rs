@@ -145,7 +145,7 @@ async fn an_offsets_topic_created_while_a_broker_is_down_survives_a_lost_disk() 
     Ok(())
 }
 
-/// An offsets topic that began with only broker 2 in its ISRs would wait for an operator.
+/// A commit that only broker 2 had would be lost.
 async fn groups_work_after_the_only_live_broker_has_lost_its_disk() -> Result<()> {
     let (cluster, admin) = start_without_commit().await?;
     cluster.node(1).stop().await;

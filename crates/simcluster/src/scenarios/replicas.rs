@@ -10,8 +10,8 @@ use types::{ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
 use crate::cluster::{BROKER_PORT, SimCluster, heal_links};
 use crate::disk::DiskLatency;
-use crate::node::SimulatedNode;
-use crate::topic::{TrackedTopic, only_result};
+use crate::node::{SimulatedNode, empty_disk};
+use crate::topic::{TrackedTopic, create_topic, only_result};
 use crate::violation::{check, within};
 
 scenarios![
@@ -20,6 +20,8 @@ scenarios![
     a_replaced_process_exits_when_it_resumes,
     a_controller_without_a_majority_acknowledges_nothing,
     a_durable_write_waits_for_the_sync_of_a_follower_that_reconnects,
+    partitions_created_below_the_min_isr_survive_a_power_loss,
+    partitions_created_below_the_min_isr_survive_a_lost_disk,
 ];
 
 const PRODUCER: ProducerIdAndEpoch = ProducerIdAndEpoch {
@@ -155,5 +157,30 @@ async fn a_durable_write_waits_for_the_sync_of_a_follower_that_reconnects() -> R
         !matches!(produced, Ok(Ok(()))),
         "the record was acknowledged before broker 2 had synced it"
     );
+    Ok(())
+}
+
+async fn partitions_created_below_the_min_isr_survive_a_power_loss() -> Result<()> {
+    create_partitions_on_one_broker(SimulatedNode::cut_power).await
+}
+
+async fn partitions_created_below_the_min_isr_survive_a_lost_disk() -> Result<()> {
+    create_partitions_on_one_broker(|node| node.replace_disk(empty_disk())).await
+}
+
+/// Broker 3 is the only in-sync replica of a new topic and of an added partition when it has the fault.
+async fn create_partitions_on_one_broker(fault: fn(&SimulatedNode)) -> Result<()> {
+    let settings = "default.replication.factor=3";
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], settings).await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
+    cluster.node(1).stop().await;
+    cluster.node(2).stop().await;
+    create_topic(&orders.admin, "new", 1, "").await?;
+    let added = orders.add_partition().await?;
+    fault(cluster.node(3));
+    cluster.start_all().await;
+    cluster.wait_for_recovery().await;
+    added.produce(1).await?;
+    added.check_records("R2").await;
     Ok(())
 }

@@ -2,7 +2,9 @@
 
 use balance::settings::{LEAVING_KEY, LEAVING_RATE_KEY};
 use metadata::ConfigResourceType;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+};
 use types::{NodeId, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 use crate::decide::placement::place_replicas;
@@ -133,6 +135,42 @@ fn a_new_internal_topic_counts_no_cordoned_or_leaving_broker() {
     cluster.cordon(3, &registration(3).log_dirs);
     cluster.configure_broker("4", LEAVING_KEY, "true").unwrap();
     assert_eq!(internal_factors(&mut cluster), [Some(2); 3]);
+}
+
+#[test]
+fn fenced_replicas_of_a_new_partition_are_eligible_only_below_the_min_isr() {
+    for (fenced, min_isr, elr) in [
+        (1, None, &[][..]),
+        (2, None, &[1, 2]),
+        (2, Some("1"), &[]),
+        (1, Some("3"), &[1]),
+    ] {
+        let mut cluster = Cluster::of(3);
+        (1..=fenced).for_each(|id| cluster.fence(id));
+        let config = min_isr.map(|value| CreatableTopicConfig {
+            name: "min.insync.replicas".into(),
+            value: Some(value.into()),
+        });
+        let request = CreateTopicsRequest {
+            topics: vec![CreatableTopic {
+                name: "t".into(),
+                num_partitions: 1,
+                replication_factor: 3,
+                configs: config.into_iter().collect(),
+                ..CreatableTopic::default()
+            }],
+            ..CreateTopicsRequest::default()
+        };
+        let random = &mut cluster.random;
+        let decision = create_topics(&cluster.image, &cluster.settings, random, &request);
+        cluster.commit(&decision.records);
+        cluster.add_partition("t", None).unwrap();
+        for index in 0..2 {
+            let mut found = cluster.partition("t", index).elr;
+            found.sort_unstable();
+            assert_eq!(found, nodes(elr), "{fenced} fenced, min ISR {min_isr:?}");
+        }
+    }
 }
 
 /// Runs the upkeep, and returns the replicas of the offsets topic.

@@ -92,7 +92,7 @@ fn grown(cluster: &Cluster, counts: &[usize], factor: usize, seed: u8) -> Vec<Ve
         };
         let mut records = vec![topic.into()];
         for (index, replicas) in (0..).zip(&partitions) {
-            let partition = new_partition(&cluster.image, id, index, replicas);
+            let partition = new_partition(&cluster.image, id, index, replicas, 1);
             records.push(partition.expect("live brokers").into());
         }
         let image = match partitions.as_slice() {

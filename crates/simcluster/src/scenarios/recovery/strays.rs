@@ -19,6 +19,7 @@ scenarios![
     a_newer_backup_brings_back_a_topic_whose_name_was_reused,
     a_stray_log_with_a_torn_write_is_truncated_when_it_returns,
     a_partition_that_is_added_again_inherits_no_records,
+    a_partition_that_is_added_again_has_no_former_log_in_its_elr,
     a_partition_that_is_added_again_inherits_no_offsets,
 ];
 
@@ -72,19 +73,32 @@ async fn a_stray_log_with_a_torn_write_is_truncated_when_it_returns() -> Result<
     Ok(())
 }
 
-async fn a_partition_that_is_added_again_inherits_no_records() -> Result<()> {
+/// Broker 2 is down, and still has the log of the partition that the restore has removed.
+async fn add_partition_again(configs: &str) -> Result<(SimCluster, TrackedTopic)> {
     let cluster = SimCluster::start_with_roles(&[1, 2], CONTROLLER, "").await;
-    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "").await?;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], configs).await?;
     let backup = cluster.backup().await?;
     orders.add_partition().await?.produce(3).await?;
     cluster.restore_backup(&backup, "").await?;
     start_in_order(&cluster, &[1]).await;
     elect_unclean(&orders).await;
     let added = orders.add_partition().await?;
+    Ok((cluster, added))
+}
+
+async fn a_partition_that_is_added_again_inherits_no_records() -> Result<()> {
+    let (cluster, added) = add_partition_again("").await?;
     added.produce(5).await?;
     cluster.start_all().await;
     added.transfer_leadership(2).await?;
     added.check_records("R7").await;
+    Ok(())
+}
+
+async fn a_partition_that_is_added_again_has_no_former_log_in_its_elr() -> Result<()> {
+    let (_cluster, added) = add_partition_again("min.insync.replicas=2").await?;
+    let partition = added.describe().await?;
+    check!("R9", partition.elr == Some(Vec::new()), "{partition:?}");
     Ok(())
 }
 
