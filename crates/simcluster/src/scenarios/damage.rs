@@ -33,8 +33,7 @@ scenarios![
 ];
 
 /// The internal topics can then be created while only one broker is up.
-const COORDINATORS_ON_ANY_BROKER: &str = "offsets.topic.replication.factor=1 \
-    share.coordinator.state.topic.replication.factor=1 share.coordinator.state.topic.min.isr=1";
+const COORDINATORS_ON_ANY_BROKER: &str = "min.insync.replicas=1";
 
 /// Long enough for a broker to start, and for a follower to copy all that its leader sends.
 const REPLICATION_TIME: Duration = Duration::from_secs(15);
@@ -327,7 +326,9 @@ async fn rejoin_isr_without_first_segment() -> Result<(SimCluster, TrackedTopic)
 /// Each of the four segments has one record.
 async fn write_segments(replicas: &[i32]) -> Result<(SimCluster, TrackedTopic)> {
     let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], COORDINATORS_ON_ANY_BROKER).await;
-    let orders = TrackedTopic::create(&cluster, "orders", replicas, "segment.ms=100").await?;
+    let min_isr = replicas.len().div_ceil(2);
+    let configs = format!("segment.ms=100 min.insync.replicas={min_isr}");
+    let orders = TrackedTopic::create(&cluster, "orders", replicas, &configs).await?;
     for _ in 0..4 {
         orders.produce(1).await?;
         sleep(Duration::from_millis(150)).await;

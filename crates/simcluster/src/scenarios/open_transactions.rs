@@ -14,7 +14,7 @@ use tokio::time::sleep;
 
 use crate::cluster::{BROKER_PORT, SimCluster, heal_links};
 use crate::topic::TrackedTopic;
-use crate::violation::check;
+use crate::violation::{check, within};
 
 scenarios![
     a_late_batch_opens_no_transaction,
@@ -112,7 +112,7 @@ async fn late_markers_leave_the_next_transaction_open() -> Result<()> {
 }
 
 async fn a_marker_voids_the_verification_that_it_overtakes() -> Result<()> {
-    let cluster = SimCluster::start_with_roles(&[1, 2], &[1], SETTINGS).await;
+    let cluster = SimCluster::new(&[1, 2], &[1], 0, SETTINGS);
     let mut producer = v1_producer_on_broker_1(&cluster).await?;
     let orders = TrackedTopic::create(&cluster, "orders", &[2], "").await?;
     orders.produce(1).await?;
@@ -139,7 +139,7 @@ async fn a_marker_voids_the_verification_that_it_overtakes() -> Result<()> {
 }
 
 async fn a_reelected_leader_rejects_a_late_marker() -> Result<()> {
-    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[1], SETTINGS).await;
+    let cluster = SimCluster::new(&[1, 2, 3], &[1], 0, SETTINGS);
     let mut producer = v1_producer_on_broker_1(&cluster).await?;
     let orders = TrackedTopic::create(&cluster, "orders", &[2, 3], "").await?;
     // The first marker opens the connection in which the second one is delayed.
@@ -162,12 +162,11 @@ async fn a_reelected_leader_rejects_a_late_marker() -> Result<()> {
     Ok(())
 }
 
-/// A producer of transaction protocol v1, whose coordinator is broker 1.
+/// Starts the cluster, and returns a producer of transaction protocol v1, whose coordinator is broker 1.
 async fn v1_producer_on_broker_1(cluster: &SimCluster) -> Result<TransactionalProducer> {
-    for other in &cluster.nodes[1..] {
-        other.stop().await;
-    }
-    let (client, mut config) = (cluster.client().await?, TransactionConfig::new("billing"));
+    cluster.node(1).start();
+    let client = within("startup", 60, async || cluster.client().await).await;
+    let mut config = TransactionConfig::new("billing");
     config.protocol_max = TransactionProtocol::V1;
     let producer = TransactionalProducer::init(client, ProducerConfig::default(), config).await?;
     cluster.start_all().await;
