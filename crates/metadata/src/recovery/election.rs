@@ -8,6 +8,7 @@ use types::{DirectoryId, NodeId, Offset};
 
 use super::{LogPosition, RecoveryState};
 use crate::derive::ReplicaLoss;
+use crate::feature::ELIGIBLE_LEADER_REPLICAS;
 use crate::{MetadataImage, PartitionRegistration, TopicImage};
 
 /// The reason that is recorded with an election that loses no acknowledged record.
@@ -150,6 +151,13 @@ struct Candidate<'a> {
     state: &'a RecoveryState,
 }
 
+impl Candidate<'_> {
+    /// Whether this replica's log equals `log`, except for its start offset.
+    fn has_log(&self, log: &LogPosition) -> bool {
+        self.log.end == log.end && self.log.covers(log)
+    }
+}
+
 /// Chooses the leader of a partition that [needs log reports](MetadataImage::needs_log_reports).
 ///
 /// `brokers` are the registered brokers and all that a reported [`RecoveryState`] names. `report_of` returns the
@@ -251,11 +259,39 @@ pub fn decide<'a>(
     if !is_lossless && accepted == AcceptedLoss::Nothing && !is_only_copy(&candidates, factor) {
         return Err(RecoveryBlocker::UnflushedLost);
     }
+    let mut next = led_by(image, partition, intact, best)?;
+    if let Some(last) = last_complete.filter(|_| is_lossless) {
+        next.elr = eligible_replicas(image, (topic, &next), intact, best, last);
+    }
     Ok(RecoveryElection {
-        partition: led_by(image, partition, intact, best)?,
+        partition: next,
         may_lack_from: (!is_lossless).then(|| certain_end(&candidates, best, last_complete)),
         log: best.clone(),
     })
+}
+
+/// The ELR after a power cut without loss: the `last` complete replica, and those whose logs equal the leader's. Without
+/// them, the `elected` partition would depend on one disk until a follower has joined the ISR.
+fn eligible_replicas(
+    image: &MetadataImage,
+    (topic, elected): (&TopicImage, &PartitionRegistration),
+    intact: &[Candidate<'_>],
+    best: &LogPosition,
+    last: NodeId,
+) -> Vec<NodeId> {
+    let min_isr = image.min_insync_replicas(topic.name(), elected.replication_factor());
+    if elected.isr.len() >= min_isr || image.feature_level(ELIGIBLE_LEADER_REPLICAS) == 0 {
+        return Vec::new();
+    }
+    // A volume that was rolled back looks like a power cut, and only the other logs can reveal it.
+    let committed_end = intact.iter().map(|found| found.log.committed_end()).max();
+    intact
+        .iter()
+        .filter(|found| found.broker == last || found.has_log(best))
+        .filter(|found| found.is_durable && Some(found.log.end) >= committed_end)
+        .map(|found| found.broker)
+        .filter(|broker| elected.leader != Some(*broker))
+        .collect()
 }
 
 /// Below this offset `best` has all acknowledged records. Its further records may be uncommitted ones of a former leader,
@@ -383,7 +419,7 @@ fn led_by(
 ) -> Result<PartitionRegistration, RecoveryBlocker> {
     let is_replica = |id: &NodeId| partition.replicas.contains(id);
     let mut equal: Vec<_> = candidates.iter().collect();
-    equal.retain(|found| found.log.end == best.end && found.log.covers(best));
+    equal.retain(|found| found.has_log(best));
     equal.retain(|found| best.end > 0 || is_replica(&found.broker));
     // A replica that missed a deletion would serve the deleted records again.
     let start = equal.iter().map(|found| found.log.start).max();

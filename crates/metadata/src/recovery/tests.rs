@@ -4,7 +4,10 @@ use types::{DirectoryId, LeaderEpoch, NodeId, Offset};
 
 use super::*;
 use crate::derive::ReplicaLoss;
-use crate::testing::{cluster, first_partition, nodes, partition, register, then, topic, uuid};
+use crate::feature::ELIGIBLE_LEADER_REPLICAS;
+use crate::testing::{
+    cluster, config, first_partition, nodes, partition, register, then, topic, uuid,
+};
 use crate::{MetadataImage, restored, v1};
 
 const NOW_MS: i64 = 1_800_000_000_000;
@@ -215,6 +218,39 @@ fn a_restore_waits_for_an_operator_where_a_disk_may_have_had_the_only_copy() {
         Err(RecoveryBlocker::LogsUnreadable(nodes(&[2])))
     );
     assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(0))));
+}
+
+#[test]
+fn only_replicas_that_are_known_to_be_complete_are_eligible_after_a_recovery() {
+    let elr_after = |change: fn(&mut Scene)| {
+        let mut scene = Scene::power_cut().with([prefix(9), prefix(7), prefix(7)]);
+        scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
+        change(&mut scene);
+        let election = scene
+            .elect(AcceptedLoss::Unflushed)
+            .expect("all have reported");
+        election.partition.elr
+    };
+    assert_eq!(elr_after(|_| {}), nodes(&[3]));
+    let with_equal_log = elr_after(|scene| scene.report(2, prefix(9)).0.is_durable = true);
+    assert_eq!(with_equal_log, nodes(&[2, 3]));
+    assert_eq!(elr_after(|scene| scene.damage(3, true)), nodes(&[2]));
+    let changes: [fn(&mut Scene); 4] = [
+        |scene| scene.lose(&[3], Some(ReplicaLoss::Unflushed), false),
+        |scene| {
+            scene.report(1, log(&[(0, 0)], 9, 8));
+        },
+        |scene| {
+            let min_isr = config("t", "min.insync.replicas", Some("1"));
+            scene.image = then(&scene.image, &[min_isr]);
+        },
+        |scene| {
+            scene.image.features.remove(ELIGIBLE_LEADER_REPLICAS);
+        },
+    ];
+    for (index, change) in changes.into_iter().enumerate() {
+        assert_eq!(elr_after(change), [], "change {index}");
+    }
 }
 
 #[test]
