@@ -117,8 +117,8 @@ impl fmt::Display for RecoveryBlocker {
             Self::LogsUnreadable(ids) => write!(f, "a log on {} cannot be read", named(ids)),
             Self::PeersUnknown(ids) => write!(
                 f,
-                "it is unknown whether all brokers are back, because {} started on a new disk or on \
-                 data of an earlier version",
+                "it is unknown whether all brokers are back, because {} started on a new disk, on \
+                 data of an earlier version, or after a failed write of recovery-state",
                 named(ids)
             ),
             Self::UnflushedLost => f.write_str(
@@ -190,7 +190,13 @@ pub fn decide<'a>(
     }
     let needs_all = accepted != AcceptedLoss::Anything && !is_last_durable;
     let is_needed = |id: NodeId| accepted != AcceptedLoss::Anything && Some(id) == last_complete;
-    awaited.retain(|id| needs_all || is_needed(*id) || image.is_live(*id));
+    // The fallback replica may be under repair, so the log that it stands in for still counts.
+    let intact_last = partition.last_complete_replica().filter(|last| {
+        let log = report_of(*last).and_then(|(report, _)| report.log.intact());
+        log.is_some() && accepted != AcceptedLoss::Anything
+    });
+    awaited
+        .retain(|id| needs_all || is_needed(*id) || Some(*id) == intact_last || image.is_live(*id));
 
     let (mut candidates, mut missing, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
     let mut damaged = Vec::new();
@@ -345,17 +351,23 @@ fn has_kept_synced((report, state): (&LogReport, &RecoveryState)) -> bool {
     report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
 }
 
-/// The replica that takes the place of the `last` complete one, if that is damaged or has given up.
+/// The replica that takes the place of the `last` complete one, if that is damaged or has left the ELR without a loss
+/// of its own: it has given up, or has crashed while it registered.
 fn fallback_for<'a>(
     last: NodeId,
     partition: &PartitionRegistration,
     report_of: &dyn Fn(NodeId) -> Option<(&'a LogReport, &'a RecoveryState)>,
 ) -> Option<NodeId> {
     let (report, state) = report_of(last)?;
+    let is_empty = |id: &NodeId| {
+        let log = report_of(*id).and_then(|(report, _)| report.log.intact());
+        log.is_some_and(|log| log.end == 0)
+    };
     let position = match &report.log {
         ReportedLog::Damaged(damage) => &damage.position,
-        // Its log has opened since. An empty one is new, and has no high watermark for the check below.
-        ReportedLog::Intact(log) if state.loss.is_none() && log.end > 0 => log,
+        _ if state.loss.is_some() => return None,
+        // An empty log may be a new one, which has no high watermark for the check below.
+        ReportedLog::Intact(log) if log.end > 0 || partition.replicas.iter().all(is_empty) => log,
         _ => return None,
     };
     let fallback = partition.fallback_replica?;

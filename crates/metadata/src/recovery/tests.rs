@@ -308,6 +308,34 @@ fn a_last_replica_whose_log_opens_after_it_gave_up_does_not_block_recovery() {
 }
 
 #[test]
+fn a_partition_that_is_empty_everywhere_recovers_unless_the_last_replica_has_lost_a_disk() {
+    let mut scene = Scene::power_cut().with(Default::default());
+    scene.lose(&[1, 2], Some(ReplicaLoss::Unflushed), true);
+    assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((1, None)));
+    scene.lose(&[3], Some(ReplicaLoss::Everything), true);
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::DataLost(nodes(&[3])))
+    );
+}
+
+/// The fallback replica may be shorter because it is being repaired.
+#[test]
+fn the_fallback_replica_does_not_displace_a_longer_intact_log_of_a_fenced_broker() {
+    let mut scene = Scene::power_cut().with([prefix(6), prefix(7), prefix(9)]);
+    scene.lose(&[1, 2], Some(ReplicaLoss::Unflushed), true);
+    let fenced = v1::RegisterBroker {
+        fenced: true,
+        ..register(3, 101)
+    };
+    scene.image = then(&scene.image, &[fenced.into()]);
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::BrokersMissing(nodes(&[3])))
+    );
+}
+
+#[test]
 fn a_restore_tolerates_fewer_lossy_brokers_than_min_insync_replicas() {
     let mut scene = Scene::restored(&[1, 2, 3]).with([prefix(3), prefix(7), prefix(5)]);
     scene.lose(&[1], Some(ReplicaLoss::Unflushed), false);

@@ -55,6 +55,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         recovery::elections::ALL,
         recovery::history::ALL,
         recovery::strays::ALL,
+        recovery::unwritable_state::ALL,
         tiered::elections::ALL,
         tiered::ownership::ALL,
         tiered::uploads::ALL,

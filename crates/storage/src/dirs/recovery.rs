@@ -13,10 +13,13 @@ use types::{Offset, PartitionIndex, TopicId, TopicPartition};
 use super::LogDirs;
 use super::dir::{CheckpointKind, LogDirectory};
 use super::set_aside::parse_stray_name;
+use crate::disk::Disk;
 use crate::log::read_topic_id;
 use crate::{DiscardedRecords, Error};
 
 const STATE_FILE: &str = "recovery-state";
+/// The name of a copy that could not be replaced.
+const OUTDATED_STATE_FILE: &str = "recovery-state.outdated";
 /// In a stray folder: the log start offset, which the directory's checkpoint forgets.
 const LOG_START_FILE: &str = "stray-log-start-offset";
 const STATE_BYTES_MAX: u64 = 1 << 20;
@@ -42,31 +45,33 @@ impl LogDirs {
     /// The readable copies of the file `recovery-state`.
     #[must_use]
     pub fn read_recovery_state(&self) -> Vec<String> {
+        self.read_copies(STATE_FILE)
+    }
+
+    /// The copies that [`LogDirs::write_recovery_state`] could not replace, and has kept.
+    #[must_use]
+    pub fn read_outdated_recovery_state(&self) -> Vec<String> {
+        self.read_copies(OUTDATED_STATE_FILE)
+    }
+
+    fn read_copies(&self, name: &str) -> Vec<String> {
         let read = |dir: &LogDirectory| {
-            let bytes = self
-                .deps
-                .disk
-                .read(&dir.path().join(STATE_FILE), STATE_BYTES_MAX);
+            let bytes = self.deps.disk.read(&dir.path().join(name), STATE_BYTES_MAX);
             String::from_utf8(bytes.ok()?).ok()
         };
         self.online().filter_map(read).collect()
     }
 
     /// Writes the file `recovery-state` to each online directory, durably. Returns whether all have it now. A copy that
-    /// cannot be replaced is removed, which also works on a full disk: an outdated one would be believed.
-    pub fn write_recovery_state(&self, text: &str) -> bool {
+    /// cannot be replaced would be believed, so it is renamed if `keeps_outdated`, and otherwise removed.
+    pub fn write_recovery_state(&self, text: &str, keeps_outdated: bool) -> bool {
         let write = |dir: &LogDirectory| {
             let (disk, text) = (Arc::clone(&self.deps.disk), text.to_owned());
             let folder = dir.path().to_owned();
             let (sender, result) = mpsc::channel();
             // A disk that hangs must not hold up the caller once its directory is offline.
             thread::Builder::new().spawn(move || {
-                let path = folder.join(STATE_FILE);
-                let written = disk.replace(&path, text.as_bytes(), true);
-                if written.is_err() {
-                    drop(disk.remove(&path).and_then(|()| disk.sync_dir(&folder)));
-                }
-                drop(sender.send(written));
+                drop(sender.send(replace_state(&*disk, &folder, &text, keeps_outdated)));
             })?;
             loop {
                 match result.recv_timeout(OFFLINE_CHECK_INTERVAL) {
@@ -209,4 +214,24 @@ impl LogDirs {
         }
         Ok(is_free)
     }
+}
+
+fn replace_state(
+    disk: &dyn Disk,
+    folder: &Path,
+    text: &str,
+    keeps_outdated: bool,
+) -> std::io::Result<()> {
+    let [path, outdated] = [STATE_FILE, OUTDATED_STATE_FILE].map(|name| folder.join(name));
+    let written = disk.replace(&path, text.as_bytes(), true);
+    if written.is_err() && keeps_outdated {
+        drop(disk.rename(&path, &outdated));
+    } else {
+        drop(disk.remove(&outdated));
+    }
+    if written.is_err() {
+        // Unlike a rename, a removal never needs space in the directory.
+        drop(disk.remove(&path).and_then(|()| disk.sync_dir(folder)));
+    }
+    written
 }

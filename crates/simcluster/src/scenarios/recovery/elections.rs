@@ -20,6 +20,7 @@ scenarios![
     a_restore_prefers_an_emptied_log_to_a_stale_one,
     a_restore_does_not_elect_an_uncommitted_later_epoch,
     a_power_cut_does_not_elect_an_uncommitted_later_epoch,
+    a_power_cut_during_a_registration_keeps_no_partition_offline,
     a_restore_waits_for_a_broker_that_the_backup_lacks,
     a_late_broker_reports_the_records_that_it_sets_aside,
     a_restore_notices_that_one_of_two_disks_was_replaced,
@@ -73,6 +74,25 @@ async fn a_power_cut_does_not_elect_an_uncommitted_later_epoch() -> Result<()> {
     cluster.nodes.iter().for_each(SimulatedNode::cut_power);
     start_in_order(&cluster, &[2, 1, 3]).await;
     orders.check_records("R3").await;
+    Ok(())
+}
+
+/// The copy is the disk of broker 1 before it removes its clean-shutdown marker. The controller assumes a loss, because
+/// the marker names an earlier registration.
+async fn a_power_cut_during_a_registration_keeps_no_partition_offline() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], CONTROLLER, "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "flush.messages=1").await?;
+    let empty = TrackedTopic::create(&cluster, "empty", &[1, 2, 3], "flush.messages=1").await?;
+    orders.produce(3).await?;
+    cluster.node(3).stop().await;
+    cluster.node(1).stop().await;
+    let with_marker = cluster.node(1).disk().files.copy();
+    start_in_order(&cluster, &[1]).await;
+    cluster.nodes.iter().for_each(SimulatedNode::cut_power);
+    cluster.node(1).replace_disk(with_marker);
+    start_in_order(&cluster, &[2, 3, 1]).await;
+    orders.check_records("R3").await;
+    empty.wait_for_full_isr("R3").await;
     Ok(())
 }
 

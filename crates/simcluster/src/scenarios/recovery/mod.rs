@@ -5,3 +5,4 @@ pub(super) mod elections;
 pub(super) mod history;
 mod steps;
 pub(super) mod strays;
+pub(super) mod unwritable_state;
