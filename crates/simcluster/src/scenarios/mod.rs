@@ -53,6 +53,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         groups::ALL,
         recovery::damaged_logs::ALL,
         recovery::elections::ALL,
+        recovery::epoch_starts::ALL,
         recovery::history::ALL,
         recovery::strays::ALL,
         recovery::unwritable_state::ALL,

@@ -3,7 +3,7 @@
 use std::io;
 
 use protocol::records::{Batch, BatchHeader, ControlRecord, empty_batch};
-use types::{Offset, TimestampMs};
+use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::MarkerFate;
 use super::batches::SegmentBatches;
@@ -49,13 +49,19 @@ impl CleanerWorker<'_> {
             self.change(&mut task, throttler)?;
         }
         let last = group.segments.iter().rposition(|s| !s.is_empty());
+        let epoch_before = self.log.lock().epoch_at(group.base_offset() - 1);
+        // No other epoch ends where epoch 0 begins.
+        let mut epoch = epoch_before.max(LeaderEpoch(0));
         for (i, segment) in group.segments.iter().enumerate() {
             let base = segment.base_offset();
             let mut batches = SegmentBatches::new(segment, 0, base, self.io_buffer_bytes)?;
             while let Some(batch) = batches.next(throttler)? {
                 self.report.read_bytes += batch.bytes.len() as u64;
                 let is_last = Some(i) == last && batches.position() >= segment.size_bytes();
-                let must_stay = is_last || task.last_batches.contains(&batch.header);
+                let begins_epoch = batch.header.partition_leader_epoch > epoch;
+                epoch = epoch.max(batch.header.partition_leader_epoch);
+                let must_stay =
+                    is_last || begins_epoch || task.last_batches.contains(&batch.header);
                 match batch.header.is_control() {
                     true => self.clean_marker(&mut task, &batches, &batch, must_stay, throttler)?,
                     false => self.clean_batch(&mut task, &batches, &batch, must_stay, throttler)?,
@@ -71,7 +77,7 @@ impl CleanerWorker<'_> {
         self.swap(task, throttler)
     }
 
-    /// `must_stay`: the batch is the last one of its group or of its producer.
+    /// `must_stay`: the batch is the last one of its group or of its producer, or the first one of its leader epoch.
     fn clean_batch(
         &mut self,
         task: &mut Task<'_>,

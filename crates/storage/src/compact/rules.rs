@@ -8,9 +8,10 @@
 //! | it has a value | yes |
 //! | tombstone | until the delete horizon, which the first round that meets it writes into the batch, and until all replicas have compacted it |
 //!
-//! A batch that loses all records is removed, except in two cases. The last batch of an active producer stays, because
+//! A batch that loses all records is removed, except in three cases. The last batch of an active producer stays, because
 //! it holds the producer's sequence number. The last batch of a group stays, so that every segment still ends where the
-//! next one begins, and consumers and followers reach the end of the log.
+//! next one begins, and consumers and followers reach the end of the log. The first batch of a leader epoch stays, so
+//! that a replica that copies the log learns where the epoch before it ends, and can have its followers truncate there.
 //!
 //! What happens to aborted records and to markers stands in [`transactions`](super::transactions).
 

@@ -25,7 +25,7 @@ pub enum MarkerFate {
     /// Nothing of its transaction is left. It gets a delete horizon if it has none, and loses its entry.
     Spent,
     /// It was spent, and its delete horizon has passed. It is removed, unless it is the last batch of its producer or
-    /// of its segment.
+    /// of its segment, or the first one of its leader epoch.
     Expired,
 }
 

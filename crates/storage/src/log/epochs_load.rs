@@ -1,5 +1,7 @@
 //! Reads the leader epochs from their file, and checks them against the log.
 
+use std::ops::Range;
+
 use protocol::records::BatchHeader;
 use types::{LeaderEpoch, Offset};
 
@@ -29,9 +31,10 @@ impl Log {
         if let Some(from) = seen.verified_from {
             epochs.truncate_end(from);
         }
-        for (epoch, start) in &seen.epochs {
-            if *epoch > epochs.latest() {
-                epochs.assign(*epoch, *start);
+        let stored = on_disk.as_ref().map(LeaderEpochCache::entries);
+        for (epoch, start) in seen.with_starts_in_gaps(stored.unwrap_or_default()) {
+            if epoch > epochs.latest() {
+                epochs.assign(epoch, start);
             }
         }
         epochs.truncate_end(self.log_end_offset);
@@ -110,12 +113,30 @@ impl Log {
 pub(super) struct EpochsSeen {
     epochs: Vec<(LeaderEpoch, Offset)>,
     verified_from: Option<Offset>,
+    /// The offsets between the segments that were read, such as those of a missing segment.
+    gaps: Vec<Range<Offset>>,
+    end: Option<Offset>,
 }
 
 impl EpochsSeen {
     pub(super) fn note(&mut self, walked: &ScanResult) {
         self.epochs.extend(&walked.epochs);
         self.verified_from = self.verified_from.or(walked.verified_from);
+        let former_end = self.end.replace(walked.next_offset);
+        let gap = former_end.map(|end| end..walked.segment.base_offset());
+        self.gaps.extend(gap.filter(|gap| !gap.is_empty()));
+    }
+
+    /// The epochs that were read, and the `stored` ones that begin in a gap, by start offset. Without the latter, an
+    /// earlier epoch would seem to span the gap, and a follower would keep its uncommitted records of that epoch.
+    fn with_starts_in_gaps(&self, stored: &[(LeaderEpoch, Offset)]) -> Vec<(LeaderEpoch, Offset)> {
+        let in_gaps = stored.iter().filter(|(epoch, start)| {
+            let mut later = self.epochs.iter().filter(|(_, offset)| offset > start);
+            self.gaps.iter().any(|gap| gap.contains(start)) && later.all(|(read, _)| read >= epoch)
+        });
+        let mut all: Vec<_> = in_gaps.chain(&self.epochs).copied().collect();
+        all.sort_by_key(|&(_, start)| start);
+        all
     }
 
     /// Whether the checkpoint has the right epoch for each batch below the verified part.

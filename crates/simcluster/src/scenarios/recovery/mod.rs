@@ -2,6 +2,7 @@
 
 pub(super) mod damaged_logs;
 pub(super) mod elections;
+pub(super) mod epoch_starts;
 pub(super) mod history;
 mod steps;
 pub(super) mod strays;

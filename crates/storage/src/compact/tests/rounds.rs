@@ -160,6 +160,25 @@ fn readers_are_told_that_the_log_has_changed_and_find_the_next_record_in_a_gap()
 }
 
 #[test]
+fn the_first_batch_of_each_leader_epoch_stays_in_every_round() {
+    let bench = Bench::new();
+    for epochs in [[2, 2, 3, 5], [5, 5, 6, 6], [6, 6, 6, 6]] {
+        for epoch in epochs.map(LeaderEpoch) {
+            let mut log = bench.log.lock();
+            log.append_as_leader(&[batch("a1", |_| {})], epoch).unwrap();
+        }
+        bench.clean();
+        let mut headers = bench.headers();
+        headers.dedup_by_key(|header| header.partition_leader_epoch);
+        let starts = headers
+            .iter()
+            .map(|h| (h.partition_leader_epoch, h.base_offset));
+        assert_eq!(starts.collect::<Vec<_>>(), bench.log.lock().epochs());
+    }
+    assert_eq!(short(&bench.rows()), "a1@11");
+}
+
+#[test]
 fn every_codec_timestamp_and_epoch_stays() {
     for codec in Compression::ALL {
         let bench = Bench::new();

@@ -78,6 +78,22 @@ fn a_missing_segment_in_the_middle_is_reported_until_it_is_back() {
 }
 
 #[test]
+fn leader_epochs_that_begin_in_a_missing_segment_keep_their_start() {
+    for index in 0..4 {
+        let bench = Bench::new();
+        let mut log = bench.create();
+        for epoch in (0..30).map(|number| LeaderEpoch(number / 3)) {
+            log.append_as_leader(&[batch(8)], epoch).unwrap();
+        }
+        log.close().unwrap();
+        lose(&bench, bases(&log)[index]);
+        both_ways(&bench, &mut bench.create_again(&log), |opened| {
+            assert_eq!(opened.epochs(), log.epochs(), "segment {index}");
+        });
+    }
+}
+
+#[test]
 fn missing_first_segments_are_reported_and_do_not_move_the_log_start() {
     let bench = Bench::new();
     let mut log = filled(&bench);
