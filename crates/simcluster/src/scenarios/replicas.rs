@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use client::admin::NewTopic;
+use rustix::io::Errno;
 use simos::{LinkFault, SimulatedHost};
+use storage::disk::fault::{DiskFault, DiskOperation};
 use tokio::time::{sleep, timeout};
 use types::{ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
@@ -22,6 +24,7 @@ scenarios![
     a_durable_write_waits_for_the_sync_of_a_follower_that_reconnects,
     partitions_created_below_the_min_isr_survive_a_power_loss,
     partitions_created_below_the_min_isr_survive_a_lost_disk,
+    a_follower_catches_up_after_a_failed_write_of_several_epochs,
 ];
 
 const PRODUCER: ProducerIdAndEpoch = ProducerIdAndEpoch {
@@ -182,5 +185,23 @@ async fn create_partitions_on_one_broker(fault: fn(&SimulatedNode)) -> Result<()
     cluster.wait_for_recovery().await;
     added.produce(1).await?;
     added.check_records("R2").await;
+    Ok(())
+}
+
+/// Each of the new replica's first writes fails in turn, so that one of them is that of the records.
+async fn a_follower_catches_up_after_a_failed_write_of_several_epochs() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[1], "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "").await?;
+    orders.produce(1).await?;
+    orders.transfer_leadership(2).await?;
+    orders.produce(1).await?;
+    let files = cluster.node(3).disk().files;
+    for skipped in 0..3 {
+        let full = DiskFault::Errno(Errno::NOSPC.raw_os_error());
+        files.plan(Some(DiskOperation::Write), skipped, 1, full);
+        orders.reassign(&[2, 1, 3]).await?;
+        files.heal();
+        orders.reassign(&[2, 1]).await?;
+    }
     Ok(())
 }

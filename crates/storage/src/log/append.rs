@@ -18,6 +18,7 @@ use types::{LeaderEpoch, TimestampMs};
 
 use super::reserve::BlockReservation;
 use super::{AppendInfo, EpochsFile, Log, ValidatedBatch};
+use crate::epochs::LeaderEpochCache;
 use crate::producers::AppendDecision;
 use crate::{AppendError, AppendOrigin, Error};
 
@@ -306,9 +307,16 @@ impl Log {
             first.header.base_offset,
         );
         rolled.map_err(|error| self.dir_state.on_error(error))?;
-        self.note_epochs(placed)?;
+        let former_epochs = self.note_epochs(placed)?;
         let position = self.active_segment().size_bytes();
-        self.write_parts(placed, now_ms)?;
+        if let Err(error) = self.write_parts(placed, now_ms) {
+            // With epochs beyond its end, the log would reject these batches when they are sent again.
+            if let Some(epochs) = former_epochs {
+                self.epochs = epochs;
+                self.defer_epochs_file();
+            }
+            return Err(error);
+        }
         self.log_end_offset = last.header.next_offset();
         self.update_state(placed, position, now_ms);
         Ok(())
@@ -323,13 +331,15 @@ impl Log {
         }
     }
 
-    fn note_epochs(&mut self, placed: &[Placed<'_>]) -> Result<(), Error> {
+    /// Stores the epochs of the batches. Returns the former epochs, unless there was nothing to store.
+    fn note_epochs(&mut self, placed: &[Placed<'_>]) -> Result<Option<LeaderEpochCache>, Error> {
         let latest = self.epochs.latest();
         let is_known = |p: &Placed<'_>| p.header.partition_leader_epoch <= latest;
         if placed.iter().all(is_known) && self.epochs_file != EpochsFile::Deferred {
-            return Ok(());
+            return Ok(None);
         }
-        let mut epochs = self.epochs.clone();
+        let former = self.epochs.clone();
+        let mut epochs = former.clone();
         for Placed { header, .. } in placed {
             if header.partition_leader_epoch > epochs.latest() {
                 epochs.assign(header.partition_leader_epoch, header.base_offset);
@@ -337,9 +347,10 @@ impl Log {
         }
         if self.epochs_file == EpochsFile::Due {
             self.epochs = epochs;
-            return Ok(());
+        } else {
+            self.set_epochs(epochs)?;
         }
-        self.set_epochs(epochs)
+        Ok(Some(former))
     }
 
     fn write_parts(&mut self, placed: &[Placed<'_>], now_ms: TimestampMs) -> Result<(), Error> {

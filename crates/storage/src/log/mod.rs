@@ -341,11 +341,16 @@ impl Log {
         offset: Offset,
     ) -> Result<(), Error> {
         self.check_online()?;
-        let is_new = self.epochs.assign(epoch, offset);
-        if is_new && !self.is_in_memory && self.epochs_file != EpochsFile::Due {
-            self.epochs_file = EpochsFile::Deferred;
+        if self.epochs.assign(epoch, offset) {
+            self.defer_epochs_file();
         }
         Ok(())
+    }
+
+    fn defer_epochs_file(&mut self) {
+        if !self.is_in_memory && self.epochs_file != EpochsFile::Due {
+            self.epochs_file = EpochsFile::Deferred;
+        }
     }
 
     /// Writes the epochs to their file before they take effect.

@@ -1,6 +1,7 @@
 //! Replicas that copy from each other, with changing leaders and crashes.
 
 use super::*;
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 const REPLICAS: usize = 3;
 
@@ -384,4 +385,33 @@ fn deleted_records_that_end_within_the_leaders_first_batch_are_replaced() {
     assert_eq!(offsets(&follower), [(2, 4)]);
     assert_eq!(follower.log_start_offset(), 3);
     assert_eq!(follower.producer_count(), 0);
+}
+
+#[test]
+fn a_failed_write_leaves_no_epoch_in_memory_or_in_the_checkpoint() {
+    let copied = |epochs: [i32; 3]| {
+        let mut leader = Bench::new().create();
+        for epoch in epochs.map(LeaderEpoch) {
+            leader.append_as_leader(&[batch(1)], epoch).unwrap();
+        }
+        let read = leader.reader().read(1, 1000, Offset::MAX, true);
+        read.unwrap().bytes
+    };
+    // The checkpoint is written first, and then the records.
+    for skipped in 0..2 {
+        let bench = Bench::new();
+        let mut log = bench.create();
+        log.append_as_leader(&[batch(1)], LeaderEpoch(1)).unwrap();
+        log.flush().unwrap();
+        let checkpoint = || bench.disk.contents(&bench.path("leader-epoch-checkpoint"));
+        let before = checkpoint().unwrap();
+        let full = DiskFault::Errno(rustix::io::Errno::NOSPC.raw_os_error());
+        bench
+            .disk
+            .plan(Some(DiskOperation::Write), skipped, 1, full);
+        log.append_as_follower(copied([1, 2, 3])).unwrap_err();
+        assert_eq!(log.epochs(), [(LeaderEpoch(1), 0)]);
+        log.append_as_follower(copied([1, 1, 1])).unwrap();
+        assert_eq!(checkpoint(), Some(before));
+    }
 }
