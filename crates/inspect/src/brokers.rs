@@ -10,8 +10,8 @@ use client::{Address, Admin};
 use config::server::HostAndPort;
 use serde::Deserialize;
 
-/// How long a broker may take to say whether it drains. A hanging broker must not delay the list.
-const SAID_WITHIN: Duration = Duration::from_secs(2);
+/// How long a broker may take to describe its configs. A hanging broker must not delay a command that works without it.
+pub const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The broker config that switches draining on. Apache Kafka has no such config.
 pub const DRAIN_KEY: &str = "raudal.broker.drain";
@@ -34,7 +34,7 @@ pub async fn draining(admin: &Admin, description: &ClusterDescription) -> BTreeM
     let asked = up.map(|broker| async {
         let id = broker.broker.id;
         let drains = is_draining(admin, id);
-        let drains = tokio::time::timeout(SAID_WITHIN, drains).await;
+        let drains = tokio::time::timeout(DESCRIBE_TIMEOUT, drains).await;
         Some((id, drains.ok()??))
     });
     let said = futures_util::future::join_all(asked).await;

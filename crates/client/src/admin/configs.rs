@@ -331,7 +331,11 @@ impl Admin {
         changes: &[(String, AlterOp)],
         validates_only: bool,
     ) -> Result<()> {
-        self.alter_resource(resource.requested(), changes, validates_only)
+        let resource = resource.requested();
+        let target = resource
+            .node_id
+            .map_or(RequestTarget::Controller, RequestTarget::Node);
+        self.alter_resource(target, resource, changes, validates_only)
             .await
     }
 
@@ -345,11 +349,9 @@ impl Admin {
         resource: &Resource,
         changes: &[(String, AlterOp)],
     ) -> Result<()> {
-        let resource = RequestedResource {
-            node_id: None,
-            ..resource.requested()
-        };
-        self.alter_resource(resource, changes, false).await
+        // The broker that the metadata names as the controller may be the unreachable one.
+        self.alter_resource(RequestTarget::Any, resource.requested(), changes, false)
+            .await
     }
 
     /// Sets or deletes log levels of one node: all of them or none. The levels last until the node restarts.
@@ -362,12 +364,19 @@ impl Admin {
         changes: &[(String, AlterOp)],
         validates_only: bool,
     ) -> Result<()> {
-        self.alter_resource(RequestedResource::loggers(node_id), changes, validates_only)
-            .await
+        let resource = RequestedResource::loggers(node_id);
+        self.alter_resource(
+            RequestTarget::Node(node_id),
+            resource,
+            changes,
+            validates_only,
+        )
+        .await
     }
 
     async fn alter_resource(
         &self,
+        target: RequestTarget<'_>,
         resource: RequestedResource,
         changes: &[(String, AlterOp)],
         validates_only: bool,
@@ -388,9 +397,6 @@ impl Admin {
             }],
             validate_only: validates_only,
         };
-        let target = resource
-            .node_id
-            .map_or(RequestTarget::Controller, RequestTarget::Node);
         let make = |_version| request.clone();
         let (_version, response) = self.client.request(target, make, |_| Ok(())).await?;
         let what = || format!("change configs of {}", resource.description);

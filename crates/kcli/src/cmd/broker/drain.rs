@@ -6,7 +6,8 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::metadata::Cluster;
 use client::{Admin, Error};
-use tokio::time::Instant;
+use inspect::brokers::{DESCRIBE_TIMEOUT, is_draining};
+use tokio::time::{Instant, timeout};
 use types::ErrorCode;
 
 use super::find::find;
@@ -51,12 +52,7 @@ pub(crate) struct BrokerResumeArgs {
 pub(super) async fn drain(drain: &BrokerDrainArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     find(&admin, drain.id).await?;
-    if inspect::brokers::is_draining(&admin, drain.id)
-        .await
-        .is_none()
-    {
-        return Err(draining::unknown(drain.id));
-    }
+    draining::require_support(&admin, drain.id).await?;
     let leads = leads(&*admin.client().all_topics().await?, drain.id);
     let name = drain.id.to_string();
     if context.is_dry_run {
@@ -148,36 +144,34 @@ fn alone(cluster: &Cluster, id: i32) -> usize {
 /// Ends draining and decommissioning.
 pub(super) async fn resume(resume: &BrokerResumeArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let is_leaving = leaving::is_set(&admin, &find(&admin, resume.id).await?).await?;
-    let name = resume.id.to_string();
-    let is_paused = if is_leaving {
-        Some(true)
-    } else {
-        inspect::brokers::is_draining(&admin, resume.id).await
+    let broker = find(&admin, resume.id).await?;
+    draining::require_support(&admin, resume.id).await?;
+    let (is_leaving, reported) = tokio::join!(
+        leaving::is_set(&admin, &broker),
+        timeout(DESCRIBE_TIMEOUT, is_draining(&admin, resume.id))
+    );
+    let is_leaving = is_leaving?;
+    let may_be_draining = is_leaving || reported != Ok(Some(false));
+    let finish = |result| {
+        let item = ItemResult::done(resume.id.to_string(), result);
+        items::finish(context, "BROKER", &[item])
     };
-    match is_paused {
-        None => return Err(draining::unknown(resume.id)),
-        Some(false) => {
-            return items::finish(
-                context,
-                "BROKER",
-                &[ItemResult::done(name, "was not draining")],
-            );
-        }
-        Some(true) if context.is_dry_run => {
-            return items::finish(
-                context,
-                "BROKER",
-                &[ItemResult::done(name, "would be resumed")],
-            );
-        }
-        Some(true) => {}
+    if context.is_dry_run {
+        return finish(if may_be_draining {
+            "would be resumed"
+        } else {
+            "was not draining"
+        });
     }
     if is_leaving {
         leaving::cancel(&admin, resume.id).await?;
         context.remark("note: decommissioning is cancelled; replicas that have already moved stay where they are");
     } else {
+        // This is done whatever the broker has reported, because its metadata may be outdated.
         draining::set(&admin, resume.id, false).await?;
+    }
+    if !may_be_draining {
+        return finish("was not draining");
     }
     if resume.elect {
         for refused in lead_again(&admin, resume.id).await? {
@@ -189,7 +183,7 @@ pub(super) async fn resume(resume: &BrokerResumeArgs, context: &CommandContext) 
              you run `kcli partition elect-preferred`",
         );
     }
-    items::finish(context, "BROKER", &[ItemResult::done(name, "resumed")])
+    finish("resumed")
 }
 
 /// Gives a broker the partitions back that it leads by preference. Returns the elections that were refused.

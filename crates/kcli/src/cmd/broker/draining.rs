@@ -2,22 +2,41 @@
 
 use client::Admin;
 use client::admin::AlterOp;
+use inspect::balancer;
 use inspect::brokers::{DRAIN_KEY, resource};
 
 use crate::failure::{CommandFailure, Result};
 
-/// Switches draining on or off.
+/// Switches draining on or off. In a cluster with a balancer, this needs only the other brokers.
 pub(crate) async fn set(admin: &Admin, id: i32, drains: bool) -> Result {
     let change = match drains {
         true => AlterOp::Set("true".to_owned()),
         false => AlterOp::Delete,
     };
     let changes = [(DRAIN_KEY.to_owned(), change)];
-    Ok(admin.alter_configs(&resource(id), &changes, false).await?)
+    if balancer::is_supported(admin).await? {
+        admin
+            .alter_configs_through_any_broker(&resource(id), &changes)
+            .await?;
+    } else {
+        admin.alter_configs(&resource(id), &changes, false).await?;
+    }
+    Ok(())
 }
 
-/// The failure for clusters that do not support draining.
-pub(super) fn unknown(id: i32) -> CommandFailure {
+/// Fails unless the cluster supports draining. Only a cluster without a balancer needs a response from the broker.
+pub(super) async fn require_support(admin: &Admin, id: i32) -> Result {
+    if balancer::is_supported(admin).await? {
+        return Ok(());
+    }
+    let configs = admin.describe_configs(&resource(id), false).await?;
+    if configs.iter().any(|config| config.name == DRAIN_KEY) {
+        return Ok(());
+    }
+    Err(unsupported(id))
+}
+
+fn unsupported(id: i32) -> CommandFailure {
     CommandFailure::failed(format!(
         "cannot drain broker {id}: this cluster does not support draining"
     ))

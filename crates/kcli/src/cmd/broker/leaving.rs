@@ -10,9 +10,9 @@ use balance::steps::BalanceGoal;
 use client::Admin;
 use client::admin::{AlterOp, DescribedBroker};
 use inspect::balancer;
-use inspect::brokers::{DRAIN_KEY, replicas, resource};
+use inspect::brokers::{DESCRIBE_TIMEOUT, DRAIN_KEY, replicas, resource};
 use inspect::quantity::size;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -25,19 +25,24 @@ const METADATA_INTERVAL: Duration = Duration::from_millis(250);
 /// Longer than [`METADATA_INTERVAL`], because the controller computes a complete plan for each status.
 const STATUS_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Whether the broker is marked as leaving.
+/// Whether the broker is marked as leaving. The controller answers for a broker that does not.
 pub(super) async fn is_set(admin: &Admin, broker: &DescribedBroker) -> Result<bool> {
     let id = broker.broker.id;
     if !balancer::is_supported(admin).await? {
         return Ok(false);
     }
-    if broker.is_fenced == Some(true) {
-        return Ok(is_leaving(&balancer::status(admin).await?, id));
+    if broker.is_fenced != Some(true)
+        && let Ok(Ok(configs)) = timeout(
+            DESCRIBE_TIMEOUT,
+            admin.describe_configs(&resource(id), false),
+        )
+        .await
+    {
+        return Ok(configs
+            .iter()
+            .any(|config| config.name == LEAVING_KEY && config.value.as_deref() == Some("true")));
     }
-    let configs = admin.describe_configs(&resource(id), false).await?;
-    Ok(configs
-        .iter()
-        .any(|config| config.name == LEAVING_KEY && config.value.as_deref() == Some("true")))
+    Ok(is_leaving(&balancer::status(admin).await?, id))
 }
 
 fn is_leaving(status: &BalanceStatus, id: i32) -> bool {

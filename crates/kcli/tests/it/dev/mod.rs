@@ -1,6 +1,7 @@
 //! `kcli dev`, `drill`, `audit`, `mirror` and `migrate` on clusters of processes, which the tests start and wipe.
 
 mod balance;
+mod drain;
 mod events;
 mod fields;
 mod group_types;

@@ -19,6 +19,10 @@ use crate::cluster::Cluster;
 pub(crate) const ALL: &[(&str, Scenario)] = &[
     ("columns_and_json_fields_stay", fields::stay),
     (
+        "broker_drain_needs_only_the_other_brokers",
+        super::drain::needs_only_the_other_brokers,
+    ),
+    (
         "run_passes_on_streams_and_exit_codes",
         super::run::passes_on_streams_and_exit_codes,
     ),
