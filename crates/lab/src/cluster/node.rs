@@ -80,6 +80,9 @@ pub struct LabNode {
     /// The port of its REST proxy, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest_proxy_port: Option<u16>,
+    /// Its rack. That of a dedicated controller is recorded only here, for drills.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rack: Option<String>,
     /// Its `server.properties`.
     pub config: PathBuf,
     /// Its log file.
@@ -107,6 +110,7 @@ impl LabNode {
             http_port: None,
             registry_port: None,
             rest_proxy_port: None,
+            rack: None,
             config: home.join("server.properties"),
             log: home.join("server.log"),
             process: None,
@@ -151,6 +155,15 @@ impl LabNode {
         ];
         keys.into_iter()
             .filter_map(|(key, url)| Some((key.to_owned(), url?)))
+    }
+
+    /// The keys of `server.properties` for its HTTP listeners and its rack.
+    pub fn optional_keys(&self) -> impl Iterator<Item = (String, String)> + use<> {
+        let rack = self.rack.clone().filter(|_| self.role.is_broker());
+        [("broker.rack", rack), ("http.listeners", self.console())]
+            .into_iter()
+            .filter_map(|(key, value)| Some((key.to_owned(), value?)))
+            .chain(self.service_keys())
     }
 
     /// Writes the node's `server.properties`.

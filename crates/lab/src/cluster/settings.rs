@@ -30,8 +30,7 @@ pub fn properties(node: &LabNode, voters: &str, extra: &[(String, String)]) -> S
         let between_brokers = "inter.broker.listener.name".to_owned();
         pairs.push((between_brokers, "PLAINTEXT".to_owned()));
     }
-    pairs.extend(node.console().map(|it| ("http.listeners".to_owned(), it)));
-    pairs.extend(node.service_keys());
+    pairs.extend(node.optional_keys());
     for (key, value) in extra {
         match pairs.iter_mut().find(|(known, _)| known == key) {
             Some(pair) => pair.1.clone_from(value),

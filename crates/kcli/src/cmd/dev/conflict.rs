@@ -47,6 +47,7 @@ pub(super) fn check(
     let mut differences = layout_differences(cluster, &existing, wanted);
     for (key, _) in &changed {
         if FIXED_KEYS.contains(&key.as_str())
+            || (existing.racks.is_some() && key == "broker.rack")
             || (existing.secure && secure::is_security_key(&cluster.nodes, key))
         {
             differences.push(format!("{key} is fixed when a cluster is created"));
@@ -115,6 +116,11 @@ fn layout_differences(
             "number of dedicated controllers",
             dedicated.count(),
             wanted.controllers.map(usize::from),
+        ),
+        (
+            "number of racks",
+            existing.racks.map_or(0, usize::from),
+            wanted.racks.map(usize::from),
         ),
         (
             "base port",

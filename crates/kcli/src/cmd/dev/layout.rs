@@ -1,4 +1,4 @@
-//! Plans the nodes of a cluster: ids, roles and ports. Starts nothing.
+//! Plans the nodes of a cluster: ids, roles, racks and ports. Starts nothing.
 
 use std::path::Path;
 
@@ -18,6 +18,8 @@ const REGISTRY_PORT: u16 = 8081;
 const SERVICE_PORTS_ABOVE: u16 = 350;
 /// The largest number of nodes on one machine.
 const NODES_MAX: u8 = 50;
+/// Racks are named by the letters of the alphabet.
+const RACKS_MAX: usize = 26;
 const REPLICAS_MAX: usize = 3;
 
 /// Plans the nodes. Without a number of controllers, an odd number of brokers are voters. Two brokers get a third
@@ -89,6 +91,26 @@ pub(super) fn plan(
         nodes.push(node(id, LabNodeRole::Controller, None, Some(port(above)?)));
     }
     Ok(nodes)
+}
+
+/// Assigns the racks `a`, `b` and so on in turn, which also spreads the voters. The third voter of two brokers gets no
+/// rack, so that either rack may fail.
+pub(super) fn add_racks(nodes: &mut [LabNode], racks: u8) -> Result {
+    let (brokers, controllers): (Vec<_>, Vec<_>) =
+        nodes.iter_mut().partition(|node| node.role.is_broker());
+    let most = brokers.len().min(RACKS_MAX);
+    if !(1..=most).contains(&usize::from(racks)) {
+        let message = format!("--racks {racks}: the number of racks must be from 1 to {most}");
+        return Err(CommandFailure::usage(message)
+            .hint("each rack needs a broker, as in --brokers 6 --racks 3"));
+    }
+    let has_combined = brokers.iter().any(|node| node.role.is_voter());
+    let controllers = controllers.into_iter().filter(|_| !has_combined);
+    let names = ('a'..='z').take(racks.into()).cycle();
+    for (node, name) in brokers.into_iter().chain(controllers).zip(names) {
+        node.rack = Some(name.to_string());
+    }
+    Ok(())
 }
 
 /// Gives each node a port for its console and metrics. One that is in use is changed when the node starts.
@@ -193,5 +215,27 @@ mod tests {
         assert!(plan(3, Some(0), 9092).is_err());
         assert!(plan(200, None, 9092).is_err());
         assert!(plan(3, None, 65_534).is_err());
+    }
+
+    #[test]
+    fn add_racks_leaves_a_majority_of_voters_outside_each_rack() {
+        for (brokers, controllers, racks) in [
+            (2, None, 2),
+            (4, None, 3),
+            (6, None, 3),
+            (9, None, 4),
+            (4, Some(3), 3),
+            (6, Some(5), 3),
+        ] {
+            let mut nodes = plan(brokers, controllers, 9092).expect("possible");
+            assert!(add_racks(&mut nodes, 0).is_err());
+            assert!(add_racks(&mut nodes, brokers + 1).is_err());
+            add_racks(&mut nodes, racks).expect("possible");
+            nodes.retain(|node| node.role.is_voter());
+            for voter in &nodes {
+                let lost = nodes.iter().filter(|node| node.rack == voter.rack);
+                assert!(2 * lost.count() < nodes.len(), "{nodes:?}");
+            }
+        }
     }
 }

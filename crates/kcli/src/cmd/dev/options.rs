@@ -1,12 +1,13 @@
 //! The options that describe a dev cluster.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use clap::Args;
 use lab::cluster::{LabNode, SavedCluster};
 use lab::ports::ReservedPort;
 
-use super::layout::{add_http_ports, add_services, plan};
+use super::layout::{add_http_ports, add_racks, add_services, plan};
 use super::{secure, tiered};
 use crate::failure::{CommandFailure, Result};
 use crate::topics::config_value;
@@ -24,6 +25,9 @@ pub(super) struct ClusterOptions {
     /// Number of dedicated controllers; without this option the brokers are also the controllers
     #[arg(long, value_name = "N")]
     pub(super) controllers: Option<u8>,
+    /// Number of racks, named a, b, c and so on, over which the brokers and controllers are spread
+    #[arg(long, value_name = "N")]
+    pub(super) racks: Option<u8>,
     /// Port of the first broker; the other brokers follow, and controller listeners are 100 higher. 0 selects free
     /// ports [default: 9092 for `start`, 0 for `run`]
     #[arg(long, value_name = "PORT")]
@@ -52,10 +56,12 @@ impl ClusterOptions {
             let nodes = cluster.nodes.iter().filter(|node| is_counted(node));
             u8::try_from(nodes.count()).unwrap_or(u8::MAX)
         };
+        let racks: BTreeSet<_> = cluster.nodes.iter().flat_map(|node| &node.rack).collect();
         let has_combined = count(|node| node.role.is_broker() && node.role.is_voter()) > 0;
         Self {
             brokers: Some(count(|node| node.role.is_broker())),
             controllers: (!has_combined).then(|| count(|node| !node.role.is_broker())),
+            racks: u8::try_from(racks.len()).ok().filter(|count| *count > 0),
             base_port: cluster.nodes.iter().filter_map(|node| node.port).min(),
             configs: Vec::new(),
             secure: cluster.admin.is_some(),
@@ -70,6 +76,7 @@ impl ClusterOptions {
         Self {
             brokers: self.brokers.or(existing.brokers),
             controllers: self.controllers.or(existing.controllers),
+            racks: self.racks.or(existing.racks),
             base_port: self.base_port.or(existing.base_port),
             configs: self.configs.clone(),
             secure: self.secure || existing.secure,
@@ -125,6 +132,13 @@ impl ClusterOptions {
     pub(super) fn nodes(&self, dir: &Path) -> Result<Vec<LabNode>> {
         let brokers = self.brokers.unwrap_or(BROKERS_DEFAULT);
         let mut nodes = plan(brokers, self.controllers, self.first_port(), dir)?;
+        if let Some(racks) = self.racks {
+            if self.sets("broker.rack") {
+                let message = "-c broker.rack: --racks sets this key, and it cannot be changed";
+                return Err(CommandFailure::usage(message));
+            }
+            add_racks(&mut nodes, racks)?;
+        }
         if self.secure {
             secure::add_ports(&mut nodes)?;
         }
@@ -148,6 +162,7 @@ impl ClusterOptions {
         for (name, value) in [
             ("--brokers", brokers.map(u16::from)),
             ("--controllers", self.controllers.map(u16::from)),
+            ("--racks", self.racks.map(u16::from)),
             ("--base-port", base_port),
         ] {
             if let Some(value) = value {

@@ -33,25 +33,24 @@ pub(super) fn write(cluster: &mut SavedCluster, extra: &[(String, String)]) -> R
     Ok(())
 }
 
-/// Whether the key is one of the settings that `--secure` generates for these nodes. The HTTP listeners are not.
+/// Whether the key is one of the settings that `--secure` generates for these nodes. The HTTP listeners and the rack are not.
 pub(super) fn is_security_key(nodes: &[LabNode], key: &str) -> bool {
-    let without_http = |node| SecuredNode {
-        http: Vec::new(),
+    let without_optional = |node| SecuredNode {
+        optional_keys: Vec::new(),
         ..member(node)
     };
-    is_reserved_key(&nodes.iter().map(without_http).collect::<Vec<_>>(), key)
+    is_reserved_key(&nodes.iter().map(without_optional).collect::<Vec<_>>(), key)
 }
 
 fn member(node: &LabNode) -> SecuredNode {
     let ports = node.port.zip(node.internal_port);
-    let console = node.console().map(|it| ("http.listeners".to_owned(), it));
     SecuredNode {
         id: node.id,
         host: HOST.to_owned(),
         bind: HOST,
         broker: ports.map(|(clients, internal)| BrokerPorts { clients, internal }),
         controller: node.controller_port,
-        http: console.into_iter().chain(node.service_keys()).collect(),
+        optional_keys: node.optional_keys().collect(),
         install_dir: node.home().display().to_string(),
         data_dir: node.data().display().to_string(),
     }

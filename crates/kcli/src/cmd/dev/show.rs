@@ -64,6 +64,11 @@ pub(super) fn describe(cluster: &SavedCluster) -> (Value, ReportPage) {
         .text("LOG", "log", |node| {
             fact(&node.log).shown(TableCell::file_in(&cluster.dir, &node.log))
         });
+    let rows = if cluster.nodes.iter().any(|node| node.rack.is_some()) {
+        rows.text("RACK", "rack", |node| fact(&node.rack))
+    } else {
+        rows.json_only("rack", |_| fact(()))
+    };
     let json = json!({
         "clusterId": cluster.cluster_id,
         "bootstrap": cluster.bootstrap(),

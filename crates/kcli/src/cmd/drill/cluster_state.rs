@@ -6,9 +6,11 @@ use client::admin::{QuorumListener, Resource, ResourceKind};
 use client::metadata::Topic;
 use client::{Admin, Error};
 use inspect::reasons;
+use lab::cluster::ProcessState;
 
 use super::topic_plan::{self, DrillPartitionState};
 use crate::context::CommandContext;
+use crate::dev_cluster::DevClusterDir;
 use crate::failure::{CommandFailure, Result};
 use crate::topics;
 
@@ -23,6 +25,8 @@ pub(super) struct DrillClusterState {
     pub(super) brokers: Vec<(i32, client::Address)>,
     /// `broker.rack` of the brokers that have one.
     pub(super) racks: BTreeMap<i32, String>,
+    /// The racks of the running dedicated controllers, which only a dev cluster records.
+    pub(super) controller_racks: BTreeMap<i32, String>,
     pub(super) partitions: Vec<DrillPartitionState>,
     /// `min.insync.replicas`, at most the number of replicas.
     pub(super) min_isr: usize,
@@ -91,13 +95,27 @@ impl DrillClusterState {
         Ok(cluster_state)
     }
 
+    /// Fills in `controller_racks`, if this is the cluster in that directory.
+    pub(super) fn with_controller_racks(mut self, dir: &DevClusterDir) -> Result<Self> {
+        let saved = dir
+            .load()?
+            .filter(|saved| saved.cluster_id == self.cluster_id);
+        self.controller_racks = saved
+            .into_iter()
+            .flat_map(|saved| saved.nodes)
+            .filter(|node| !node.role.is_broker() && node.life() == ProcessState::Up)
+            .filter_map(|node| Some((node.id, node.rack?)))
+            .collect();
+        Ok(self)
+    }
+
     fn plan_topic(&mut self, drains: &BTreeMap<i32, bool>) {
         let ids = self.brokers.iter().map(|(id, _)| *id);
         // A draining broker would lead none of the topic's partitions.
         let ids: Vec<i32> = ids.filter(|id| drains.get(id) != Some(&true)).collect();
         self.topic = topic_plan::name();
         self.is_own = true;
-        self.partitions = topic_plan::partitions(&ids);
+        self.partitions = topic_plan::partitions(&ids, &self.racks);
         self.min_isr = topic_plan::min_isr(&self.partitions);
     }
 

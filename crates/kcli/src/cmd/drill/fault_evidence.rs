@@ -141,7 +141,7 @@ mod tests {
         let address = |id: i32| (id, client::Address::new("h", 9092));
         let cluster_state = DrillClusterState {
             brokers: vec![address(1), address(2), address(3), address(4), address(5)],
-            partitions: topic_plan::partitions(&[1, 2, 3]),
+            partitions: topic_plan::partitions(&[1, 2, 3], &[].into()),
             voters: vec![1, 2, 3],
             active_controller: Some(3),
             ..DrillClusterState::default()

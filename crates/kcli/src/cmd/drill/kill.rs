@@ -21,7 +21,7 @@ use super::recovery::are_back;
 use super::report;
 use super::session::DrillSession;
 use super::share_group;
-use super::victim::DrillTarget;
+use super::victim::{DrillTarget, named};
 use crate::cmd::consume::require_share_groups;
 use crate::cmd::dev;
 use crate::context::CommandContext;
@@ -39,11 +39,11 @@ pub(crate) struct DrillKillArgs {
     load: LoadArgs,
     #[command(flatten)]
     method: MethodArgs,
-    /// The node to fail: leader, controller, both, follower, broker:N or random
-    #[arg(long, value_name = "WHOM", default_value = "leader", value_parser = DrillTarget::parse)]
+    /// The node or rack to fail: leader, controller, both, follower, broker:N, rack:NAME or random
+    #[arg(long, value_name = "TARGET", default_value = "leader", value_parser = DrillTarget::parse)]
     target: DrillTarget,
     /// The kind of fault to inject
-    #[arg(long, value_enum, value_name = "HOW", default_value = "kill9")]
+    #[arg(long, value_enum, value_name = "MODE", default_value = "kill9")]
     mode: FaultMode,
     /// The total time for which records are produced
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
@@ -66,11 +66,13 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
     if kill.share_group {
         require_share_groups(&admin).await?;
     }
-    let cluster_state =
-        DrillClusterState::snapshot(&admin, kill.load.topic.as_deref(), context).await?;
+    let cluster_state = DrillClusterState::snapshot(&admin, kill.load.topic.as_deref(), context)
+        .await?
+        .with_controller_racks(kill.cluster_dir())?;
     refuse_compacted(&cluster_state)?;
     let victims = kill.target.choose(&cluster_state)?;
     let mut striker = FaultInjector::new(kill.method.clone(), &cluster_state)?;
+    striker.check_targets(&victims)?;
     if striker.is_kubectl() && kill.mode == FaultMode::Stop {
         let message =
             "--mode stop cannot be used with --method kubectl: Kubernetes restarts a stopped node";
@@ -157,7 +159,7 @@ impl DrillKillArgs {
         } else if self.restore {
             format!("after another {}", shown(self.down_time()))
         } else {
-            "no: the node is left as it is".to_owned()
+            format!("no; add --restore to restore {}", named(victims))
         };
         plan.push(("restore", restore));
         plan.push((
@@ -210,7 +212,9 @@ impl DrillKillArgs {
         }
         for id in victims.iter().filter(|_| is_going) {
             let earliest = session.zero.elapsed();
-            striker.inject(*id, self.mode, &interrupt).await?;
+            let injected = striker.inject(*id, self.mode, &interrupt).await;
+            injected
+                .map_err(|failure| with_unrestored(failure, &victims[..injected_faults.len()]))?;
             let at = session.zero.elapsed();
             tell(
                 &mut own,
@@ -269,8 +273,7 @@ impl DrillKillArgs {
             context.remark("waiting until all replicas are in sync");
             let place = (admin, cluster_state);
             if !are_back(victims, RECOVERY_TIMEOUT, &mut session, place, context).await {
-                let nodes: Vec<_> = victims.iter().map(ToString::to_string).collect();
-                let text = format!("node {} has not fully recovered", nodes.join(" and "));
+                let text = format!("{} did not fully recover", named(victims));
                 note(&format!("error: {text}"));
                 not_healed = Some(text);
             }
@@ -316,6 +319,12 @@ impl DrillKillArgs {
             ..outcome
         })
     }
+}
+
+/// Names the nodes that a failed drill leaves with their fault.
+fn with_unrestored(failure: CommandFailure, ids: &[i32]) -> CommandFailure {
+    let hint = format!("restore {}, where the fault was injected", named(ids));
+    failure.hint_if((!ids.is_empty()).then_some(hint))
 }
 
 /// Records an event and prints it.

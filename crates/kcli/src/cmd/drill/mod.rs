@@ -45,12 +45,15 @@ use crate::failure::Result;
 /// The drills.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Inject a node failure while producing, and count the lost records
+    /// Inject a node or rack failure while producing, and count the lost records
     Kill(Box<kill::DrillKillArgs>),
-    /// Cut a broker of a dev cluster off from the other nodes while producing
+    /// Cut a broker or a rack of a dev cluster off from the other nodes while producing
     Isolate(Box<SickBrokerArgs>),
     /// Corrupt a replica of a temporary topic in a dev cluster, and verify that it is rebuilt
     #[command(mut_arg("topic", |topic| topic.hide(true)))]
+    #[command(mut_arg("target", |target| target.help(
+        "The broker that gets the fault: leader, controller, both, follower, broker:N or random"
+    )))]
     Corrupt(Box<SickBrokerArgs>),
     /// Restart the brokers one at a time while producing
     RollingRestart(Box<rolling::DrillRollingRestartArgs>),

@@ -1,5 +1,7 @@
 //! Plans the topic that a drill creates for itself.
 
+use std::collections::BTreeMap;
+
 use rand::RngExt as _;
 
 /// The topic has as many partitions as there are brokers, within these limits.
@@ -21,13 +23,26 @@ pub(super) fn name() -> String {
     format!("kcli-drill-{:08x}", rand::rng().random::<u32>())
 }
 
-/// The topic's partitions on these brokers, as they will be after its creation.
-pub(super) fn partitions(brokers: &[i32]) -> Vec<DrillPartitionState> {
+/// The topic's partitions on these brokers, as they will be after its creation. Each is spread over the racks.
+pub(super) fn partitions(
+    brokers: &[i32],
+    racks: &BTreeMap<i32, String>,
+) -> Vec<DrillPartitionState> {
     let count = brokers.len().clamp(PARTITIONS_MIN, PARTITIONS_MAX);
     let partitions = (0..).zip(0..count).map(|(index, first)| {
-        let replicas = brokers.iter().cycle().skip(first % brokers.len().max(1));
-        let replicas = replicas.take(brokers.len().min(REPLICAS_MAX)).copied();
-        let replicas: Vec<i32> = replicas.collect();
+        let mut candidates = brokers.to_vec();
+        candidates.rotate_left(first % brokers.len().max(1));
+        let mut replicas: Vec<i32> = Vec::new();
+        for _ in 0..REPLICAS_MAX {
+            let unused = candidates.iter().filter(|id| !replicas.contains(id));
+            let next = unused.min_by_key(|id| {
+                replicas
+                    .iter()
+                    .filter(|other| racks.get(other) == racks.get(id))
+                    .count()
+            });
+            replicas.extend(next);
+        }
         DrillPartitionState {
             index,
             leader: replicas.first().copied().unwrap_or(-1),
@@ -52,7 +67,7 @@ mod tests {
     fn every_broker_leads_a_partition_and_no_partition_has_a_broker_twice() {
         for (brokers, replicas, min_isr) in [(1, 1, 1), (2, 2, 1), (3, 3, 2), (5, 3, 2)] {
             let ids: Vec<i32> = (1..=brokers).collect();
-            let partitions = partitions(&ids);
+            let partitions = partitions(&ids, &BTreeMap::new());
             assert!(partitions.len() >= PARTITIONS_MIN);
             for id in &ids {
                 assert!(partitions.iter().any(|it| it.leader == *id), "{id}");
@@ -64,6 +79,19 @@ mod tests {
                 assert_eq!((once.len(), partition.replicas.len()), (replicas, replicas));
             }
             assert_eq!(super::min_isr(&partitions), min_isr);
+        }
+    }
+
+    #[test]
+    fn partitions_have_one_replica_in_each_rack() {
+        for layout in ["aabbcc", "abcabc", "abca", "aaaabc"] {
+            let racks: BTreeMap<_, _> = (1..).zip(layout.chars().map(String::from)).collect();
+            let ids: Vec<i32> = racks.keys().copied().collect();
+            for partition in partitions(&ids, &racks) {
+                let mut used: Vec<_> = partition.replicas.iter().map(|id| &racks[id]).collect();
+                used.sort();
+                assert_eq!(used, ["a", "b", "c"], "{layout}");
+            }
         }
     }
 }

@@ -1,12 +1,14 @@
 //! Chooses the nodes to inject a fault into.
 
+use std::collections::BTreeSet;
+
 use rand::seq::IndexedRandom as _;
 
 use super::cluster_state::DrillClusterState;
 use crate::failure::{CommandFailure, Result};
 
 /// `--target`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum DrillTarget {
     /// The leader of the first partition.
     Leader,
@@ -18,6 +20,8 @@ pub(super) enum DrillTarget {
     Follower,
     /// The broker with this id.
     Broker(i32),
+    /// The running nodes of the rack with this name.
+    Rack(String),
     /// A random broker with a replica.
     Random,
 }
@@ -31,12 +35,16 @@ impl DrillTarget {
             "both" => Self::Both,
             "follower" => Self::Follower,
             "random" => Self::Random,
-            other => match other.strip_prefix("broker:").map(str::parse) {
-                Some(Ok(id)) => Self::Broker(id),
+            other => match other
+                .split_once(':')
+                .map(|(kind, name)| (kind, name, name.parse()))
+            {
+                Some(("broker", _, Ok(id))) => Self::Broker(id),
+                Some(("rack", name, _)) if !name.is_empty() => Self::Rack(name.to_owned()),
                 _ => {
                     return Err(
-                        "the valid targets are leader, controller, both, follower, broker:N and \
-                         random"
+                        "the valid targets are leader, controller, both, follower, broker:N, \
+                         rack:NAME and random"
                             .to_owned(),
                     );
                 }
@@ -45,7 +53,7 @@ impl DrillTarget {
     }
 
     /// The ids of the nodes to strike.
-    pub(super) fn choose(self, cluster_state: &DrillClusterState) -> Result<Vec<i32>> {
+    pub(super) fn choose(&self, cluster_state: &DrillClusterState) -> Result<Vec<i32>> {
         let controller = || {
             let none = "the active controller is not known";
             cluster_state
@@ -57,7 +65,8 @@ impl DrillTarget {
             let leader = first.map(|p| p.leader).filter(|leader| *leader >= 0);
             leader.ok_or_else(|| CommandFailure::failed("the first partition has no leader"))
         };
-        match self {
+        match *self {
+            Self::Rack(ref name) => nodes_of_rack(name, cluster_state),
             Self::Leader => Ok(vec![leader()?]),
             Self::Controller => Ok(vec![controller()?]),
             Self::Broker(id) => match cluster_state
@@ -118,6 +127,38 @@ impl DrillTarget {
             }
         }
     }
+}
+
+fn nodes_of_rack(name: &str, state: &DrillClusterState) -> Result<Vec<i32>> {
+    let live = state
+        .racks
+        .iter()
+        .filter(|(id, _)| state.address(**id).is_some());
+    let live = live.chain(&state.controller_racks);
+    let members = live.filter(|(_, rack)| *rack == name);
+    let members: Vec<i32> = members.map(|(id, _)| *id).collect();
+    if members.iter().any(|id| state.address(*id).is_some()) {
+        return Ok(members);
+    }
+    let racks: BTreeSet<&str> = state
+        .brokers
+        .iter()
+        .filter_map(|(id, _)| state.racks.get(id).map(String::as_str))
+        .collect();
+    let hint = if racks.is_empty() {
+        "no broker sets broker.rack; try `kcli dev start --brokers 6 --racks 3`".to_owned()
+    } else {
+        format!("available racks: {}", Vec::from_iter(racks).join(", "))
+    };
+    let message = format!("--target rack:{name}: no live broker is in that rack");
+    Err(CommandFailure::usage(message).hint(hint))
+}
+
+/// `node 2`, or `nodes 2, 5`.
+pub(super) fn named(ids: &[i32]) -> String {
+    let noun = if ids.len() == 1 { "node" } else { "nodes" };
+    let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
+    format!("{noun} {}", ids.join(", "))
 }
 
 #[cfg(test)]
@@ -187,5 +228,22 @@ mod tests {
             refused.hints[0].contains("transfer t/0 --to 1"),
             "{refused:?}"
         );
+    }
+
+    #[test]
+    fn a_rack_target_selects_its_live_brokers_and_its_controllers() {
+        let mut state = scene(&[1], &[1, 2, 3], 101);
+        let racks = [(1, "a"), (2, "b"), (3, "a"), (4, "a"), (5, "c")];
+        state.racks = racks.map(|(id, rack)| (id, rack.to_owned())).into();
+        state.controller_racks.insert(101, "a".to_owned());
+        let choose = |text| DrillTarget::parse(text).expect(text).choose(&state);
+        assert_eq!(choose("rack:a").expect("a rack"), [1, 3, 101]);
+        for text in ["rack:c", "rack:A"] {
+            assert_eq!(
+                choose(text).expect_err(text).hints,
+                ["available racks: a, b"]
+            );
+        }
+        assert!(DrillTarget::parse("rack:").is_err());
     }
 }

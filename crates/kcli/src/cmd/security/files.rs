@@ -17,8 +17,8 @@ pub(crate) struct SecuredNode {
     pub(crate) broker: Option<BrokerPorts>,
     /// Its port as a controller.
     pub(crate) controller: Option<u16>,
-    /// Its keys for HTTP, unless they have their defaults.
-    pub(crate) http: Vec<(String, String)>,
+    /// Its keys for HTTP and its rack, unless they have their defaults.
+    pub(crate) optional_keys: Vec<(String, String)>,
     /// Where it will have its certificates.
     pub(crate) install_dir: String,
     /// Where it will have its data.
@@ -90,7 +90,7 @@ default.replication.factor={factor}
 
 # {who} authenticate each other with mTLS.
 listeners={listeners}
-{of_broker}{http}listener.security.protocol.map=CLIENTS:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL
+{of_broker}{optional}listener.security.protocol.map=CLIENTS:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL
 controller.listener.names=CONTROLLER
 controller.quorum.voters={voters}
 
@@ -119,8 +119,8 @@ delegation.token.secret.key={token_secret}
             of_broker = node
                 .broker
                 .map_or_else(String::new, |it| advertised(node, it)),
-            http = node
-                .http
+            optional = node
+                .optional_keys
                 .iter()
                 .map(|(key, value)| format!("{key}={value}\n"))
                 .collect::<String>(),
@@ -203,7 +203,7 @@ mod tests {
                 internal: 9094,
             }),
             controller: Some(9093),
-            http: Vec::new(),
+            optional_keys: Vec::new(),
             install_dir: "/etc/raudal".to_owned(),
             data_dir: "/var/lib/raudal".to_owned(),
         }

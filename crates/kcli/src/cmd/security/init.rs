@@ -100,7 +100,7 @@ impl SecurityInitArgs {
                 internal: 9094,
             }),
             controller: Some(9093),
-            http: Vec::new(),
+            optional_keys: Vec::new(),
             install_dir: self.install_dir.clone(),
             data_dir: self.data_dir.clone(),
         });

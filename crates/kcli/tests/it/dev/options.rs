@@ -98,6 +98,7 @@ pub(crate) fn fixed_options(binary: &Path) {
     for (options, difference) in [
         ("--brokers 3", "its number of brokers is 1, not 3"),
         ("--controllers 1", "dedicated controllers is 0, not 1"),
+        ("--racks 1", "its number of racks is 0, not 1"),
         ("-c log.dirs=elsewhere", "log.dirs is fixed"),
     ] {
         let rejected = cluster.kcli(&format!("dev start {options}")).exits(1);

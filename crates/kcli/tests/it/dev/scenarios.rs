@@ -248,6 +248,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         "drill_isolate_fails_over_and_heals",
         super::sick_broker::isolate,
     ),
+    ("drill_isolates_and_kills_a_rack", super::sick_broker::rack),
     (
         "drill_corrupt_is_found_and_rebuilt",
         super::sick_broker::corrupt,

@@ -1,4 +1,4 @@
-//! `kcli drill isolate` and `kcli drill corrupt`.
+//! `kcli drill isolate` and `kcli drill corrupt`, and drills of a rack.
 
 use std::path::Path;
 
@@ -22,6 +22,35 @@ pub(crate) fn corrupt(binary: &Path) {
         "corrupt",
         &["damageFound", "leader", "replicaRebuilt"],
     );
+}
+
+pub(crate) fn rack(binary: &Path) {
+    let cluster = Cluster::new(4);
+    let start = cluster.start_line(binary);
+    cluster
+        .kcli(&format!("{start} --racks 3 --controllers 3"))
+        .ok();
+    for (line, why) in [
+        ("dev start -c broker.rack=x", "--racks sets this key"),
+        ("drill kill --target rack:x", "available racks: a, b, c"),
+        ("drill corrupt --target rack:a", "damages one replica"),
+        (
+            "drill kill --target rack:a --method signal --pid 2147483647 --dry-run",
+            "selects nodes 1, 4, 103",
+        ),
+    ] {
+        let refused = cluster.kcli(line).exits(2).stderr;
+        assert!(refused.contains(why), "{refused}");
+    }
+    for command in ["kill --restore", "isolate"] {
+        let line = format!("drill {command} --target rack:a --duration 2s --rate 50 -y -o json");
+        let report = cluster.kcli(&line).ok().json();
+        let faults = report["strikes"].as_array().expect("a list").iter();
+        let restored = faults.filter(|fault| fault["restoredAtMs"].is_number());
+        let nodes: Vec<_> = restored.map(|fault| &fault["node"]).collect();
+        assert_eq!(nodes, [1, 4, 103]);
+        assert_ne!(report["expected"]["weight"], "stops", "{report:#}");
+    }
 }
 
 /// Checks that the drill needs a dev cluster, and passes on one with these kinds of events.

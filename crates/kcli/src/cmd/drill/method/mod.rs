@@ -139,6 +139,16 @@ impl FaultInjector {
         })
     }
 
+    /// Checks that the method can reach all these nodes.
+    pub(super) fn check_targets(&self, ids: &[i32]) -> Result {
+        if self.kind != FaultMethod::Signal || ids.len() == 1 {
+            return Ok(());
+        }
+        let nodes = super::victim::named(ids);
+        let message = format!("--method signal reaches one process, but --target selects {nodes}");
+        Err(CommandFailure::usage(message).hint("use --method manual"))
+    }
+
     /// With `--method kubectl`, finds and verifies the pods of these nodes.
     ///
     /// # Errors

@@ -57,10 +57,10 @@ pub(super) fn predict(
 }
 
 pub(super) async fn run(progress: &mut FaultProgress<'_>) -> Result {
-    let (node, state) = (progress.node.id, progress.cluster_state);
+    let (node, state) = (progress.nodes[0].id, progress.cluster_state);
     let partition = choose_partition(state, node)?.index;
     let batch = inject(progress, partition).await?;
-    progress.on_injected("has a corrupt replica");
+    progress.on_injected(node, "has a corrupt replica");
 
     // The drill's consumer has passed the batch, so only this read can reveal the damage.
     let read = fetch_first_batch(progress.admin, node, &state.topic, partition).await;
@@ -102,7 +102,7 @@ pub(super) async fn run(progress: &mut FaultProgress<'_>) -> Result {
 
 /// Damages the first batch, once it is committed and all replicas are in sync.
 async fn inject(progress: &mut FaultProgress<'_>, partition: i32) -> Result<CorruptedBatch> {
-    let (node, state) = (progress.node.id, progress.cluster_state);
+    let (node, state) = (progress.nodes[0].id, progress.cluster_state);
     let refusal = |why: &str| CommandFailure::failed(format!("no fault was injected: {why}"));
     let deadline = Instant::now() + REACTION_TIMEOUT;
     let original = loop {
@@ -132,7 +132,7 @@ async fn inject(progress: &mut FaultProgress<'_>, partition: i32) -> Result<Corr
 }
 
 async fn partition_dir(progress: &FaultProgress<'_>, partition: i32) -> Result<PathBuf> {
-    let (node, topic) = (progress.node, progress.cluster_state.topic.as_str());
+    let (node, topic) = (&progress.nodes[0], progress.cluster_state.topic.as_str());
     let (key, name) = (
         TopicPartition::new(topic, partition),
         format!("{topic}-{partition}"),
@@ -157,7 +157,7 @@ mod tests {
     fn choose_partition_refuses_the_only_replica() {
         let cluster_state = DrillClusterState {
             is_own: true,
-            partitions: topic_plan::partitions(&[1]),
+            partitions: topic_plan::partitions(&[1], &[].into()),
             ..DrillClusterState::default()
         };
         let refused = choose_partition(&cluster_state, 1).expect_err("refused");

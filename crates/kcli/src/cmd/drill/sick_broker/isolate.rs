@@ -1,4 +1,4 @@
-//! Cuts a broker off from all other nodes, and checks that its partitions continue without it.
+//! Cuts a broker, or each node of a rack, off from all other nodes, and checks that its partitions continue without it.
 
 use std::time::Duration;
 
@@ -13,39 +13,51 @@ use crate::failure::{CommandFailure, Result};
 /// Writes are guaranteed to resume within this time, so a shorter isolation may end first.
 const RESUMED_WITHIN: Duration = Duration::from_secs(10);
 
-pub(super) fn require_peers(cluster_state: &DrillClusterState) -> Result {
-    if cluster_state.brokers.len() > 1 {
+pub(super) fn require_peers(cluster_state: &DrillClusterState, victims: &[i32]) -> Result {
+    if cluster_state
+        .brokers
+        .iter()
+        .any(|(id, _)| !victims.contains(id))
+    {
         return Ok(());
     }
-    let message = "the only live broker cannot be isolated: no other broker could take over";
-    Err(CommandFailure::usage(message).hint("use a dev cluster with three brokers"))
+    let message = "--target selects every live broker, so no other broker could take over";
+    Err(CommandFailure::usage(message).hint("use a dev cluster with three brokers or racks"))
 }
 
-/// Isolates the broker for `time`, and further until the failover, if one is expected.
+/// Isolates the nodes for `time`, and further until the failover, if one is expected.
 pub(super) async fn run(
     progress: &mut FaultProgress<'_>,
     time: Duration,
     should_fail_over: bool,
 ) -> Result {
-    let node = progress.node.id;
-    let isolation = NodeIsolation::begin(progress.node).await.map_err(|error| {
-        CommandFailure::failed(format!("cannot isolate node {node}: {error}")).hint(
-            "another drill may be running; or, if the cluster was started by an older version, \
+    let ids = progress.node_ids();
+    let mut isolations = Vec::new();
+    for node in progress.nodes {
+        let isolation = NodeIsolation::begin(node).await.map_err(|error| {
+            CommandFailure::failed(format!("cannot isolate node {}: {error}", node.id)).hint(
+                "another drill may be running; or, if the cluster was started by an older version, \
              run `kcli dev stop` and `kcli dev start`",
-        )
-    })?;
-    progress.on_injected("isolated");
+            )
+        })?;
+        isolations.push(isolation);
+        progress.on_injected(node.id, "isolated");
+    }
     let session = &mut progress.session;
     session.go_on(time, &progress.context.interrupt).await;
     let is_replaced = |cluster: &ObservedCluster| {
         let mut partitions = cluster.partitions.values();
-        partitions.all(|partition| partition.leader >= 0 && !partition.isr.contains(&node))
+        partitions.all(|partition| {
+            partition.leader >= 0 && !partition.isr.iter().any(|id| ids.contains(id))
+        })
     };
     let is_stuck = should_fail_over && !session.wait_until(REACTION_TIMEOUT, is_replaced).await;
-    drop(isolation);
-    progress.on_ended(DrillEventKind::Restored { node });
+    drop(isolations);
+    for &node in &ids {
+        progress.on_ended(DrillEventKind::Restored { node });
+    }
     if is_stuck {
-        let message = format!("the partitions did not fail over while node {node} was isolated");
+        let message = "the partitions did not fail over during the isolation";
         return Err(CommandFailure::failed(message));
     }
     progress.wait_until_in_sync().await
@@ -54,8 +66,8 @@ pub(super) async fn run(
 /// Describes an outage that lasted for the whole of a long isolation.
 pub(super) fn lasting_outage(outcome: &DrillOutcome) -> Option<String> {
     let fault = outcome.injected_faults.first()?;
-    let (node, restored_at) = (fault.node, fault.restored_at?);
+    let restored_at = fault.restored_at?;
     let is_long = restored_at >= fault.at + RESUMED_WITHIN;
     (is_long && outcome.failover_gap()?.end >= restored_at)
-        .then(|| format!("writes did not resume while node {node} was isolated"))
+        .then(|| "writes did not resume during the isolation".to_owned())
 }

@@ -20,7 +20,7 @@ use super::outcome::DrillOutcome;
 use super::plan::{self, DrillPlan};
 use super::preflight::{PreflightReport, PreflightSeverity, look_again, preflight};
 use super::session::DrillSession;
-use super::victim::DrillTarget;
+use super::victim::{DrillTarget, named};
 use super::{own_topic, report};
 use crate::cmd::dev;
 use crate::context::CommandContext;
@@ -34,8 +34,8 @@ pub(crate) struct SickBrokerArgs {
     load: LoadArgs,
     #[command(flatten)]
     pub(super) dev_dir: dev::DevClusterDir,
-    /// The broker that gets the fault: leader, controller, both, follower, broker:N or random
-    #[arg(long, value_name = "WHOM", default_value = "leader", value_parser = DrillTarget::parse)]
+    /// The broker or rack to isolate: leader, controller, both, follower, broker:N, rack:NAME or random
+    #[arg(long, value_name = "TARGET", default_value = "leader", value_parser = DrillTarget::parse)]
     target: DrillTarget,
     /// The minimum time for which records are produced
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
@@ -69,27 +69,29 @@ pub(super) async fn run(
 ) -> Result {
     args.load.check()?;
     let admin = context.admin().await?;
-    let cluster_state =
-        DrillClusterState::snapshot(&admin, args.load.topic.as_deref(), context).await?;
-    let node = args.find_node(fault, &cluster_state)?;
-    let (id, before) = (node.id, shown(args.before()));
+    let cluster_state = DrillClusterState::snapshot(&admin, args.load.topic.as_deref(), context)
+        .await?
+        .with_controller_racks(&args.dev_dir)?;
+    let nodes = args.find_nodes(fault, &cluster_state)?;
+    let ids: Vec<i32> = nodes.iter().map(|node| node.id).collect();
+    let (target, before) = (named(&ids), shown(args.before()));
     let (strike, restore, expected) = match fault {
         SickBrokerFault::Isolation => {
-            isolate::require_peers(&cluster_state)?;
+            isolate::require_peers(&cluster_state, &ids)?;
             refuse_compacted(&cluster_state)?;
             let time = shown(args.isolation_time());
             (
-                format!("node {id} is isolated after {before}: only clients still reach it"),
+                format!("isolation after {before}: only clients still reach {target}"),
                 format!("after another {time} and the failover, or when kcli ends"),
-                preflight(&cluster_state, &[id], args.load.acks),
+                preflight(&cluster_state, &ids, args.load.acks),
             )
         }
         SickBrokerFault::Corruption => {
-            let partition = corrupt::choose_partition(&cluster_state, id)?;
+            let partition = corrupt::choose_partition(&cluster_state, ids[0])?;
             let index = partition.index;
             (
-                format!("a bit of partition {index} is flipped on node {id} after {before}"),
-                "the broker must find the damage, give up the leadership and copy the log again"
+                format!("a bit of partition {index} is flipped on {target} after {before}"),
+                "the broker must find the damage, give up the leadership and repair the log"
                     .to_owned(),
                 corrupt::predict(&cluster_state, partition, args.load.acks),
             )
@@ -103,7 +105,7 @@ pub(super) async fn run(
     }
     own_topic::make(&cluster_state, &admin).await?;
     let cluster = (&admin, &cluster_state);
-    let drill = args.carry_out(fault, &node, cluster, (plan, expected), context);
+    let drill = args.carry_out(fault, &nodes, cluster, (plan, expected), context);
     let mut carried_out = Box::pin(drill).await;
     own_topic::clear_up(&cluster_state, &admin, &mut carried_out).await;
     report::finish(&carried_out?, &args.load.reports, context)
@@ -119,8 +121,12 @@ impl SickBrokerArgs {
         self.duration.saturating_sub(self.before()) / 2
     }
 
-    /// The target, which must be a broker of the dev cluster.
-    fn find_node(&self, fault: SickBrokerFault, state: &DrillClusterState) -> Result<LabNode> {
+    /// The target, which must be a broker or a rack of the dev cluster. The result is not empty.
+    fn find_nodes(
+        &self,
+        fault: SickBrokerFault,
+        state: &DrillClusterState,
+    ) -> Result<Vec<LabNode>> {
         let found = self.dev_dir.load()?;
         let Some(cluster) = found.filter(|cluster| cluster.cluster_id == state.cluster_id) else {
             let message = format!(
@@ -131,28 +137,37 @@ impl SickBrokerArgs {
                 .hint("if this is such a cluster, give its directory with --dir")
                 .hint("`kcli drill kill` works on any cluster"));
         };
-        let victims = self.target.choose(state)?;
-        match victims.as_slice() {
-            [id] if state.address(*id).is_some() => Ok(cluster.node(*id)?.clone()),
-            _ => Err(CommandFailure::usage(
-                "--target selects a dedicated controller, but this drill needs a broker",
-            )),
+        let is_rack = matches!(self.target, DrillTarget::Rack(_));
+        if is_rack && fault == SickBrokerFault::Corruption {
+            let message = "--target selects a rack, but `kcli drill corrupt` damages one replica";
+            return Err(CommandFailure::usage(message).hint("use --target broker:N"));
         }
+        let victims = self.target.choose(state)?;
+        if !is_rack && victims.iter().any(|id| state.address(*id).is_none()) {
+            return Err(CommandFailure::usage(
+                "--target selects a dedicated controller, but this drill needs a broker",
+            ));
+        }
+        victims
+            .iter()
+            .map(|id| Ok(cluster.node(*id)?.clone()))
+            .collect()
     }
 
     async fn carry_out(
         &self,
         fault: SickBrokerFault,
-        node: &LabNode,
+        nodes: &[LabNode],
         (admin, cluster_state): (&Admin, &DrillClusterState),
         (plan, expected): (DrillPlan, PreflightReport),
         context: &CommandContext,
     ) -> Result<DrillOutcome> {
         let began = crate::time_spec::display(context.now_ms());
-        let (victims, interrupt) = ([node.id], &context.interrupt);
+        let victims: Vec<i32> = nodes.iter().map(|node| node.id).collect();
+        let interrupt = &context.interrupt;
         // An isolated broker still responds, with outdated metadata, so the watchers must not fall back on it.
         let mut watched = cluster_state.clone();
-        watched.brokers.retain(|(id, _)| *id != node.id);
+        watched.brokers.retain(|(id, _)| !victims.contains(id));
         let mut session =
             DrillSession::start(admin, &watched, &self.load, &victims, context).await?;
         if !session.go_on(self.before(), interrupt).await {
@@ -171,10 +186,10 @@ impl SickBrokerArgs {
             admin,
             cluster_state,
             context,
-            node,
+            nodes,
             session,
             events: Vec::new(),
-            injected: None,
+            injected: Vec::new(),
         };
         let steps = Box::pin(async {
             match fault {
@@ -191,7 +206,7 @@ impl SickBrokerArgs {
             Err(CommandFailure::new(ExitReason::Interrupted, message))
         });
         let not_healed = match result {
-            Err(failure) if progress.injected.is_none() => return Err(failure),
+            Err(failure) if progress.injected.is_empty() => return Err(failure),
             result => result.err().map(|failure| failure.message),
         };
         let mut session = progress.session;
@@ -204,7 +219,7 @@ impl SickBrokerArgs {
             began,
             plan,
             preflight: expected,
-            injected_faults: progress.injected.into_iter().collect(),
+            injected_faults: progress.injected,
             own: progress.events,
             leaders,
             not_healed,
