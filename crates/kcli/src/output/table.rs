@@ -18,6 +18,8 @@ use crate::quantity;
 pub(crate) struct TableColumn {
     /// Its title, in capitals.
     pub(crate) header: &'static str,
+    /// The title on terminals. It differs if `header` is unclear, but scripts rely on it.
+    readable: &'static str,
     /// Whether it is shown with `-o wide` only.
     pub(crate) is_wide: bool,
     /// Whether it is right-aligned, as numbers are.
@@ -29,9 +31,19 @@ impl TableColumn {
     pub(crate) fn new(header: &'static str) -> Self {
         Self {
             header,
+            readable: header,
             is_wide: false,
             is_right_aligned: false,
         }
+    }
+
+    /// Sets the title on terminals. `--columns` accepts both titles.
+    pub(crate) fn on_terminals(self, readable: &'static str) -> Self {
+        Self { readable, ..self }
+    }
+
+    fn title(&self, output: &OutputOptions) -> &'static str {
+        output.width.map_or(self.header, |_| self.readable)
     }
 
     /// A column of numbers.
@@ -201,9 +213,11 @@ impl TextTable {
 
     fn column(&self, name: &str) -> Result<usize> {
         let headers = self.columns.iter().map(|column| column.header);
-        let found = headers.clone().position(|h| h.eq_ignore_ascii_case(name));
+        let found = self.columns.iter().position(|column| {
+            column.header.eq_ignore_ascii_case(name) || column.readable.eq_ignore_ascii_case(name)
+        });
         found.ok_or_else(|| {
-            let all: Vec<_> = headers.clone().map(str::to_lowercase).collect();
+            let all: Vec<_> = headers.map(str::to_lowercase).collect();
             CommandFailure::usage(format!(
                 "--columns: no column {name:?}; available: {}",
                 all.join(", ")
@@ -221,7 +235,7 @@ impl TextTable {
             let header: Vec<_> = table
                 .columns
                 .iter()
-                .map(|c| TableCell::from(c.header))
+                .map(|c| TableCell::from(c.title(output)))
                 .collect();
             table.push_row(&header, &widths, output, &mut text);
         }
@@ -234,7 +248,7 @@ impl TextTable {
     fn widths(&self, output: &OutputOptions) -> Vec<usize> {
         let of_column = |(i, column): (usize, &TableColumn)| {
             let header = match output.has_header {
-                true => column.header.len(),
+                true => column.title(output).len(),
                 false => 0,
             };
             let cells = || self.rows.iter().filter_map(|row| row.get(i));
@@ -372,5 +386,20 @@ WARN     cities has    kcli
         output.format = OutputFormat::Csv;
         let report = CommandReport::new(&(), table);
         assert_eq!(output.text(&report).expect("prints"), "80472195072\n");
+    }
+
+    #[test]
+    fn a_table_column_keeps_its_released_title_for_scripts() {
+        let table = TextTable::new(vec![TableColumn::new("OLD").on_terminals("CLEAR")]);
+        for (width, name, title) in [(None, "clear", "OLD\n"), (Some(80), "old", "CLEAR\n")] {
+            let output = OutputOptions {
+                format: OutputFormat::Table,
+                columns: Some(vec![name.to_owned()]),
+                has_header: true,
+                is_colored: false,
+                width,
+            };
+            assert_eq!(table.text(&output).expect("prints"), title);
+        }
     }
 }

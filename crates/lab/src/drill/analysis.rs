@@ -16,7 +16,7 @@ use crate::load::numbered::{DeliveredRecord, LiveReads};
 const LATENCY_US_MAX: u64 = 600_000_000;
 /// The largest number of bars in the chart.
 const BUCKETS_MAX: u32 = 600;
-/// A gap counts as caused by a strike if it begins within this time after it.
+/// A gap counts as caused by a fault if it begins at most this long after the fault or its leader change.
 const GAP_BEGINS_WITHIN: Duration = Duration::from_millis(500);
 const BUCKET_MIN: Duration = Duration::from_millis(100);
 
@@ -185,11 +185,31 @@ impl DrillRecording<'_> {
         }
     }
 
-    /// The longest gap of a partition after each strike.
-    fn gaps_after_strikes(&self, ledger: &PartitionSendLedger) -> Vec<DrillGap> {
+    /// When the faulty node lost the leadership of the partition. It may serve writes until then, as with a corrupt log.
+    fn leader_change(&self, partition: PartitionIndex, fault: &InjectedFault) -> Option<Duration> {
+        let during = fault.at..=fault.restored_at.unwrap_or(Duration::MAX);
+        self.events.iter().find_map(|event| match event.what {
+            DrillEventKind::Leader {
+                partition: changed,
+                from,
+                ..
+            } if changed == partition && from == fault.node && during.contains(&event.at) => {
+                Some(event.at)
+            }
+            _ => None,
+        })
+    }
+
+    /// For each fault, the longest gap of a partition from the fault to its leader change, if it caused one.
+    fn failover_gaps(
+        &self,
+        partition: PartitionIndex,
+        ledger: &PartitionSendLedger,
+    ) -> Vec<DrillGap> {
         let gaps = gaps(&ledger.ack_times(), self.ended);
         let torn = self.injected_faults.iter().filter_map(|injected_fault| {
-            let felt_until = injected_fault.at + GAP_BEGINS_WITHIN;
+            let changed_at = self.leader_change(partition, injected_fault);
+            let felt_until = changed_at.unwrap_or(injected_fault.at) + GAP_BEGINS_WITHIN;
             let torn = gaps.iter().copied();
             let torn = torn.filter(|gap| gap.end >= injected_fault.at && gap.start <= felt_until);
             torn.max_by_key(DrillGap::length)
@@ -201,8 +221,8 @@ impl DrillRecording<'_> {
     fn recovered_at(&self) -> Option<Duration> {
         let torn = self
             .ledger
-            .values()
-            .flat_map(|ledger| self.gaps_after_strikes(ledger));
+            .iter()
+            .flat_map(|(partition, ledger)| self.failover_gaps(*partition, ledger));
         let torn: Vec<DrillGap> = torn.collect();
         // Partitions without a failover have short gaps, too: the times between two acknowledgements. So only gaps of
         // at least half the length of the longest one count.
@@ -244,7 +264,7 @@ impl DrillRecording<'_> {
             sent: ledger.next_sequence(),
             acked: ledger.acked_count(),
             failover_gap: self
-                .gaps_after_strikes(ledger)
+                .failover_gaps(partition, ledger)
                 .into_iter()
                 .max_by_key(DrillGap::length),
             longest_gap: longest_gap(&ledger.ack_times(), from, self.ended),

@@ -138,3 +138,16 @@ fn the_chart_counts_every_record_once() {
     assert_eq!((sum(|it| it.sent), sum(|it| it.acked)), (300, 300));
     assert!(analysis.buckets.len() <= 31, "{}", analysis.buckets.len());
 }
+
+#[test]
+fn the_failover_gap_is_at_the_leader_change_even_long_after_the_fault() {
+    let ledger = SendLedger::from([(0, ledger(3000, 2001..2150)), (1, ledger(3000, 2001..2900))]);
+    // The drill polls the leaders, so it can see the change before, during or after the gap.
+    for seen_at in [1980, 2100, 2400] {
+        let analysis = analyse(&ledger, vec![leader(seen_at, 3)], 1000);
+        let (partition, gap) =
+            longest(&analysis.partitions, |figures| figures.failover_gap).expect("a gap");
+        assert_eq!((partition, gap.start, gap.end), (0, at(1992), at(2150)));
+        assert_eq!(analysis.recovered_at, Some(at(2150)));
+    }
+}

@@ -14,10 +14,13 @@ pub(super) fn events(injected_faults: &[InjectedFault]) -> RowFields<'_, DrillEv
         .number("SECONDS", "atMs", |event| {
             fact(ms(event.at)).shown(format!("{:.3}", event.at.as_secs_f64()))
         })
-        .column_only(TableColumn::number("SINCE BLOW"), |event| {
-            let since = since_strike(injected_faults, event.at);
-            TableCell::optional(since.map(|since| format!("{:.0} ms", ms(since))))
-        })
+        .column_only(
+            TableColumn::number("SINCE BLOW").on_terminals("SINCE FAULT"),
+            |event| {
+                let since = since_strike(injected_faults, event.at);
+                TableCell::optional(since.map(|since| format!("{:.0} ms", ms(since))))
+            },
+        )
         .json_only("kind", |event| fact(event.what.kind()))
         .json_only("node", |event| fact(event.what.node()))
         .json_only("partition", |event| fact(event.what.partition()))
@@ -41,15 +44,23 @@ pub(super) fn partitions<'a>(
     RowFields::new(|it: &PartitionStatistics| it.partition.to_string())
         .number("PARTITION", "partition", |it| fact(it.partition))
         .number("LEADER", "leaderBefore", |it| fact(it.leader_before))
-        .number("THEN", "leaderAfter", |it| fact(it.leader_after))
+        .field(
+            TableColumn::number("THEN").on_terminals("FINAL LEADER"),
+            "leaderAfter",
+            |it| fact(it.leader_after),
+        )
         .json_only("isStruck", |it| fact(it.is_struck))
         .number("SENT", "sent", |it| fact(it.sent))
         .number("ACKED", "acknowledgedCount", |it| fact(it.acked))
-        .number("NEW LEADER", "newLeaderAtMs", |it| {
-            let at = it.new_leader_at;
-            let since = at.and_then(|at| since_strike(injected_faults, at));
-            fact(at.map(ms)).shown(TableCell::optional(since.map(shown)))
-        })
+        .field(
+            TableColumn::number("NEW LEADER").on_terminals("ELECTED AFTER"),
+            "newLeaderAtMs",
+            |it| {
+                let at = it.new_leader_at;
+                let since = at.and_then(|at| since_strike(injected_faults, at));
+                fact(at.map(ms)).shown(TableCell::optional(since.map(shown)))
+            },
+        )
         .json_only("failoverGap", |it| gap(it.failover_gap))
         .number("LONGEST GAP", "longestGap", |it| gap(it.longest_gap))
         .number("READ GAP", "longestReadGap", |it| gap(it.longest_read_gap))

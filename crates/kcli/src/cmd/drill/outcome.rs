@@ -168,12 +168,13 @@ impl DrillOutcome {
             );
         }
         let failover = self.failover_gap().map(|gap| shown(gap.length()));
+        let cause = self.failover_cause();
         match (failover, self.later_gap()) {
             (Some(failover), Some(later)) => {
-                format!("{kept}. Writing paused for {failover} at the fault, and for {later}")
+                format!("{kept}. Writing paused for {failover} at {cause}, and for {later}")
             }
             (Some(failover), None) => {
-                format!("{kept}. Writing paused for {failover} at the fault")
+                format!("{kept}. Writing paused for {failover} at {cause}")
             }
             (None, _) => format!(
                 "{kept}. Longest time without an acknowledgement: {}",
@@ -186,6 +187,19 @@ impl DrillOutcome {
     pub(super) fn failover_gap(&self) -> Option<DrillGap> {
         let longest = longest(&self.analysis.partitions, |it| it.failover_gap);
         longest.map(|(_, gap)| gap)
+    }
+
+    /// What [`Self::failover_gap`] is due to. A failed follower delays writes without a leader change.
+    fn failover_cause(&self) -> &'static str {
+        let gap = self.failover_gap();
+        let mut partitions = self.analysis.partitions.iter();
+        if partitions.any(|figures| {
+            figures.failover_gap == gap && figures.is_struck && figures.new_leader_at.is_some()
+        }) {
+            "the leader change"
+        } else {
+            "the fault"
+        }
     }
 
     /// The longest gap of all, and its partition.

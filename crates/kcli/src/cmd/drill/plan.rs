@@ -13,6 +13,15 @@ use crate::output::{ColorTone, CommandReport, ReportPage, TableCell, note};
 /// Labels and texts, one pair for each line.
 pub(super) type DrillPlan = Vec<(&'static str, String)>;
 
+/// The label that people see. JSON keeps the labels of released versions.
+pub(super) fn readable(label: &'static str) -> &'static str {
+    match label {
+        "strike" => "fault",
+        "proof" => "check",
+        other => other,
+    }
+}
+
 /// The lines about the load and its topic.
 pub(super) fn load_lines(args: &LoadArgs, cluster_state: &DrillClusterState) -> DrillPlan {
     let load = format!(
@@ -83,12 +92,12 @@ fn text(plan: &DrillPlan, preflight: &PreflightReport) -> Vec<String> {
     let mut lines = vec!["plan".to_owned()];
     lines.extend(
         plan.iter()
-            .map(|(label, text)| format!("  {label:8}  {text}")),
+            .map(|(label, text)| format!("  {:8}  {text}", readable(label))),
     );
     lines.push("expected".to_owned());
     let findings = preflight.findings.iter();
     lines.extend(findings.map(|it| format!("  {:8}  {}", mark(it.weight).0, it.text)));
-    lines.push(format!("  {:8}  {}", "so", preflight.sentence()));
+    lines.push(format!("  {:8}  {}", "summary", preflight.sentence()));
     lines
 }
 
@@ -96,12 +105,12 @@ fn text(plan: &DrillPlan, preflight: &PreflightReport) -> Vec<String> {
 pub(super) fn page(plan: &DrillPlan, preflight: &PreflightReport) -> ReportPage {
     let planned = plan
         .iter()
-        .map(|(label, text)| (*label, TableCell::from(text.as_str())));
+        .map(|(label, text)| (readable(label), TableCell::from(text.as_str())));
     let findings = preflight.findings.iter().map(|it| {
         let (word, tone) = mark(it.weight);
         (word, TableCell::toned(it.text.as_str(), tone))
     });
-    let expected = findings.chain([("so", TableCell::from(preflight.sentence()))]);
+    let expected = findings.chain([("summary", TableCell::from(preflight.sentence()))]);
     ReportPage::default()
         .title("plan")
         .facts(planned.collect())

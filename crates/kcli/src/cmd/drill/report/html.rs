@@ -99,7 +99,7 @@ fn head(outcome: &DrillOutcome, out: &mut String) {
     if let Some(gap) = outcome.failover_gap() {
         card(
             shown(gap.length()),
-            "writing paused at the fault",
+            "writing paused in the failover",
             gap.is_open,
         );
     }
@@ -175,9 +175,9 @@ fn timeline(outcome: &DrillOutcome, out: &mut String) {
 fn partitions(outcome: &DrillOutcome, out: &mut String) {
     out.push_str(
         "<h2>Partitions</h2>\n<div class=\"wide\"><table><tr><th class=\"n\">partition</th>\
-         <th class=\"n\">leader</th><th class=\"n\">then</th><th class=\"n\">sent</th>\
+         <th class=\"n\">leader</th><th class=\"n\">final leader</th><th class=\"n\">sent</th>\
          <th class=\"n\">acknowledged</th><th class=\"n\">new leader after</th>\
-         <th class=\"n\">gap at the fault</th>\
+         <th class=\"n\">failover gap</th>\
          <th class=\"n\">longest gap</th><th class=\"n\">longest consumer gap</th></tr>\n",
     );
     for it in by_gap(outcome) {
@@ -275,6 +275,7 @@ fn forecasts(outcome: &DrillOutcome, out: &mut String) {
 fn plan(outcome: &DrillOutcome, out: &mut String) {
     out.push_str("<h2>Plan and expected outcome</h2>\n<div class=\"wide\"><table>\n");
     for (label, text) in &outcome.plan {
+        let label = crate::cmd::drill::plan::readable(label);
         push(
             out,
             format_args!("<tr><th>{label}</th><td>{}</td></tr>\n", escaped(text)),
@@ -298,7 +299,7 @@ fn plan(outcome: &DrillOutcome, out: &mut String) {
     push(
         out,
         format_args!(
-            "<tr><th>so</th><td>{}</td></tr>\n</table></div>\n",
+            "<tr><th>summary</th><td>{}</td></tr>\n</table></div>\n",
             outcome.preflight.sentence()
         ),
     );
