@@ -1,4 +1,4 @@
-//! What Raudal's brokers report beyond Kafka's protocol: the demoted broker, stalling links, their disks, their clocks,
+//! What Raudal's brokers report beyond Kafka's protocol: demoted brokers, stalling links, their disks, their clocks,
 //! their TLS files and blocked share groups.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,8 +21,6 @@ const SLOW_DISK_SECONDS: f64 = 1.0;
 /// This many blocked share groups are named, and the others are counted.
 const NAMED_GROUPS_MAX: usize = 20;
 
-const STALL_REMEDY: &str =
-    "check these machines for packet loss, firewall rules, a wrong MTU and overload";
 const DEMOTED_REMEDY: &str = "repair that broker's machine or network; the controller reinstates \
     the broker when it has recovered (see docs/sick-brokers.md)";
 const FULL_REMEDY: &str = "delete topics, lower their retention, or enlarge the disk; `kcli broker \
@@ -43,10 +41,12 @@ pub struct BrokerCondition {
     disk_latency_seconds: f64,
     /// The brokers that have recently kept this one waiting.
     #[serde(default)]
-    stalling_peers: Vec<i32>,
+    pub(crate) stalling_peers: Vec<i32>,
     /// The offset of the metadata that `demoted` and `fenced` were read from.
     metadata_offset: i64,
+    /// The first demoted broker. Older servers report only this one.
     demoted: Option<DemotedBroker>,
+    demoted_brokers: Option<Vec<DemotedBroker>>,
     fenced: Vec<i32>,
     #[serde(default)]
     blocked_share_groups: Vec<BlockedShareGroup>,
@@ -135,31 +135,44 @@ pub(crate) fn fenced(snapshot: &ClusterSnapshot) -> BTreeSet<i32> {
     running.copied().chain(snapshot.fenced()).collect()
 }
 
-pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> Option<HealthReason> {
-    let DemotedBroker { broker, reason } = newest(snapshot)?.demoted.as_ref()?;
-    let message = format!("broker {broker} is demoted: {reason}");
-    Some(HealthReason {
-        remedy: Some(DEMOTED_REMEDY.to_owned()),
-        ..HealthReason::new("brokerDemoted", message).blames([*broker])
+fn demoted_brokers(snapshot: &ClusterSnapshot) -> &[DemotedBroker] {
+    newest(snapshot).map_or(&[], |condition| {
+        let all = condition.demoted_brokers.as_deref();
+        all.unwrap_or(condition.demoted.as_slice())
     })
 }
 
-/// Warnings about the links and disks of brokers that are neither demoted nor fenced. The fault may be too mild or too
-/// recent for a demotion, or demotion may be switched off.
-pub(crate) fn symptoms(snapshot: &ClusterSnapshot) -> Vec<HealthReason> {
-    let mut known_sick = fenced(snapshot);
-    let demoted = newest(snapshot).and_then(|condition| condition.demoted.as_ref());
-    known_sick.extend(demoted.map(|demoted| demoted.broker));
-    let (mut warnings, mut links) = (Vec::new(), BTreeSet::new());
-    for (&id, condition) in &snapshot.conditions {
-        if known_sick.contains(&id) {
-            continue;
+/// One reason for each demoted broker.
+pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> impl Iterator<Item = HealthReason> {
+    let brokers = demoted_brokers(snapshot).iter();
+    brokers.map(|DemotedBroker { broker, reason }| {
+        let message = format!("broker {broker} is demoted: {reason}");
+        HealthReason {
+            remedy: Some(DEMOTED_REMEDY.to_owned()),
+            ..HealthReason::new("brokerDemoted", message).blames([*broker])
         }
-        let peers = condition.stalling_peers.iter();
-        let peers = peers.filter(|peer| !known_sick.contains(peer));
-        links.extend(peers.map(|&peer| BTreeSet::from([id, peer])));
+    })
+}
+
+/// The brokers that are demoted, unreachable or fenced, each with the last of these words that applies.
+pub(crate) fn sick(snapshot: &ClusterSnapshot) -> BTreeMap<i32, &'static str> {
+    let demoted = demoted_brokers(snapshot).iter();
+    let mut sick: BTreeMap<_, _> = demoted.map(|demoted| (demoted.broker, "demoted")).collect();
+    // A broker that has sent its report is reachable, even if a hanging disk delays its other responses.
+    let mut silent = snapshot.silent();
+    silent.retain(|id| !snapshot.conditions.contains_key(id));
+    sick.extend(silent.into_iter().map(|id| (id, "unreachable")));
+    sick.extend(fenced(snapshot).into_iter().map(|id| (id, "fenced")));
+    sick
+}
+
+/// Warnings about the disks of brokers that are neither demoted nor fenced. The fault may be too mild or too
+/// recent for a demotion, or demotion may be switched off.
+pub(crate) fn slow_disks(snapshot: &ClusterSnapshot) -> Vec<HealthReason> {
+    let (sick, mut warnings) = (sick(snapshot), Vec::new());
+    for (&id, condition) in &snapshot.conditions {
         let seconds = condition.disk_latency_seconds;
-        if seconds >= SLOW_DISK_SECONDS {
+        if seconds >= SLOW_DISK_SECONDS && !sick.contains_key(&id) {
             let message = format!("a synced write on broker {id} takes {seconds:.1} s");
             warnings.push(HealthReason {
                 remedy: Some("check the disk's limits and the kernel log".to_owned()),
@@ -167,7 +180,6 @@ pub(crate) fn symptoms(snapshot: &ClusterSnapshot) -> Vec<HealthReason> {
             });
         }
     }
-    warnings.extend(stalling_links(&links));
     warnings
 }
 
@@ -203,28 +215,6 @@ pub(crate) fn tls_files(snapshot: &ClusterSnapshot) -> impl Iterator<Item = Heal
             remedy: Some("replace the file; no restart is needed".to_owned()),
             ..HealthReason::new(BrokerCondition::TLS_HEALTH_CODE, message).blames(ids)
         }
-    })
-}
-
-/// Blames the broker that is an end of all links, if there is exactly one, and otherwise all ends.
-fn stalling_links(links: &BTreeSet<BTreeSet<i32>>) -> Option<HealthReason> {
-    let mut ends: BTreeSet<i32> = links.iter().flatten().copied().collect();
-    let common = links.first()?.iter().copied();
-    let common: Vec<_> = common
-        .filter(|end| links.iter().all(|link| link.contains(end)))
-        .collect();
-    let (message, blamed) = if let [culprit] = common[..] {
-        ends.remove(&culprit);
-        let peers = brokers::named(&ends);
-        let message = format!("the connections of broker {culprit} with {peers} have stalled");
-        (message, BTreeSet::from([culprit]))
-    } else {
-        let named = brokers::named(&ends);
-        (format!("connections between {named} have stalled"), ends)
-    };
-    Some(HealthReason {
-        remedy: Some(STALL_REMEDY.to_owned()),
-        ..HealthReason::new("linksStalling", message).blames(blamed)
     })
 }
 
@@ -300,7 +290,7 @@ mod tests {
         assert!(reasons.iter().all(|reason| reason.is_about(3)));
 
         snapshot.conditions.insert(2, condition(10, None, false));
-        assert_eq!(demoted(&snapshot), None);
+        assert_eq!(demoted(&snapshot).next(), None);
     }
 
     #[test]

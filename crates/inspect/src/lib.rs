@@ -22,6 +22,7 @@ pub mod offsets;
 mod partition_faults;
 pub mod quantity;
 mod quorum_configs;
+mod racks;
 pub mod reasons;
 pub mod reassignments;
 pub mod record_deletion;
@@ -29,6 +30,7 @@ pub mod remote;
 pub mod remote_partitions;
 pub mod schema_records;
 pub mod schema_text;
+mod stalled_links;
 mod state;
 pub mod survey;
 #[cfg(test)]

@@ -1,9 +1,10 @@
 //! Partitions that are offline, under min ISR or under-replicated, grouped by topic and described in one line.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::metadata::Partition;
 
+use crate::stalled_links::StalledLinks;
 use crate::topics::is_internal;
 use crate::{ClusterSnapshot, PartitionHealth, brokers};
 
@@ -53,15 +54,15 @@ impl PartitionFaultKind {
 pub(crate) struct PartitionFault<'a> {
     pub(crate) topic: &'a str,
     pub(crate) kind: PartitionFaultKind,
-    index: i32,
-    /// The fenced replicas of an offline partition; otherwise the replicas that are not in the ISR.
-    brokers: Vec<i32>,
+    partition: &'a Partition,
+    /// The fenced replicas of an offline partition; otherwise the replicas that are not in the ISR. Each has its state.
+    brokers: Vec<(i32, &'static str)>,
 }
 
 impl<'a> PartitionFault<'a> {
     fn find(
         topic: &'a str,
-        partition: &Partition,
+        partition: &'a Partition,
         state: PartitionHealth,
         fenced: &[i32],
     ) -> Option<Self> {
@@ -74,16 +75,18 @@ impl<'a> PartitionFault<'a> {
             }
         };
         let mut brokers = partition.replicas.clone();
-        if kind == PartitionFaultKind::Offline {
+        let cause = if kind == PartitionFaultKind::Offline {
             brokers.retain(|id| fenced.contains(id));
+            "fenced"
         } else {
             brokers.retain(|id| !partition.isr.contains(id));
-        }
+            "out of sync"
+        };
         Some(Self {
             topic,
             kind,
-            index: partition.index,
-            brokers,
+            partition,
+            brokers: brokers.into_iter().map(|id| (id, cause)).collect(),
         })
     }
 }
@@ -107,12 +110,32 @@ pub(crate) fn by_topic(snapshot: &ClusterSnapshot) -> Vec<Vec<PartitionFault<'_>
     topics
 }
 
+/// Blames a leader that is cut off instead of its followers, and the replicas that have died while no quorum could fence
+/// them. Restarts must not use this: they take it as safe to stop the only broker that is blamed.
+pub(crate) fn blame_leaders(snapshot: &ClusterSnapshot, topics: &mut [Vec<PartitionFault<'_>>]) {
+    let (links, silent) = (StalledLinks::of(snapshot), snapshot.silent());
+    for fault in topics.iter_mut().flatten() {
+        let Partition {
+            leader, replicas, ..
+        } = fault.partition;
+        for blamed in &mut fault.brokers {
+            if links.is_leader_at_fault(*leader, blamed.0) {
+                *blamed = (*leader, "leader cut off");
+            }
+        }
+        if fault.kind == PartitionFaultKind::Offline {
+            let dead = replicas.iter().filter(|id| silent.contains(id));
+            fault.brokers.extend(dead.map(|&id| (id, "unreachable")));
+        }
+    }
+}
+
 /// The brokers that these faults are due to.
 pub(crate) fn brokers<'a>(
     faults: impl IntoIterator<Item = &'a PartitionFault<'a>>,
 ) -> BTreeSet<i32> {
     let brokers = faults.into_iter().flat_map(|fault| &fault.brokers);
-    brokers.copied().collect()
+    brokers.map(|(id, _)| *id).collect()
 }
 
 /// One line for faults of one topic, in the order of [`by_topic`]. `faults` must not be empty.
@@ -128,22 +151,31 @@ fn describe_kind(faults: &[PartitionFault<'_>]) -> String {
     } else {
         ("partitions", "have", "are")
     };
-    let (verb, state, cause) = match faults[0].kind {
-        PartitionFaultKind::Offline => (has, "no leader", "fenced"),
-        PartitionFaultKind::UnderMinIsr => (is, "under min.insync.replicas", "out of sync"),
-        PartitionFaultKind::UnderReplicated => (is, "under-replicated", "out of sync"),
+    let (verb, state) = match faults[0].kind {
+        PartitionFaultKind::Offline => (has, "no leader"),
+        PartitionFaultKind::UnderMinIsr => (is, "under min.insync.replicas"),
+        PartitionFaultKind::UnderReplicated => (is, "under-replicated"),
     };
     let listed = faults.iter().take(LISTED_MAX);
-    let listed: Vec<String> = listed.map(|fault| fault.index.to_string()).collect();
+    let listed: Vec<String> = listed
+        .map(|fault| fault.partition.index.to_string())
+        .collect();
     let more = match faults.len() - listed.len() {
         0 => String::new(),
         count => format!(" and {count} more"),
     };
     let clause = format!("{noun} {}{more} {verb} {state}", listed.join(", "));
-    let ids = brokers(faults);
-    if ids.is_empty() {
+    let mut causes = BTreeMap::<&str, BTreeSet<i32>>::new();
+    for &(id, cause) in faults.iter().flat_map(|fault| &fault.brokers) {
+        causes.entry(cause).or_default().insert(id);
+    }
+    let causes: Vec<_> = causes
+        .iter()
+        .map(|(cause, ids)| format!("{cause}: {}", brokers::named(ids)))
+        .collect();
+    if causes.is_empty() {
         clause
     } else {
-        format!("{clause} ({cause}: {})", brokers::named(&ids))
+        format!("{clause} ({})", causes.join("; "))
     }
 }

@@ -11,7 +11,7 @@ use crate::controllers::{LOSS, REMEDY};
 use crate::data_loss::ReplicaDataLoss;
 use crate::partition_faults::{self, PartitionFault, PartitionFaultKind};
 use crate::topics::is_internal;
-use crate::{ClusterSnapshot, broker_conditions, brokers, remote};
+use crate::{ClusterSnapshot, broker_conditions, brokers, racks, remote};
 
 /// A voter that has fetched nothing for this long does not keep up.
 const VOTER_LAG_MS: i64 = 10_000;
@@ -39,8 +39,11 @@ pub struct HealthReason {
     #[schema(nullable = false)]
     pub remedy: Option<String>,
     /// The nodes that are to blame, if that is known.
-    #[serde(skip)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<i32>,
+    /// The racks whose brokers are all to blame, for the codes `rackUnhealthy` and `linksStalling`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub racks: Vec<String>,
 }
 
 impl HealthReason {
@@ -50,6 +53,7 @@ impl HealthReason {
             message: message.into(),
             remedy: None,
             nodes: Vec::new(),
+            racks: Vec::new(),
         }
     }
 
@@ -94,8 +98,10 @@ pub fn all(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
 
 /// As [`all`], with one reason for each topic: the user's topics first, internal ones last.
 pub(crate) fn summary(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
-    let mut reasons = of_nodes(snapshot, now_ms);
-    let topics = partition_faults::by_topic(snapshot);
+    let mut reasons = racks::unhealthy(snapshot);
+    reasons.extend(of_nodes(snapshot, now_ms));
+    let mut topics = partition_faults::by_topic(snapshot);
+    partition_faults::blame_leaders(snapshot, &mut topics);
     // A broker keeps the controller's last response for a moment after the election.
     if (topics.iter()).any(|faults| faults[0].kind == PartitionFaultKind::Offline) {
         reasons.extend(
