@@ -7,6 +7,7 @@ mod group_acls;
 mod levels;
 mod quorum;
 mod replicas;
+mod sessions;
 mod topic_policy;
 mod transactions;
 
@@ -33,6 +34,7 @@ pub(crate) async fn all(
     findings.extend(brokers::disks(snapshot));
     findings.extend(brokers::tls_files(snapshot, now_ms));
     findings.extend(brokers::draining(admin, snapshot).await);
+    findings.extend(Box::pin(sessions::timeouts(admin, snapshot, now_ms)).await);
     findings.extend(quorum::voters(snapshot, now_ms));
     findings.extend(quorum::configured_voters(snapshot));
     findings.extend(quorum::clock(admin, snapshot, context).await);
