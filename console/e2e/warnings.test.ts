@@ -78,4 +78,8 @@ test('an offline partition is listed first, and its lag is not shown as 0', asyn
     .poll(cells(table(page, 'All groups'), 0, 6))
     .toContain('readers | at least 1 (1 partition unknown)');
   await picture(page, 'lag-unknown');
+  const phone = await open(page.url(), { locale: 'es', viewport: { width: 390, height: 800 } });
+  await see(phone, '1 partición sin datos');
+  const frame = phone.locator('.table-frame');
+  expect(await frame.evaluate(element => element.scrollWidth - element.clientWidth)).toBe(0);
 });

@@ -329,6 +329,8 @@ export interface QuorumHealth {
 export interface Reason {
   code: string;
   message: string;
+  nodes?: number[];
+  racks?: string[];
   remedy?: string;
 }
 export interface TieredStorage {

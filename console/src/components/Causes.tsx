@@ -22,7 +22,9 @@ function Explained({ cause, hasQuorum }: { cause: Cause; hasQuorum: boolean }) {
   const { language } = useLanguage();
   const needsElection = cause.code === 'partitionOffline' && !hasQuorum;
   const known = t.reasons[needsElection ? 'partitionOfflineWithoutQuorum' : cause.code];
-  const title = known ? known.title(integer(cause.count, language), cause.nodes.join(', ')) : t.other;
+  const title = known
+    ? known.title(integer(cause.count, language), cause.nodes.join(', '), cause.racks)
+    : t.other;
   return (
     <li>
       <strong>{title}</strong>

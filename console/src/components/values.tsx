@@ -54,7 +54,9 @@ export function TotalLag({ of, unknownCount }: { of: Known; unknownCount: number
   return (
     <>
       <Total of={of} isPartial={unknownCount > 0} />
-      {unknownCount > 0 && <span className="soft small"> ({t.unknownPartitions(unknownCount)})</span>}
+      {unknownCount > 0 && (
+        <span className="soft small number-note"> ({t.unknownPartitions(unknownCount)})</span>
+      )}
     </>
   );
 }

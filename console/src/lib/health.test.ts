@@ -37,8 +37,8 @@ test('reasons are told once for each kind', () => {
     ...healthy,
     isHealthy: false,
     reasons: [
-      { code: 'brokerFenced', message: 'broker 3 is fenced' },
-      { code: 'diskFull', message: 'broker 2: /data is full' },
+      { code: 'brokerFenced', message: 'broker 3 is fenced', nodes: [3] },
+      { code: 'diskFull', message: 'broker 2: /data is full', nodes: [2] },
       { code: 'partitionUnderReplicated', message: 'topic ciudades: partition 0 is under-replicated' },
       { code: 'partitionUnderReplicated', message: '43 more topics have under-replicated partitions' },
     ],
@@ -74,4 +74,10 @@ test('partitions are not called online while a broker does not respond, and a de
   expect(condition(unhealthy('brokerUnreachable'))).toBe('unreachable');
   const denied = { code: 'quorumUnreachable', message: 'CLUSTER_AUTHORIZATION_FAILED' };
   expect(condition({ ...unhealthy(), reasons: [denied] })).toBe('partial');
+});
+
+test('causes have the nodes and racks at fault, whatever the message begins with', () => {
+  const message = 'the connections of rack c (brokers 5, 6) with brokers 1, 3 have stalled';
+  const warnings = [{ code: 'linksStalling', message, nodes: [5, 6], racks: ['c'] }];
+  expect(causes({ ...healthy, warnings })).toMatchObject([{ nodes: [5, 6], racks: ['c'] }]);
 });

@@ -7,6 +7,7 @@ export interface Cause {
   /** How many partitions, disks or nodes it is about. */
   count: number;
   nodes: number[];
+  racks: string[];
   messages: string[];
 }
 
@@ -58,23 +59,24 @@ export function condition(health: Health): ClusterCondition {
 /** Whether a cause is a difference between the configured and the stored voters. */
 export const isVoterMismatch = ({ code }: Cause) => code === 'votersNoMajority' || code === 'votersDiffer';
 
-/** Reasons and warnings by kind: a lost quorum, then brokers that are down, then their consequences, then warnings. */
+/** Reasons and warnings by kind: a lost quorum, then racks and brokers that are down, then their consequences, then warnings. */
 export function causes(health: Health): Cause[] {
-  const found = new Map<string, string[]>();
+  const found = new Map<string, Reason[]>();
   const findings = [...health.reasons, ...health.warnings].filter(reason => !isWithheld(reason));
-  for (const { code, message } of findings) found.set(code, [...(found.get(code) ?? []), message]);
-  const all = [...found].map(([code, messages]) => ({ code, messages, ...about(code, messages, health) }));
-  const rank = (cause: Cause) => (isQuorumLoss(cause) ? 0 : cause.code === 'brokerFenced' ? 1 : 2);
+  for (const reason of findings) found.set(reason.code, [...(found.get(reason.code) ?? []), reason]);
+  const all = [...found].map(([code, reasons]) => ({
+    code,
+    messages: reasons.map(reason => reason.message),
+    racks: reasons.flatMap(reason => reason.racks ?? []),
+    ...about(code, reasons, health),
+  }));
+  const rank = (cause: Cause) =>
+    isQuorumLoss(cause) ? 0 : ['rackUnhealthy', 'brokerFenced'].includes(cause.code) ? 1 : 2;
   return all.sort((a, b) => rank(a) - rank(b));
 }
 
-function about(code: string, messages: string[], health: Health): { count: number; nodes: number[] } {
-  const { brokersFenced, quorum } = health;
+function about(code: string, reasons: Reason[], health: Health): { count: number; nodes: number[] } {
   switch (code) {
-    case 'brokerFenced':
-      return { count: brokersFenced.length, nodes: brokersFenced };
-    case 'voterLagging':
-      return { count: messages.length, nodes: quorum?.laggingVoters ?? [] };
     // A message covers all partitions of a topic.
     case 'partitionOffline':
       return { count: health.offlinePartitions, nodes: [] };
@@ -83,8 +85,8 @@ function about(code: string, messages: string[], health: Health): { count: numbe
     case 'partitionUnderReplicated':
       return { count: health.underReplicatedPartitions, nodes: [] };
     default: {
-      const named = messages.flatMap(it => /^broker (\d+)/.exec(it)?.[1] ?? []).map(Number);
-      return { count: messages.length, nodes: [...new Set(named)] };
+      const nodes = new Set(reasons.flatMap(reason => reason.nodes ?? []));
+      return { count: reasons.length, nodes: [...nodes] };
     }
   }
 }

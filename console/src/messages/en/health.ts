@@ -4,8 +4,14 @@ const partitions = (count: string, state: string) =>
 /** Why a cluster is unhealthy, in words: what is the case, what it means, what to do. By the codes of `kcli cluster health`. */
 const reasons: Record<
   string,
-  { title: (count: string, nodes: string) => string; meaning: string; remedy: string }
+  { title: (count: string, nodes: string, racks: string[]) => string; meaning: string; remedy: string }
 > = {
+  rackUnhealthy: {
+    title: (_, _nodes, racks) =>
+      racks.length > 1 ? `Racks ${racks.join(', ')} are unhealthy` : `Rack ${racks[0]} is unhealthy`,
+    meaning: 'All brokers of the rack are fenced, unreachable or demoted.',
+    remedy: 'Check the network and the machines of that rack or zone.',
+  },
   brokerFenced: {
     title: (_, nodes) =>
       nodes.includes(',') ? `Brokers ${nodes} are down (fenced)` : `Broker ${nodes} is down (fenced)`,
@@ -14,15 +20,20 @@ const reasons: Record<
     remedy: 'Restart the broker. Its replicas catch up automatically.',
   },
   brokerDemoted: {
-    title: (_, nodes) => `Broker ${nodes || '?'} is demoted`,
-    meaning: 'The broker is running but cannot do its work, so other replicas lead its partitions.',
+    title: (_, nodes) =>
+      nodes.includes(',') ? `Brokers ${nodes} are demoted` : `Broker ${nodes} is demoted`,
+    meaning:
+      'A demoted broker has a fault, so other replicas lead its partitions. It stays in the ISRs while it keeps up.',
     remedy: 'Repair the cause that the details name. The broker is then reinstated automatically.',
   },
   linksStalling: {
-    title: (_, nodes) =>
-      nodes.includes(',')
+    title: (_, nodes, racks) => {
+      if (racks.length > 1) return `Connections between racks ${racks.join(' and ')} stall`;
+      if (racks.length > 0) return `Connections of rack ${racks[0]} stall`;
+      return nodes.includes(',')
         ? `Connections between brokers ${nodes} stall`
-        : `Connections of broker ${nodes || '?'} stall`,
+        : `Connections of broker ${nodes} stall`;
+    },
     meaning: 'Replication has paused in the last 30 seconds, which delays writes.',
     remedy: 'Check for packet loss, firewall rules, a wrong MTU and overload.',
   },
@@ -34,20 +45,20 @@ const reasons: Record<
       'Create or repair the dead-letter topic, or correct the group’s errors.deadletterqueue.topic.name.',
   },
   diskSlow: {
-    title: (_, nodes) => `The disk of broker ${nodes || '?'} is slow`,
+    title: (_, nodes) => `The disk of broker ${nodes} is slow`,
     meaning: 'A synced write takes a second or longer.',
     remedy: 'Check the limits of the disk and the kernel log.',
   },
   clockUnconfirmed: {
-    title: (_, nodes) => `The clock of broker ${nodes || '?'} is not confirmed`,
+    title: (_, nodes) => `The clock of broker ${nodes} is not confirmed`,
     meaning: 'No other node agrees with this clock, so the broker neither expires nor compacts data.',
     remedy: 'Check NTP on all nodes.',
   },
   brokerUnreachable: {
     title: (_, nodes) =>
-      nodes.includes(',') ? `Brokers ${nodes} are unreachable` : `Broker ${nodes || '?'} is unreachable`,
+      nodes.includes(',') ? `Brokers ${nodes} are unreachable` : `Broker ${nodes} is unreachable`,
     meaning: 'The broker is not fenced, but it does not respond to the broker that serves this page.',
-    remedy: 'Check its log and the network between the brokers.',
+    remedy: 'Check that it is running, then its log and the network between the brokers.',
   },
   voterLagging: {
     title: (_, nodes) =>

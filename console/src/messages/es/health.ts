@@ -2,6 +2,14 @@ import type en from '../en/health.ts';
 
 const es: typeof en = {
   reasons: {
+    rackUnhealthy: {
+      title: (_, _nodes, racks) =>
+        racks.length > 1
+          ? `Los racks ${racks.join(', ')} están fallando`
+          : `El rack ${racks[0]} está fallando`,
+      meaning: 'Todos los brokers del rack están caídos, relegados o sin responder.',
+      remedy: 'Comprueba la red y las máquinas de ese rack o zona.',
+    },
     brokerFenced: {
       title: (_, nodes) =>
         nodes.includes(',')
@@ -11,15 +19,22 @@ const es: typeof en = {
       remedy: 'Vuelve a arrancar el broker. Sus réplicas se ponen al día automáticamente.',
     },
     brokerDemoted: {
-      title: (_, nodes) => `El broker ${nodes || '?'} está relegado (demoted)`,
-      meaning: 'El broker está en marcha pero no funciona bien, y otras réplicas lideran sus particiones.',
+      title: (_, nodes) =>
+        nodes.includes(',')
+          ? `Los brokers ${nodes} están relegados (demoted)`
+          : `El broker ${nodes} está relegado (demoted)`,
+      meaning:
+        'Un broker relegado tiene un fallo, así que otras réplicas lideran sus particiones. Sigue en los ISR mientras se mantenga al día.',
       remedy: 'Corrige la causa que indican los detalles. El broker se reincorpora automáticamente.',
     },
     linksStalling: {
-      title: (_, nodes) =>
-        nodes.includes(',')
+      title: (_, nodes, racks) => {
+        if (racks.length > 1) return `Las conexiones entre los racks ${racks.join(' y ')} se atascan`;
+        if (racks.length > 0) return `Las conexiones del rack ${racks[0]} se atascan`;
+        return nodes.includes(',')
           ? `Las conexiones entre los brokers ${nodes} se atascan`
-          : `Las conexiones del broker ${nodes || '?'} se atascan`,
+          : `Las conexiones del broker ${nodes} se atascan`;
+      },
       meaning: 'La replicación se ha detenido en los últimos 30 segundos, lo que retrasa las escrituras.',
       remedy: 'Comprueba la pérdida de paquetes, el firewall, la MTU y la carga.',
     },
@@ -31,22 +46,22 @@ const es: typeof en = {
       remedy: 'Crea o repara el topic de la DLQ, o corrige errors.deadletterqueue.topic.name en el grupo.',
     },
     diskSlow: {
-      title: (_, nodes) => `El disco del broker ${nodes || '?'} es lento`,
+      title: (_, nodes) => `El disco del broker ${nodes} es lento`,
       meaning: 'Una escritura sincronizada tarda un segundo o más.',
       remedy: 'Comprueba los límites del disco y el log del kernel.',
     },
     clockUnconfirmed: {
-      title: (_, nodes) => `El reloj del broker ${nodes || '?'} no está confirmado`,
+      title: (_, nodes) => `El reloj del broker ${nodes} no está confirmado`,
       meaning:
         'Ningún otro nodo coincide con este reloj, así que el broker no borra datos antiguos ni compacta.',
       remedy: 'Comprueba NTP en todos los nodos.',
     },
     brokerUnreachable: {
       title: (_, nodes) =>
-        nodes.includes(',') ? `Los brokers ${nodes} no responden` : `El broker ${nodes || '?'} no responde`,
+        nodes.includes(',') ? `Los brokers ${nodes} no responden` : `El broker ${nodes} no responde`,
       meaning:
         'El broker sigue activo para el controlador, pero no responde al broker que sirve esta página.',
-      remedy: 'Revisa su log y la red entre los brokers.',
+      remedy: 'Comprueba que está en marcha, y revisa su log y la red entre los brokers.',
     },
     voterLagging: {
       title: (_, nodes) =>

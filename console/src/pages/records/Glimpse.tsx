@@ -7,8 +7,15 @@ const SHOWN = 240;
 /** So many stand before a match. */
 const BEFORE = 24;
 
-/** A key or value in one line: its beginning, or the place at which `sought` is. */
-export function Glimpse({ of, sought = '' }: { of: RecordField | null; sought?: string }) {
+interface Props {
+  of: RecordField | null;
+  sought?: string;
+  /** The number of leading characters that all rows share. */
+  envelope?: number;
+}
+
+/** A key or value in one line: what follows its envelope, or the place at which `sought` is. */
+export function Glimpse({ of, sought = '', envelope = 0 }: Props) {
   if (!of) return <em className="soft">null</em>;
   const { text, kind } = readable(of);
   const schema = schemaLabel(of);
@@ -16,6 +23,7 @@ export function Glimpse({ of, sought = '' }: { of: RecordField | null; sought?: 
     sought === '' || kind === 'binary'
       ? -1
       : text.search(new RegExp(sought.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'iu'));
+  const start = kind === 'binary' ? 0 : envelope;
   const after = at + sought.length;
   return (
     <code>
@@ -26,7 +34,7 @@ export function Glimpse({ of, sought = '' }: { of: RecordField | null; sought?: 
       )}
       {kind === 'binary' && <span className="tag">hex</span>}
       {at < 0 ? (
-        <Text of={text.slice(0, SHOWN)} />
+        <Text of={(start > 0 ? '…' : '') + text.slice(start, start + SHOWN)} />
       ) : (
         <>
           {at > BEFORE && '…'}

@@ -16,6 +16,7 @@ import { useLanguage, useTexts } from '../../lib/language.tsx';
 import { useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/records.ts';
 import es from '../../messages/es/records.ts';
+import { envelopeLength } from '../../records/envelope.ts';
 import { toCsv, toJsonLines } from '../../records/export.ts';
 import { isCut, sizeOf } from '../../records/record.ts';
 import { fromAddress, type Search, toAddress } from '../../records/search.ts';
@@ -44,6 +45,13 @@ export function Records({ topic }: { topic: TopicDetail }) {
   const { end, error, progress, isRunning } = found;
   const isLive = search.from === 'live';
   const records = isLive ? found.records.toReversed() : found.records;
+  const envelopes = useMemo(
+    () => ({
+      key: envelopeLength(found.records.map(record => record.key)),
+      value: envelopeLength(found.records.map(record => record.value)),
+    }),
+    [found.records],
+  );
 
   const missing = progress?.missingPartitions ?? [];
 
@@ -157,9 +165,15 @@ export function Records({ topic }: { topic: TopicDetail }) {
                 id: 'key',
                 header: t.key,
                 width: '22%',
-                cell: it => <Glimpse of={it.key} sought={search.key || search.text} />,
+                cell: it => (
+                  <Glimpse of={it.key} envelope={envelopes.key} sought={search.key || search.text} />
+                ),
               },
-              { id: 'value', header: t.value, cell: it => <Glimpse of={it.value} sought={search.text} /> },
+              {
+                id: 'value',
+                header: t.value,
+                cell: it => <Glimpse of={it.value} envelope={envelopes.value} sought={search.text} />,
+              },
               {
                 id: 'size',
                 header: t.size,

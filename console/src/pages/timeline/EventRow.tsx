@@ -44,7 +44,12 @@ export function EventRow({ of: { first, events }, isMarked, isAfterPause }: Prop
       <details>
         <summary className="verbatim">
           <Text of={sentence} />
-          {first.by && <span className="soft"> · {first.by.principal}</span>}
+          {first.by && (
+            <span className="soft">
+              {' '}
+              · <Text of={first.by.principal} />
+            </span>
+          )}
         </summary>
         <Details events={events} />
       </details>
@@ -77,8 +82,16 @@ function Details({ events }: { events: ClusterEvent[] }) {
           const href = subjectHref(about);
           return (
             <li key={event.id} className="verbatim">
-              {href ? <Link href={href}>{subjectName(about)}</Link> : event.about}
-              <span className="soft">: {event.message}</span>
+              {href ? (
+                <Link href={href}>
+                  <Text of={subjectName(about)} />
+                </Link>
+              ) : (
+                <Text of={event.about} />
+              )}
+              <span className="soft">
+                : <Text of={event.message} />
+              </span>
               <Facts of={event.details} />
             </li>
           );
@@ -86,8 +99,11 @@ function Details({ events }: { events: ClusterEvent[] }) {
         {events.length > SHOWN && <li>+ {events.length - SHOWN}</li>}
       </ul>
       <p className="soft">
-        {first.by &&
-          `${t.by} ${[first.by.principal, first.by.host, first.by.clientId].filter(Boolean).join(' · ')} · `}
+        {first.by && (
+          <Text
+            of={`${t.by} ${[first.by.principal, first.by.host, first.by.clientId].filter(Boolean).join(' · ')} · `}
+          />
+        )}
         {t.seenBy(first.node)} · <Link href={`/timeline?at=${first.at}`}>{t.moment}</Link>
       </p>
     </div>
@@ -101,7 +117,7 @@ function Facts({ of }: { of: ClusterEvent['details'] }) {
   return (
     <code className="soft verbatim">
       {' '}
-      {facts.map(([name, value]) => `${name}=${write(value)}`).join(' ')}
+      <Text of={facts.map(([name, value]) => `${name}=${write(value)}`).join(' ')} />
     </code>
   );
 }
