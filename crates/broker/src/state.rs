@@ -121,6 +121,8 @@ pub(crate) struct BrokerState {
     pub(crate) lister: WorkerPool,
     /// Verifies whole logs before followers are repaired from them. One thread limits the load on the disks.
     pub(crate) verifier: WorkerPool,
+    /// When the last complete pass of the scrubber ended; 0 if there was none.
+    pub(crate) scrub_completed_ms: AtomicI64,
     pub(crate) topic_listings: TopicListingCache,
     pub(crate) sync_queues: SyncQueues,
     /// One for each log directory, in their order.
@@ -234,6 +236,7 @@ impl BrokerState {
             lease,
             metadata_cache,
             workers,
+            scrub_completed_ms: AtomicI64::new(0),
             verifier: WorkerPool::new("verifier", 1, WORKER_JOBS_MAX),
             lister: WorkerPool::new("lister", 1, WORKER_JOBS_MAX),
             topic_listings: TopicListingCache::default(),

@@ -50,7 +50,7 @@ pub use config::LogConfig;
 pub use dirs::{
     DirStatus, DirectorySize, DiskProbe, FutureLog, HousekeepingIntervals, HousekeepingReport,
     HousekeepingRound, LoadDecision, LoadReport, LogDirs, LogDirsOptions, LogToClean,
-    PartitionSize, RestartKind, SharedLog,
+    PartitionSize, RestartKind, ScrubProgress, SharedLog,
 };
 pub use discarded_records::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};
@@ -58,8 +58,8 @@ pub use files::meta_properties::MetaProperties;
 pub use log::{
     AppendInfo, BackfillSegment, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps,
     LogOpenOptions, LogReader, ProducerSnapshotJob, ReadResult, RecoveryReport, RetentionTime,
-    RetiredSegment, SegmentSummary, SegmentTimes, TimestampOffset, ValidatedBatch, verify_batches,
-    verify_segment_files,
+    RetiredSegment, SegmentSummary, SegmentTimes, TimestampOffset, ValidatedBatch, scrub_step,
+    verify_batches, verify_segment_files,
 };
 pub use producers::{
     AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,

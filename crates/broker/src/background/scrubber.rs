@@ -2,21 +2,25 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use config::ConfigValue;
+use storage::ScrubProgress;
+use tracing::{info, warn};
 
 use crate::executor::threads::ThreadGroup;
 use crate::executor::throttler::IoThrottler;
 use crate::state::BrokerState;
 
 const RATE_KEY: &str = "raudal.scrub.bytes.per.second";
-/// A broker that has just started needs its disks to catch up.
-const START_DELAY_HOURS: u32 = 1;
-const PASS_PAUSE_HOURS: u32 = 24;
-/// [`IoThrottler::wait`] sleeps no longer than this at a time.
-const HOUR: Duration = Duration::from_hours(1);
+/// How often the thread checks whether a pass is due. It also waits this long first, because a broker that has just
+/// started needs its disks to catch up.
+const CHECK_INTERVAL: Duration = Duration::from_hours(1);
+const PASS_PAUSE_MS: i64 = 24 * 60 * 60 * 1000;
+/// A crash loses at most this much of a pass.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_mins(1);
 /// Each read is charged at least this much, so that many small logs cause no burst of reads.
 const CHARGED_BYTES_MIN: usize = 1024 * 1024;
 
@@ -36,10 +40,12 @@ impl LogScrubberThread {
         };
         let (state, throttler) = (Arc::clone(state), Arc::clone(&started.throttler));
         started.threads.start(move |_| {
-            let mut hours = START_DELAY_HOURS;
-            while (0..hours).all(|_| throttler.wait(HOUR).is_continue()) {
-                scrub_all(&state, &throttler);
-                hours = PASS_PAUSE_HOURS;
+            let mut progress = state.log_dirs.scrub_progress();
+            state
+                .scrub_completed_ms
+                .store(progress.completed_ms, Ordering::Relaxed);
+            while throttler.wait(CHECK_INTERVAL).is_continue() {
+                scrub_if_due(&state, &throttler, &mut progress);
             }
         })?;
         Ok(started)
@@ -58,18 +64,75 @@ impl Drop for LogScrubberThread {
     }
 }
 
-pub(crate) fn scrub_all(state: &BrokerState, throttler: &IoThrottler) {
-    let may_continue = |bytes: usize| {
-        let bytes = bytes.max(CHARGED_BYTES_MIN);
-        rate(state).is_some_and(|rate| throttler.spend(bytes, rate).is_continue())
-    };
-    // A pass may take days, and must not keep deleted partitions in memory.
-    let partitions: Vec<_> = state.partitions.all().iter().map(Arc::downgrade).collect();
-    for partition in partitions {
-        if let Some(partition) = partition.upgrade() {
-            partition.scrub(&may_continue);
+/// Continues the current pass, or begins one if the pause has ended. Stores the progress.
+pub(crate) fn scrub_if_due(
+    state: &BrokerState,
+    throttler: &IoThrottler,
+    progress: &mut ScrubProgress,
+) {
+    // A time in the future comes from a wrong clock, and must not prolong the pause.
+    let age_ms = state.clock.wall_ms().saturating_sub(progress.completed_ms);
+    let is_pausing = progress.position.is_none() && (0..PASS_PAUSE_MS).contains(&age_ms);
+    if is_pausing || rate(state).is_none() {
+        return;
+    }
+    if scrub_rest(state, throttler, progress) {
+        let completed_ms = state.clock.wall_ms();
+        *progress = ScrubProgress {
+            completed_ms,
+            position: None,
+        };
+        state
+            .scrub_completed_ms
+            .store(completed_ms, Ordering::Relaxed);
+        info!("the scrubber has completed a pass over all logs");
+    }
+    checkpoint(state, progress);
+}
+
+/// Reads the logs in the order of their keys, from the position on. Returns `false` if it is stopped or disabled first.
+fn scrub_rest(state: &BrokerState, throttler: &IoThrottler, progress: &mut ScrubProgress) -> bool {
+    let mut keys: Vec<_> = state
+        .partitions
+        .all()
+        .iter()
+        .map(|partition| partition.key())
+        .collect();
+    keys.sort_unstable();
+    let mut checkpointed_at = state.clock.monotonic();
+    for key in keys {
+        let mut offset = match progress.position {
+            Some((current, _)) if key < current => continue,
+            Some((current, offset)) if key == current => offset,
+            _ => 0,
+        };
+        let Some(partition) = state.partitions.get(key.0, key.1) else {
+            continue;
+        };
+        // The log may grow faster than it is read.
+        let end = partition.log().lock().log_end_offset();
+        while offset < end
+            && let Some((next, bytes)) = storage::scrub_step(partition.log(), offset)
+        {
+            offset = next;
+            progress.position = Some((key, offset));
             state.report_damage(&partition);
+            if state.clock.monotonic() >= checkpointed_at + CHECKPOINT_INTERVAL {
+                checkpoint(state, progress);
+                checkpointed_at = state.clock.monotonic();
+            }
+            let bytes = bytes.max(CHARGED_BYTES_MIN);
+            if rate(state).is_none_or(|rate| throttler.spend(bytes, rate).is_break()) {
+                return false;
+            }
         }
+    }
+    true
+}
+
+fn checkpoint(state: &BrokerState, progress: &ScrubProgress) {
+    if let Err(error) = state.log_dirs.write_scrub_progress(progress) {
+        warn!(%error, "cannot write the scrubber checkpoint");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Metrics of log directories and of log recovery.
 
+use std::sync::atomic::Ordering;
+
 use metrics::MetricsPage;
 use metrics::names::disks as names;
 use storage::disk::FileSystemSpace;
@@ -30,6 +32,8 @@ pub(super) fn write(state: &BrokerState, page: &mut MetricsPage<'_>, log_bytes: 
     }
     page.one(&names::USED, log_bytes);
     page.one(&names::FULL, state.disk_space.is_full());
+    let scrub_completed_ms = state.scrub_completed_ms.load(Ordering::Relaxed);
+    page.one(&names::SCRUB_COMPLETED, scrub_completed_ms / 1000);
     let (done, found) = state.log_dirs.opening();
     page.one(&names::LOGS_FOUND, found);
     page.one(&names::LOGS_OPENED, done);

@@ -183,11 +183,6 @@ impl Partition {
         !is_cutting && storage::verify_segment_files(&self.log, may_continue)
     }
 
-    /// Reads the log to find damage: see [`storage::verify_batches`].
-    pub(crate) fn scrub(&self, may_continue: &dyn Fn(usize) -> bool) {
-        storage::verify_batches(&self.log, may_continue);
-    }
-
     /// What the follower can get here; `None` if this broker does not lead any more, and the log is being cut. A follower
     /// takes a bounded number of ranges: the last one may cover what is between others. `is_certain` is what
     /// [`verify_segment_files`](Self::verify_segment_files) has returned for it just now.

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rpc::AlterPartitionError;
@@ -13,7 +14,7 @@ use types::{LeaderEpoch, Offset, TopicPartition};
 use super::offline_log::led_by_two;
 use super::pair::{Pair, change};
 use super::*;
-use crate::background::scrubber::scrub_all;
+use crate::background::scrubber::scrub_if_due;
 use crate::executor::throttler::IoThrottler;
 use crate::partition::Partition;
 
@@ -216,10 +217,39 @@ async fn the_scrubber_finds_damage_that_no_client_reads_unless_it_is_disabled() 
         leave_damaged_log(&broker.disk, 2);
         broker.create_replicated("t", &[1, 2, 3]).await;
         let state = &broker.state;
-        scrub_all(state, &IoThrottler::new(Arc::clone(&state.clock)));
+        let throttler = IoThrottler::new(Arc::clone(&state.clock));
+        scrub_if_due(state, &throttler, &mut state.log_dirs.scrub_progress());
+        assert_eq!(
+            state.log_dirs.scrub_progress().completed_ms > 0,
+            rate != "0"
+        );
         broker.keep_house(1).await;
         assert_eq!(state.replication.isr.take_given_up().len(), expected_count);
     }
+}
+
+#[tokio::test]
+async fn the_scrubber_resumes_from_its_checkpoint_and_pauses_after_a_complete_pass() {
+    let broker = TestBroker::start().await;
+    leave_damaged_log(&broker.disk, 2);
+    let id = broker.create_replicated("t", &[1]).await;
+    let state = &broker.state;
+    let stopped = IoThrottler::new(Arc::clone(&state.clock));
+    stopped.stop();
+    let restart_for_one_read = || {
+        scrub_if_due(state, &stopped, &mut state.log_dirs.scrub_progress());
+        let stored = state.log_dirs.scrub_progress();
+        (stored.completed_ms, stored.position)
+    };
+    for segment in 1..=COUNT {
+        assert_eq!(restart_for_one_read(), (0, Some(((id, 0), segment * EACH))));
+    }
+    for _ in 0..2 {
+        assert_eq!(restart_for_one_read(), (START_MS, None));
+    }
+    assert_eq!(state.scrub_completed_ms.load(Ordering::Relaxed), START_MS);
+    broker.clock.advance(Duration::from_hours(24));
+    assert_eq!(restart_for_one_read(), (START_MS, Some(((id, 0), EACH))));
 }
 
 #[tokio::test]

@@ -35,6 +35,7 @@ mod parallel;
 mod probe;
 mod recovery;
 mod reopen;
+mod scrub_progress;
 mod set_aside;
 mod summaries;
 #[cfg(test)]
@@ -59,6 +60,7 @@ pub use identity::{format, renew, write as write_identity};
 pub use load::{LoadDecision, LoadReport};
 pub use model::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, RestartKind, SharedLog};
 pub use probe::DiskProbe;
+pub use scrub_progress::ScrubProgress;
 
 /// An open log and its directory.
 #[derive(Debug, Clone)]
