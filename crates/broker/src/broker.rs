@@ -444,7 +444,6 @@ fn close(state: &BrokerState, background: Option<&BackgroundThreads>) {
     threads.extend(state.workers.stop());
     threads.extend(state.client_workers.stop());
     threads.extend(state.lister.stop());
-    threads.extend(state.verifier.stop());
     threads.extend(state.compressors.stop());
     threads.extend(state.schema_registry.thread.stop());
     threads.extend(state.validator.stop());

@@ -1,4 +1,4 @@
-//! Requests to other brokers about transactions, share groups, compaction and schemas, over one stream to each broker.
+//! Requests to other brokers about transactions, share groups, compaction, repairs and schemas, over one stream to each broker.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -119,8 +119,6 @@ pub(crate) struct BrokerState {
     pub(crate) client_workers: WorkerPool,
     /// For responses that list so many partitions that other clients would wait. One thread: the next finds them made.
     pub(crate) lister: WorkerPool,
-    /// Verifies whole logs before followers are repaired from them. One thread limits the load on the disks.
-    pub(crate) verifier: WorkerPool,
     /// When the last complete pass of the scrubber ended; 0 if there was none.
     pub(crate) scrub_completed_ms: AtomicI64,
     pub(crate) topic_listings: TopicListingCache,
@@ -237,7 +235,6 @@ impl BrokerState {
             metadata_cache,
             workers,
             scrub_completed_ms: AtomicI64::new(0),
-            verifier: WorkerPool::new("verifier", 1, WORKER_JOBS_MAX),
             lister: WorkerPool::new("lister", 1, WORKER_JOBS_MAX),
             topic_listings: TopicListingCache::default(),
             client_workers: WorkerPool::new("reader", threads_max, WORKER_JOBS_MAX),

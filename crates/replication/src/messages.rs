@@ -49,9 +49,8 @@ pub struct LeaderRanges {
     /// Offsets whose records the leader has lost: ascending, and few, as the follower refuses a frame with more than 64
     /// ranges.
     pub missing: Vec<Range<Offset>>,
-    /// Whether the follower may remove records of its own that the leader has: the leader has just found all its files,
-    /// and the follower is neither in sync nor about to be. `None` until the follower requests the check with
-    /// [`FollowerRejection::Incomplete`].
+    /// Whether a follower of version 0.4.0 or earlier may truncate its log in order to repair it. Later leaders always
+    /// send `Some(false)`, and later followers ignore it.
     pub is_certain: Option<bool>,
 }
 
@@ -190,7 +189,7 @@ pub enum FollowerRejection {
     /// The leader's messages do not continue the follower's log.
     #[error("the frame does not continue the follower's log")]
     Diverged,
-    /// The follower lacks records that the leader seems to have. It requests that the leader check its files.
+    /// A follower of version 0.4.0 or earlier lacks records, and requests [`LeaderRanges::is_certain`].
     #[error("the follower is missing records")]
     Incomplete,
 }

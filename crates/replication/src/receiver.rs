@@ -5,8 +5,6 @@
 //!  Open ─► image has that epoch? ── not yet ─► parked, tried again with every image, for a while
 //!              │ yes
 //!              ▼
-//!     (cut where records are missing that the leader has)
-//!              │
 //!          Position ─► Reconcile (may wait for the disk) ─► Append … ─► one Ack per frame
 //! ```
 //!
@@ -21,7 +19,6 @@ use std::time::Duration;
 
 use types::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
-use crate::sender::AFTER_STORAGE;
 use crate::{
     FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToFollower,
     MessageToLeader, OpenPartitionError, ReconcileAction, SessionId,
@@ -87,10 +84,6 @@ pub struct KnownPartition {
     pub leader_epoch: LeaderEpoch,
     /// Whether this broker has a replica.
     pub is_replica: bool,
-    /// Whether that replica is in the ISR.
-    pub is_in_isr: bool,
-    /// Whether it is in the ISR or may be elected otherwise: what it has may be all that is left of a record.
-    pub counts: bool,
 }
 
 /// Why a leader cannot open a partition now.
@@ -131,11 +124,6 @@ pub trait FollowedPartitions {
         index: PartitionIndex,
     ) -> PartitionLookup<Self::Partition>;
 
-    /// The time since the replica asked to leave the ISR for a repair, unless it was opened since.
-    fn since_leaving_isr(&self, _partition: &Self::Partition) -> Option<Duration> {
-        None
-    }
-
     /// The leader of that epoch opens it under that handle.
     ///
     /// # Errors
@@ -146,9 +134,6 @@ pub trait FollowedPartitions {
         handle: u32,
         leader_epoch: LeaderEpoch,
     ) -> Result<(SessionId, LogExtent), OpenFailure>;
-
-    /// From where on the log lacks records that the leader has.
-    fn lacks_from(&mut self, partition: &Self::Partition, leader: &LeaderRanges) -> Option<Offset>;
 
     /// The log is a prefix of the leader's up to that offset. The leader has those offsets and those ranges. Returns what to
     /// acknowledge now.
@@ -258,12 +243,6 @@ pub enum LogCut {
         /// The new log start offset.
         offset: Offset,
     },
-    /// Truncates at a range of missing records that the leader has, so that they are replicated
-    /// again.
-    CopyFrom {
-        /// The first offset to remove.
-        offset: Offset,
-    },
 }
 
 /// The follower's end of one stream. Times are monotonic.
@@ -327,7 +306,7 @@ impl<P: Clone> ReplicationReceiver<P> {
                     leader_epoch,
                     leader_ranges,
                 };
-                return self.try_open(followed, request, now() + PARKED_MAX);
+                self.try_open(followed, request, now() + PARKED_MAX);
             }
             MessageToFollower::Reconcile { handle, reconcile } => {
                 return self.on_reconcile(followed, handle, reconcile);
@@ -448,11 +427,11 @@ impl<P: Clone> ReplicationReceiver<P> {
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         request: Request,
         until: Duration,
-    ) -> Option<PendingLogCut<P>> {
+    ) {
         let handle = request.handle;
         if self.open.len() + self.parked.len() >= OPEN_MAX {
             self.refuse(followed, handle, FollowerRejection::NotReplica);
-            return None;
+            return;
         }
         let found = followed.find(request.topic_id, request.index);
         let known = found.registration;
@@ -460,66 +439,37 @@ impl<P: Clone> ReplicationReceiver<P> {
             LeaderStatus::Registered => {}
             LeaderStatus::Unknown => {
                 self.park(request, until);
-                return None;
+                return;
             }
             LeaderStatus::Replaced => {
                 let current = known.map_or(request.leader_epoch, |known| known.leader_epoch);
                 self.refuse(followed, handle, FollowerRejection::StaleEpoch { current });
-                return None;
+                return;
             }
         }
         let Some(partition) = found.partition else {
             self.on_missing(followed, known, request, until);
-            return None;
+            return;
         };
-        // Until its own metadata shows that it has left the ISR, a replica would rejoin without a repair. A leader that
-        // cannot shrink the ISR opens the partition again after its pause, and must not be refused then.
-        let since_leaving = followed.since_leaving_isr(&partition);
-        if known.is_some_and(|known| known.is_in_isr)
-            && since_leaving.is_some_and(|elapsed| elapsed < AFTER_STORAGE)
-        {
-            self.refuse(followed, handle, FollowerRejection::Behind);
-            return None;
-        }
         let (session, position) = match followed.open(&partition, handle, request.leader_epoch) {
             Ok(opened) => opened,
             Err(OpenFailure::NotYet) => {
                 self.park(request, until);
-                return None;
+                return;
             }
             Err(OpenFailure::Refused(reason)) => {
                 self.refuse(followed, handle, reason);
-                return None;
+                return;
             }
         };
-        let ranges = request.leader_ranges.as_ref();
-        let is_certain = ranges.and_then(|ranges| ranges.is_certain);
-        let lacks_from = ranges.and_then(|ranges| followed.lacks_from(&partition, ranges));
-        let counts = known.is_none_or(|known| known.counts);
-        let copy_from = lacks_from.filter(|_| !counts && is_certain != Some(false));
-        if copy_from.is_some() && is_certain.is_none() {
-            followed.close(&partition, session);
-            self.refuse(followed, handle, FollowerRejection::Incomplete);
-            return None;
-        }
         let open = Open {
-            partition: partition.clone(),
+            partition,
             session,
             leader_ranges: request.leader_ranges,
         };
         self.open.insert(handle, open);
-        let Some(offset) = copy_from else {
-            self.answers
-                .push(MessageToLeader::Position { handle, position });
-            return None;
-        };
-        Some(PendingLogCut {
-            handle,
-            partition,
-            session,
-            cut: LogCut::CopyFrom { offset },
-            producers: None,
-        })
+        self.answers
+            .push(MessageToLeader::Position { handle, position });
     }
 
     /// There is no such replica here: not yet, not any more, or its log cannot be opened.
@@ -542,19 +492,14 @@ impl<P: Clone> ReplicationReceiver<P> {
         self.parked.push_back(Parked { request, until });
     }
 
-    /// How many openings wait for newer metadata. [`ReplicationReceiver::try_parked`] tries the first of them.
-    #[must_use]
-    pub fn parked_count(&self) -> usize {
-        self.parked.len()
-    }
-
-    /// Tries the opening again that waits longest: a newer image may allow it. Otherwise it waits behind the others.
+    /// Tries the parked openings again, because a newer image may allow them.
     pub fn try_parked<R>(
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
-    ) -> Option<PendingLogCut<P>> {
-        let parked = self.parked.pop_front()?;
-        self.try_open(followed, parked.request, parked.until)
+    ) {
+        for parked in std::mem::take(&mut self.parked) {
+            self.try_open(followed, parked.request, parked.until);
+        }
     }
 
     /// Openings that have waited too long are refused.

@@ -457,9 +457,4 @@ impl<L: FollowerLink> LocalReplica<L> {
             follower.on_cut_short(high_watermark);
         }
     }
-
-    /// The log is to be copied anew from there on: no client may read beyond.
-    pub fn before_copy(&mut self, from: Offset) {
-        self.high_watermark = self.high_watermark.min(from);
-    }
 }

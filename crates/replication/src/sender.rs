@@ -38,7 +38,7 @@ const AFTER_MISMATCH: Duration = Duration::from_millis(100);
 /// The same if the follower's metadata are behind: it has waited already.
 const AFTER_BEHIND: Duration = Duration::from_millis(50);
 /// The same if a disk fails.
-pub(crate) const AFTER_STORAGE: Duration = Duration::from_secs(2);
+const AFTER_STORAGE: Duration = Duration::from_secs(2);
 /// The longest pause, and after how many doublings it is reached.
 const PAUSE_MAX: Duration = Duration::from_secs(4);
 const DOUBLINGS_MAX: u32 = 6;

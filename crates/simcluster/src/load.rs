@@ -81,16 +81,6 @@ pub(crate) async fn identical_log(
     topic: &str,
     index: i32,
 ) -> Result<Vec<u8>> {
-    identical_log_within(40, cluster, topic, index).await
-}
-
-/// Like [`identical_log`], with another deadline.
-pub(crate) async fn identical_log_within(
-    seconds: u64,
-    cluster: &SimCluster,
-    topic: &str,
-    index: i32,
-) -> Result<Vec<u8>> {
     let client = cluster.client().await?;
     let log_of = |&id: &i32| {
         let disk = cluster.node(id).disk();
@@ -101,7 +91,7 @@ pub(crate) async fn identical_log_within(
             .collect::<Vec<_>>()
             .concat()
     };
-    Ok(within("R7", seconds, async || {
+    Ok(within("R7", 40, async || {
         let described = client.fresh_topic(topic).await?;
         let partition = described.partition(index).context("no such partition")?;
         let mut logs: Vec<_> = partition.replicas.iter().map(log_of).collect();

@@ -30,6 +30,7 @@
 //! file system calls go through [`disk`].
 
 pub mod adoption;
+mod cleaner_throttler;
 pub mod compact;
 pub mod config;
 mod dir_state;
@@ -57,9 +58,9 @@ pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;
 pub use log::{
     AppendInfo, BackfillSegment, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps,
-    LogOpenOptions, LogReader, ProducerSnapshotJob, ReadResult, RecoveryReport, RetentionTime,
-    RetiredSegment, SegmentSummary, SegmentTimes, TimestampOffset, ValidatedBatch, scrub_step,
-    verify_batches, verify_segment_files,
+    LogOpenOptions, LogReader, ProducerSnapshotJob, ReadResult, RecoveryReport, RepairContext,
+    RepairPiece, RepairRequest, RetentionTime, RetiredSegment, SegmentSummary, SegmentTimes,
+    TimestampOffset, ValidatedBatch, find_lost_files, read_for_repair, repair, scrub_step,
 };
 pub use producers::{
     AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,

@@ -141,8 +141,7 @@ pub(crate) fn keep_directory(
     for name in &report.damaged_logs {
         let partition = state.partitions.get_by_name(&name.topic, name.partition);
         if let Some(partition) = partition {
-            // Finding the lost files is enough here, so the batches are not read.
-            state.verify_segment_files(&partition, &|| false);
+            state.find_lost_files(&partition);
         }
     }
     if report.newly_offline.is_empty() {

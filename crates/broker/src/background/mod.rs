@@ -1,4 +1,4 @@
-//! The threads that maintain the logs while the broker runs: the log cleaner, the flusher, the movers, the scrubber and housekeeping.
+//! The threads that maintain the logs while the broker runs: the log cleaner, the flusher, the movers, the scrubber, the repairer and housekeeping.
 //! [`crate::executor`] lists all threads of the broker.
 
 pub(crate) mod cleaner;
@@ -6,6 +6,7 @@ mod disk_probes;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
 mod movers;
+pub(crate) mod repairer;
 pub(crate) mod scrubber;
 
 use std::io;
@@ -21,6 +22,7 @@ use self::disk_probes::DiskProbeThreads;
 use self::flusher::LogFlusherThreads;
 use self::housekeeping::HousekeepingThreads;
 use self::movers::ReplicaMoverThreads;
+use self::repairer::LogRepairThread;
 use self::scrubber::LogScrubberThread;
 use crate::error::BrokerError;
 use crate::executor::threads::ThreadFailureHandler;
@@ -68,6 +70,7 @@ pub(crate) struct BackgroundThreads {
     cleaner: LogCleanerThreads,
     flusher: LogFlusherThreads,
     movers: ReplicaMoverThreads,
+    repairer: LogRepairThread,
     scrubber: LogScrubberThread,
     _disk_probes: DiskProbeThreads,
 }
@@ -89,6 +92,7 @@ impl BackgroundThreads {
             cleaner: LogCleanerThreads::start(&deps, on_failure.clone())?,
             flusher: LogFlusherThreads::start(&deps, &state.sync_queues, &on_failure)?,
             _disk_probes: DiskProbeThreads::start(&deps)?,
+            repairer: LogRepairThread::start(state)?,
             scrubber: LogScrubberThread::start(state)?,
             movers: ReplicaMoverThreads::start(state, &on_failure)?,
         })
@@ -100,6 +104,7 @@ impl BackgroundThreads {
         threads.extend(self.housekeeping.stop());
         threads.extend(self.flusher.stop());
         threads.extend(self.movers.stop());
+        threads.extend(self.repairer.stop());
         threads.extend(self.scrubber.stop());
         threads
     }

@@ -12,7 +12,7 @@
 //!  telemetry      1, started when needed                 reading the metrics that clients push
 //!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
 //!  cleaner        log.cleaner.threads                    compaction
-//!  verifier       1, started when needed                 verifying a log before a follower is repaired from it
+//!  repairer       1                                      rebuilding damaged and lost segments from other replicas
 //!  scrubber       1                                      finding damage in records that no client reads
 //!  disk-probe     one per directory                      measuring the latency of a synced write
 //!  mover          one per directory, if several          copying replicas into that directory

@@ -1,4 +1,4 @@
-//! Serves the requests of other brokers about transactions, share groups, compaction and schemas.
+//! Serves the requests of other brokers about transactions, share groups, compaction, repairs and schemas.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::coordinators::share_state::service::ShareStateApi;
 use crate::coordinators::transaction::{
     InterBrokerMarkersRequest, add_batched, find_by_id, write_requested,
 };
-use crate::replica::clean_offsets;
+use crate::replica::{clean_offsets, repair_fetch};
 use crate::schema_registry;
 use crate::shares::dead_letters::serve_produce;
 use crate::state::BrokerState;
@@ -61,6 +61,9 @@ impl InterBrokerHandler for BrokerRpcHandler {
             Some(ApiKey::ListOffsets) => serve(request, |list| {
                 let response = clean_offsets::serve(state, &list);
                 std::future::ready(response.unwrap_or_else(|| serve_list_offsets(state, &list)))
+            }),
+            Some(ApiKey::Fetch) => serve(request, |fetch| {
+                repair_fetch::serve(Arc::clone(state), fetch)
             }),
             Some(ApiKey::Produce) => serve(request, |produce| serve_produce(state, produce)),
             None if request.api_key == schema_registry::API_KEY => {

@@ -75,15 +75,10 @@ impl BrokerState {
             && self.lease.is_valid(&*self.clock, &self.metadata_cache)
     }
 
-    /// Verifies the files of a log that is in use. Returns whether its records are certainly there, but for those that
-    /// were missing before. Waits for the disk.
-    pub(crate) fn verify_segment_files(
-        self: &Arc<Self>,
-        partition: &Partition,
-        may_continue: &dyn Fn() -> bool,
-    ) -> bool {
+    /// Finds and reports the files that a log has lost while it is in use. Waits for the disk.
+    pub(crate) fn find_lost_files(self: &Arc<Self>, partition: &Partition) {
         let before = partition.lost();
-        let is_certain = partition.verify_segment_files(may_continue);
+        storage::find_lost_files(partition.log());
         let missing = partition.lost();
         self.report_damage(partition);
         if missing != before {
@@ -93,6 +88,5 @@ impl BrokerState {
             let state = Arc::clone(self);
             drop(self.workers.run(move || state.retry_failed_partitions()));
         }
-        is_certain
     }
 }

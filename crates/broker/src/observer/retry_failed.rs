@@ -45,7 +45,6 @@ impl BrokerState {
                 replica.accept_gaps();
             }
             let damaged = replica.as_deref().filter(|replica| replica.needs_repair());
-            let is_dispensable = self.is_dispensable(&image, topic, known);
             let gives_up = if !leads {
                 retry.on_other_leader();
                 false
@@ -61,14 +60,11 @@ impl BrokerState {
             };
             if let Some(damaged) = damaged {
                 self.report_damage(damaged);
-                damaged.postpone_repair(!is_dispensable && retry.has_just_asked(now));
-                let is_in_sync = known.isr.contains(&self.node_id());
-                if !leads && is_in_sync && is_dispensable && retry.may_leave_isr(now) {
-                    damaged.leave_isr();
-                }
             }
             if gives_up {
                 self.replication.isr.give_up(partition);
+            } else if replica.as_deref().is_some_and(Partition::wants_repair) {
+                self.failed_partitions.request_repair(partition);
             }
             self.failed_partitions.put_back(partition, retry);
         }
@@ -100,17 +96,6 @@ impl BrokerState {
         if let Some(remote) = &self.remote {
             remote.scheduler.add([(topic.id(), index)]);
         }
-    }
-
-    /// Whether writes with `acks=all` continue while this broker replicates the partition again.
-    fn is_dispensable(
-        &self,
-        image: &MetadataImage,
-        topic: &TopicImage,
-        known: &PartitionRegistration,
-    ) -> bool {
-        let min_isr = image.min_insync_replicas(topic.name(), known.replicas.len());
-        self.other_in_sync_count(image, known) >= min_isr.max(1)
     }
 
     pub(super) fn other_in_sync_count(

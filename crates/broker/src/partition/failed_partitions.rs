@@ -9,7 +9,7 @@
 //!
 //! The controller cannot see such a failure, because the broker is alive and its heartbeats report only whole disks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -26,10 +26,6 @@ const OPENING_BACKOFF: ExponentialBackoff =
 
 /// The interval between two requests for another leader because records are missing.
 const HANDOVER_BACKOFF: Duration = Duration::from_secs(60);
-
-/// The backoff between two attempts to repair a follower. Each one shrinks the ISR, and has the leader read its log.
-const REPAIR_BACKOFF: ExponentialBackoff =
-    ExponentialBackoff::new(Duration::from_secs(30), Duration::from_hours(1));
 
 /// When the next attempt is due, and the backoff before it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,10 +44,12 @@ impl AttemptSchedule {
     }
 }
 
-/// The failed partitions, nearly always none. No other lock is taken while this one is held.
+/// The failed partitions, nearly always none. No other lock is taken while one of these is held.
 #[derive(Debug, Default)]
 pub(crate) struct FailedPartitions {
     partitions: Mutex<BTreeMap<PartitionKey, RetryState>>,
+    /// Those that the repair thread has to take up.
+    repairs: Mutex<BTreeSet<PartitionKey>>,
 }
 
 /// The retry state of one failed partition. Times are on the monotonic clock.
@@ -60,7 +58,6 @@ pub(crate) struct RetryState {
     /// When this broker was first seen failing as the leader, or last asked for another one.
     since: Option<Duration>,
     opening: AttemptSchedule,
-    repair: AttemptSchedule,
     /// When another replica was last asked to lead because records are missing here.
     asked_at: Option<Duration>,
 }
@@ -85,6 +82,14 @@ impl FailedPartitions {
         std::mem::take(&mut *self.partitions.lock())
     }
 
+    pub(crate) fn request_repair(&self, partition: PartitionKey) {
+        self.repairs.lock().insert(partition);
+    }
+
+    pub(crate) fn take_repairs(&self) -> BTreeSet<PartitionKey> {
+        std::mem::take(&mut *self.repairs.lock())
+    }
+
     pub(crate) fn put_back(&self, partition: PartitionKey, retry: RetryState) {
         self.partitions.lock().insert(partition, retry);
     }
@@ -96,19 +101,9 @@ impl RetryState {
         self.opening.is_due(now, OPENING_BACKOFF)
     }
 
-    /// Whether a follower that lacks records should leave the ISR now, in order to be repaired.
-    pub(crate) fn may_leave_isr(&mut self, now: Duration) -> bool {
-        self.repair.is_due(now, REPAIR_BACKOFF)
-    }
-
-    /// Whether another leader was requested within the last [`HANDOVER_BACKOFF`].
-    pub(crate) fn has_just_asked(&self, now: Duration) -> bool {
-        self.asked_at.is_some_and(|at| now < at + HANDOVER_BACKOFF)
-    }
-
     /// Whether to ask now for another leader than this one, which serves although it needs a repair.
     pub(crate) fn may_hand_over(&mut self, now: Duration) -> bool {
-        if self.has_just_asked(now) {
+        if self.asked_at.is_some_and(|at| now < at + HANDOVER_BACKOFF) {
             return false;
         }
         self.asked_at = Some(now);

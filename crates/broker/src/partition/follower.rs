@@ -88,7 +88,6 @@ impl Partition {
             return Err(FollowPartitionError::OutOfService);
         }
         let mut state = self.state.lock();
-        state.health.left_isr_at = None;
         let State {
             replica,
             is_cutting,
@@ -302,6 +301,7 @@ impl Partition {
             let lost = cut.is_below_high_watermark.then_some(cut.offset..committed);
             self.report_truncation(log, cut.offset, lost);
             log.truncate_to(cut.offset)
+                .inspect_err(|_| self.on_failed_read())
         })
     }
 

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use replication::LeaderRanges;
 use storage::{Log, ReadError, ReadResult};
 use types::Offset;
 
@@ -51,24 +50,6 @@ impl RepairableGaps {
     }
 }
 
-/// Where a follower can truncate its log in order to get records from its leader, without giving up any that the leader
-/// lacks. `missing` are its gaps and damaged segments, and `lost` only its gaps.
-pub(super) fn recopy_offset(
-    missing: &[Range<Offset>],
-    lost: &[Range<Offset>],
-    leader: &LeaderRanges,
-) -> Option<Offset> {
-    let wanted = missing.iter().map(|gap| from(gap, leader.log_start_offset));
-    let wanted = wanted.filter(|gap| !is_within(gap, &leader.missing));
-    wanted
-        .map(|gap| gap.start)
-        .find(|&start| (leader.missing.iter()).all(|gap| is_within(&from(gap, start), lost)))
-}
-
-fn from(range: &Range<Offset>, start: Offset) -> Range<Offset> {
-    range.start.max(start)..range.end
-}
-
 fn is_within(range: &Range<Offset>, others: &[Range<Offset>]) -> bool {
     range.is_empty()
         || (others.iter()).any(|other| other.start <= range.start && range.end <= other.end)
@@ -86,42 +67,6 @@ mod tests {
         }
         for (offset, next_offset) in [(10, 10), (19, 30), (8, 21), (20, 60)] {
             gaps.check(offset, next_offset).expect_err("a gap");
-        }
-    }
-
-    /// The gaps of a log of six offsets, whose bits say which are lost.
-    fn ranges(bits: u8) -> Vec<Range<Offset>> {
-        let lost: Vec<Offset> = (0..6).filter(|offset| (bits >> offset) & 1 == 1).collect();
-        let runs = lost.chunk_by(|a, b| a + 1 == *b);
-        runs.map(|run| run[0]..run[run.len() - 1] + 1).collect()
-    }
-
-    #[test]
-    fn two_replicas_that_lead_in_turn_end_with_only_the_gaps_that_they_share() {
-        for (first, second) in (0..64).flat_map(|first| (0..64).map(move |second| (first, second)))
-        {
-            let (mut leader, mut follower) = (first, second);
-            for _ in 0..16 {
-                let offered = LeaderRanges {
-                    log_start_offset: 0,
-                    missing: ranges(leader),
-                    is_certain: Some(true),
-                };
-                let lost = ranges(follower);
-                if let Some(offset) = recopy_offset(&lost, &lost, &offered) {
-                    let copied = u8::MAX << offset;
-                    assert_eq!(leader & copied & !follower, 0, "records are given up");
-                    follower = (follower & !copied) | (leader & copied);
-                } else if leader == follower {
-                    break;
-                }
-                (leader, follower) = (follower, leader);
-            }
-            assert_eq!(
-                [leader, follower],
-                [first & second; 2],
-                "{first:b}, {second:b}"
-            );
         }
     }
 }

@@ -9,30 +9,23 @@
 //!
 //!  lacks records:
 //!  leader    ─► asks another replica to lead, as soon as one is in sync
-//!  follower  ─► in the ISR or the ELR? ─┬─ yes ─► keeps what it has: it may be elected
-//!                                       └─ no ──► asks whether the leader has all that a truncation would remove
-//!                                                   ├─ yes, it has verified its files  ─► truncates there, and replicates again
-//!                                                   └─ no, or in doubt ────────────────► keeps what it has
+//!  any role  ─► keeps what it has, while `background::repairer` copies the rest from other replicas
 //! ```
 //!
-//! So the only copy of a record stays where it is, and every gap is reported. An in-sync follower leaves the ISR for a
-//! repair as soon as enough other replicas are in sync. Consumers wait at a gap until then. Only a gap that the replica
-//! shares with the leader that it last followed is accepted: reads skip it, and nothing is done about it. So a follower
+//! Every gap is reported, and consumers wait at it until it is repaired. Only a gap that the replica
+//! shares with the leader that it last followed is accepted: reads skip it. So a follower
 //! waits at its leader's gap too, unless the leader has accepted it, or all other logs are known to end before it.
 
 use std::ops::Range;
 use std::time::Duration;
 
-use replication::{
-    FollowerError, LeaderRanges, LogExtent, ReplicaRole, ReplicaStopReason, SessionId,
-};
+use replication::{LeaderRanges, ReplicaRole, ReplicaStopReason};
 use rpc::replication::MISSING_MAX;
 use storage::Log;
-use tokio::time::Instant;
-use types::{NodeId, Offset};
+use types::Offset;
 
-use super::gaps::{self, RepairableGaps};
-use super::{FollowPartitionError, Partition, State};
+use super::gaps::RepairableGaps;
+use super::{Partition, State};
 
 impl State {
     /// Ends a follower's session with a storage error, upon which the leader removes it from the ISR.
@@ -62,30 +55,12 @@ impl Partition {
             let mut log = self.log.lock();
             state.health.is_unfit = state.health.is_unfit && log.probe().is_err();
             let is_out_of_service = log.is_offline() || state.health.is_unfit;
-            (is_out_of_service, log.missing().is_empty())
+            (is_out_of_service, !log.wants_repair())
         };
         if is_out_of_service {
             state.refuse_session();
         }
-        state.health.postpones_repair &= !is_complete;
         !is_out_of_service && is_complete
-    }
-
-    /// Has the leader remove this follower from the ISR. When it opens the partition again, the log can be repaired.
-    pub(crate) fn leave_isr(&self) {
-        let mut state = self.state.lock();
-        state.health.left_isr_at = Some(Instant::now());
-        state.refuse_session();
-    }
-
-    /// The time since [`leave_isr`](Self::leave_isr), unless a leader has opened the partition since.
-    pub(crate) fn since_leaving_isr(&self) -> Option<Duration> {
-        self.state.lock().health.left_isr_at.map(|at| at.elapsed())
-    }
-
-    /// Sets whether the replica rejoins the ISR with its damage, because writes would have to wait for the repair.
-    pub(crate) fn postpone_repair(&self, is_postponed: bool) {
-        self.state.lock().health.postpones_repair = is_postponed;
     }
 
     /// Has the next retry of failed partitions report the damage that a read may have found.
@@ -176,25 +151,15 @@ impl Partition {
         self.ask_log(|log| log.take_unreported_damage().then(|| log.missing()))?
     }
 
-    /// Verifies the files of the log. Returns whether the records that are not missing are certainly there. Waits for
-    /// the disk.
-    pub(crate) fn verify_segment_files(&self, may_continue: &dyn Fn() -> bool) -> bool {
-        let is_cutting = self.state.lock().is_cutting;
-        !is_cutting && storage::verify_segment_files(&self.log, may_continue)
+    /// See [`Log::wants_repair`]. Unlike [`needs_repair`](Self::needs_repair), this includes the gaps that reads skip.
+    pub(crate) fn wants_repair(&self) -> bool {
+        self.ask_log(|log| log.wants_repair()).unwrap_or_default()
     }
 
     /// What the follower can get here; `None` if this broker does not lead any more, and the log is being cut. A follower
-    /// takes a bounded number of ranges: the last one may cover what is between others. `is_certain` is what
-    /// [`verify_segment_files`](Self::verify_segment_files) has returned for it just now.
-    pub(crate) fn leader_ranges(
-        &self,
-        follower: NodeId,
-        is_certain: Option<bool>,
-    ) -> Option<LeaderRanges> {
-        let counts = {
-            let state = self.state.lock();
-            state.replica.leading()?.leader.is_in_maximal_isr(follower)
-        };
+    /// takes a bounded number of ranges: the last one may cover what is between others.
+    pub(crate) fn leader_ranges(&self) -> Option<LeaderRanges> {
+        self.state.lock().replica.leading()?;
         // Replication never skips damage, so a follower that gets past a damaged segment has all of its records.
         let (log_start_offset, mut missing) =
             self.ask_log(|log| (log.log_start_offset(), log.lost()))?;
@@ -210,7 +175,7 @@ impl Partition {
         Some(LeaderRanges {
             log_start_offset,
             missing,
-            is_certain: is_certain.map(|is_certain| is_certain && !counts),
+            is_certain: Some(false),
         })
     }
 
@@ -224,47 +189,11 @@ impl Partition {
         !log.is_offline() && !log.missing().is_empty()
     }
 
-    /// The offset from which to replicate the log again, if the leader has records that are missing here.
-    pub(crate) fn recopy_offset(&self, leader: &LeaderRanges) -> Option<Offset> {
-        if self.state.lock().health.postpones_repair {
-            return None;
-        }
-        let (missing, lost) = self.ask_log(|log| (log.missing(), log.lost()))?;
-        gaps::recopy_offset(&missing, &lost, leader)
-    }
-
-    /// Gives up everything from there on: the leader sends it again. Waits for the disk. Not for a replica that may be
-    /// elected: it would have the others cut what only they have then.
-    ///
-    /// # Errors
-    /// See [`FollowPartitionError`].
-    pub(crate) fn recopy(
-        &self,
-        session: SessionId,
-        from: Offset,
-    ) -> Result<LogExtent, FollowPartitionError> {
-        let mut state = self.state.lock();
-        if state.follower()?.session() != Some(session) {
-            return Err(FollowPartitionError::Refused(FollowerError::OtherSession));
-        }
-        let log = self.log.lock();
-        let from = log.repair_offset(from);
-        let (partition, to) = (&self.topic_partition, log.log_end_offset());
-        tracing::info!(
-            %partition, from, to,
-            "replicating from the leader again because records were missing"
-        );
-        state.replica.before_copy(from);
-        let high_watermark = state.replica.high_watermark();
-        self.cut(state, log, high_watermark, |log| log.truncate_to(from))
-    }
-
     /// The log is about to be continued by a leader that lacks these records.
     pub(crate) fn on_missing_at_leader(&self, missing: &[Range<Offset>]) {
         missing.clone_into(&mut self.state.lock().health.accepted_gaps);
         self.ask_log(|log| log.note_missing_at_leader(missing));
-        // This leader may have the records of a gap that was copied from an earlier one.
-        if self.needs_repair() {
+        if self.wants_repair() {
             self.shared.failed_partitions.add(self.key());
         }
     }

@@ -151,10 +151,6 @@ struct Health {
     is_suspended: bool,
     /// Whether the replica is elected, but its log has to be repaired from the bucket before it leads.
     awaits_repair: bool,
-    /// See [`Partition::postpone_repair`].
-    postpones_repair: bool,
-    /// When [`Partition::leave_isr`] was called, until a leader opens the partition again.
-    left_isr_at: Option<tokio::time::Instant>,
     /// The offsets that reads may skip: those that the last leader which this replica followed lacked too, or all that
     /// the only replica lacks.
     accepted_gaps: Vec<Range<Offset>>,

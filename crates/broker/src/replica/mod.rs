@@ -21,6 +21,7 @@ mod log_reports;
 mod peers;
 mod receiver;
 pub(crate) mod recovery;
+pub(crate) mod repair_fetch;
 mod sender;
 mod throttle;
 

@@ -164,7 +164,7 @@ impl FromLeader {
                     return broken.into();
                 },
                 () = late_acks.arrived() => self.acknowledge_late(),
-                Ok(()) = metadata_cache.changed(), if parked_until.is_some() => self.try_parked().await,
+                Ok(()) = metadata_cache.changed(), if parked_until.is_some() => self.receiver.try_parked(&mut self.followed),
                 () = timer.fires_by(deadline.map(|at| self.began + at)) => self.receiver.give_up_parked(self.began.elapsed()),
             }
             if self.deferred.deadline().is_some() {
@@ -242,21 +242,12 @@ impl FromLeader {
                 work.partition
                     .start_at(work.session, offset, work.producers.as_deref())
             }
-            LogCut::CopyFrom { offset } => work.partition.recopy(work.session, offset),
         });
         let worked = worked.await;
         let worked =
             worked.unwrap_or_else(|error| Err(FollowPartitionError::Storage(error.to_string())));
         let done = worked.map_err(|failure| self.followed.reason_of(&partition, &failure));
         self.receiver.on_done(&mut self.followed, handle, done);
-    }
-
-    /// Openings that a newer image may allow.
-    async fn try_parked(&mut self) {
-        for _ in 0..self.receiver.parked_count() {
-            let work = self.receiver.try_parked(&mut self.followed);
-            self.carry_out(work).await;
-        }
     }
 
     /// Durable topics have been synced, log starts have been written down, or logs have gone out of service.

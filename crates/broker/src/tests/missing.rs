@@ -8,13 +8,14 @@ use std::time::Duration;
 use rpc::AlterPartitionError;
 use storage::disk::Disk;
 use storage::{LastShutdown, Log, LogConfig, LogOpenOptions, ValidatedBatch};
-use tokio::time::timeout;
 use types::{LeaderEpoch, Offset, TopicPartition};
 
 use super::offline_log::led_by_two;
-use super::pair::{Pair, change};
+use super::pair::{Node, Pair, change};
 use super::*;
+use crate::background::repairer::repair_partition;
 use crate::background::scrubber::scrub_if_due;
+use crate::executor::threads::StopSignal;
 use crate::executor::throttler::IoThrottler;
 use crate::partition::Partition;
 
@@ -68,7 +69,17 @@ fn of(segments: Range<Offset>) -> Range<Offset> {
     segments.start * EACH..segments.end * EACH
 }
 
-/// Two brokers whose logs lack these segments, once the follower has all that the leader sends.
+/// Makes one attempt.
+async fn repair(node: &Node) {
+    let (state, key) = (Arc::clone(&node.state), node.partition().key());
+    let runtime = tokio::runtime::Handle::current();
+    let attempt = move || repair_partition(&state, &runtime, &StopSignal::default(), key);
+    tokio::task::spawn_blocking(attempt)
+        .await
+        .expect("no panic");
+}
+
+/// Two brokers whose logs lack these segments, once the follower has all that the leader can supply.
 async fn pair(lost_by_leader: &[Offset], lost_by_follower: &[Offset]) -> Pair {
     let mut pair = Pair::on_disks(|leader, follower| {
         leave_log(leader, lost_by_leader);
@@ -79,6 +90,8 @@ async fn pair(lost_by_leader: &[Offset], lost_by_follower: &[Offset]) -> Pair {
     pair.follower.receive();
     pair.leader.produce(&batch(&["new"]));
     pair.ends_at(END + 1).await;
+    pair.leader.receive();
+    repair(&pair.follower).await;
     pair
 }
 
@@ -89,58 +102,6 @@ async fn a_follower_gets_what_is_missing_from_its_leader() {
         pair.agrees_at(END + 1).await;
         assert_eq!(pair.follower.partition().missing(), []);
         assert_eq!(pair.follower.partition().log_start_offset(), 0);
-    }
-}
-
-#[tokio::test]
-async fn a_replica_that_may_be_elected_keeps_what_it_has_until_its_broker_starts_again() {
-    for elr in [&[][..], &[2]] {
-        let mut pair = Pair::on_disks(|leader, follower| {
-            leave_log(leader, &[]);
-            leave_log(follower, &[2]);
-        })
-        .await;
-        if !elr.is_empty() {
-            let list = |nodes: &[i32]| {
-                Some(v1::NodeList {
-                    nodes: nodes.to_vec(),
-                })
-            };
-            let eligible = v1::PartitionChange {
-                topic_id: topic_id("t").0.as_bytes().to_vec().into(),
-                index: 0,
-                partition_epoch: 1,
-                isr: list(&[1]),
-                elr: list(elr),
-                ..v1::PartitionChange::default()
-            };
-            pair.apply(&[eligible.into()]).await;
-        }
-        pair.follower.receive();
-        pair.leader.produce(&batch(&["new"]));
-        pair.ends_at(END + 1).await;
-        let follower = pair.follower.partition();
-        assert_eq!(follower.missing(), [of(2..3)]);
-        // The leader counts it once the last acknowledgement is there, so that writes with acks=all go on.
-        let leader = pair.leader.partition();
-        let counts = async {
-            while !leader.incomplete_replicas().is_empty() {
-                tokio::task::yield_now().await;
-            }
-        };
-        let counted = timeout(Duration::from_secs(20), counts).await;
-        counted.expect("counted");
-        if elr.is_empty() {
-            pair.apply(&[pair.registration(2, 3)]).await;
-            let is_copied = async {
-                while !follower.missing().is_empty() {
-                    tokio::task::yield_now().await;
-                }
-            };
-            let copied = timeout(Duration::from_secs(20), is_copied).await;
-            copied.expect("copied anew");
-            pair.agrees_at(END + 1).await;
-        }
     }
 }
 
@@ -161,6 +122,9 @@ async fn a_follower_gives_up_nothing_for_records_whose_files_the_leader_has_lost
     pair.follower.receive();
     pair.leader.produce(&batch(&["new"]));
     pair.ends_at(END + 1).await;
+    pair.leader.state.find_lost_files(&leader);
+    pair.leader.receive();
+    repair(&pair.follower).await;
     let follower = pair.follower.partition();
     assert_eq!(follower.missing(), [of(1..2)]);
     let reader = follower.log().lock().reader();
@@ -252,33 +216,6 @@ async fn the_scrubber_resumes_from_its_checkpoint_and_pauses_after_a_complete_pa
     assert_eq!(restart_for_one_read(), (START_MS, Some(((id, 0), EACH))));
 }
 
-#[tokio::test]
-async fn a_damaged_follower_is_copied_again_only_from_an_intact_leader() {
-    for is_intact in [true, false] {
-        let mut pair = Pair::on_disks(|leader, follower| {
-            if is_intact {
-                leave_log(leader, &[]);
-            } else {
-                leave_damaged_log(leader, 3);
-            }
-            leave_damaged_log(follower, 1);
-        })
-        .await;
-        pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
-        let follower = pair.follower.partition();
-        let is_readable = |segment: Offset| {
-            let reader = follower.log().lock().reader();
-            reader.read(segment * EACH, 1, END, true).is_ok()
-        };
-        assert!(!is_readable(1));
-        pair.follower.receive();
-        pair.leader.produce(&batch(&["new"]));
-        pair.ends_at(END + 1).await;
-        assert_eq!(follower.missing().is_empty(), is_intact);
-        assert_eq!((is_readable(1), is_readable(3)), (is_intact, true));
-    }
-}
-
 /// Reads the log as a coordinator does, which fails at the damage.
 fn find_damage(partition: &Partition) {
     let scanned = partition.scan::<Box<dyn std::error::Error>>(0..END, 1000, |_, _| Ok(()));
@@ -286,17 +223,17 @@ fn find_damage(partition: &Partition) {
 }
 
 #[tokio::test]
-async fn a_damaged_follower_leaves_the_isr_and_is_repaired() {
+async fn a_damaged_follower_is_repaired_within_the_isr() {
     let detect = |pair: &Pair| find_damage(&pair.follower.partition());
     assert_repaired_while_in_sync(|disk| leave_damaged_log(disk, 1), detect).await;
 }
 
 #[tokio::test]
-async fn a_follower_that_loses_a_file_leaves_the_isr_and_is_repaired() {
+async fn a_follower_that_loses_a_file_is_repaired_within_the_isr() {
     let detect = |pair: &Pair| {
         let (state, partition) = (&pair.follower.state, pair.follower.partition());
         lose(&pair.follower.disk, Path::new("/data/t-0"), 1);
-        assert!(!state.verify_segment_files(&partition, &|| false));
+        state.find_lost_files(&partition);
     };
     assert_repaired_while_in_sync(|disk| leave_log(disk, &[]), detect).await;
 }
@@ -308,58 +245,21 @@ async fn assert_repaired_while_in_sync(prepare: fn(&FaultDisk), detect: fn(&Pair
         prepare(follower);
     })
     .await;
-    let min_isr = v1::Config {
-        resource_type: v1::ResourceType::Topic.into(),
-        resource_name: "t".to_owned(),
-        key: "min.insync.replicas".to_owned(),
-        value: Some("1".to_owned()),
-    };
-    pair.apply(&[min_isr.into()]).await;
     pair.follower.receive();
     pair.ends_at(END).await;
     let (leader, follower) = (pair.leader.partition(), pair.follower.partition());
     detect(&pair);
     pair.follower.state.retry_failed_partitions();
-    let deadline = Duration::from_secs(20);
-    let has_left = async || {
-        leader
-            .lacks_in_sync_follower()
-            .then_some(())
-            .ok_or("follows")
-    };
-    testkit::eventually_async(deadline, has_left).await;
-    pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
+    pair.leader.receive();
+    repair(&pair.follower).await;
     pair.leader.produce(&batch(&["new"]));
     pair.agrees_at(END + 1).await;
+    assert!(!leader.lacks_in_sync_follower());
     assert_eq!(follower.missing(), []);
 }
 
 #[tokio::test]
-async fn a_damaged_leader_at_min_isr_hands_over_and_postpones_its_repair() {
-    let broker = TestBroker::start().await;
-    leave_damaged_log(&broker.disk, 2);
-    let id = broker.create_replicated("t", &[1, 2]).await;
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
-    find_damage(&partition);
-    broker.keep_house(1).await;
-    assert_eq!(broker.state.replication.isr.take_given_up(), [(id, 0)]);
-    broker.apply(vec![led_by_two(id).1]).await;
-    broker.keep_house(1).await;
-    let intact = replication::LeaderRanges {
-        log_start_offset: 0,
-        missing: Vec::new(),
-        is_certain: Some(true),
-    };
-    assert_eq!(partition.recopy_offset(&intact), None);
-    broker
-        .apply(vec![change(2, &[1, 2, 3], &[1, 2, 3], None)])
-        .await;
-    broker.keep_house(1).await;
-    assert_eq!(partition.recopy_offset(&intact), Some(2 * EACH));
-}
-
-#[tokio::test]
-async fn replicas_that_are_damaged_in_different_places_discard_nothing_whichever_leads() {
+async fn replicas_that_are_damaged_in_different_places_repair_each_other_whichever_leads() {
     for (at_leader, at_follower) in [(0, 2), (0, 4), (2, 0), (2, 4), (4, 0), (4, 2)] {
         let mut pair = Pair::on_disks(|leader, follower| {
             leave_damaged_log(leader, at_leader);
@@ -371,17 +271,11 @@ async fn replicas_that_are_damaged_in_different_places_discard_nothing_whichever
         pair.follower.receive();
         pair.leader.produce(&batch(&["new"]));
         pair.ends_at(END + 1).await;
-        for (node, damaged) in [(&pair.leader, at_leader), (&pair.follower, at_follower)] {
-            assert!(node.partition().log().lock().is_damaged());
-            let reader = node.partition().log().lock().reader();
-            for segment in (0..COUNT).filter(|segment| *segment != damaged) {
-                let read = reader.read(segment * EACH, 1, END, true).expect("readable");
-                assert_eq!(
-                    read.first_offset..read.next_offset,
-                    of(segment..segment + 1)
-                );
-            }
-        }
+        find_damage(&pair.leader.partition());
+        pair.leader.receive();
+        repair(&pair.follower).await;
+        repair(&pair.leader).await;
+        pair.agrees_at(END + 1).await;
     }
 }
 
@@ -429,7 +323,7 @@ async fn what_the_leader_has_deleted_is_not_missing() {
 async fn what_only_the_follower_has_stays_there() {
     let pair = pair(&[4], &[1]).await;
     assert_eq!(pair.leader.partition().missing(), [of(4..5)]);
-    assert_eq!(pair.follower.partition().missing(), [of(1..2)]);
+    assert_eq!(pair.follower.partition().missing(), []);
     let reader = pair.follower.partition().log().lock().reader();
     let read = reader.read(4 * EACH, 1, END, true).expect("readable");
     assert_eq!(read.first_offset, 4 * EACH);
@@ -437,13 +331,31 @@ async fn what_only_the_follower_has_stays_there() {
 
 #[tokio::test]
 async fn a_follower_needs_no_repair_for_a_gap_that_its_leader_shares() {
-    for (lost_by_follower, has_own_gap) in [(&[2][..], false), (&[1], true)] {
-        let pair = pair(&[2], lost_by_follower).await;
-        let follower = pair.follower.partition();
-        let scanned = follower.scan::<Box<dyn std::error::Error>>(0..END, 1000, |_, _| Ok(()));
-        assert_eq!(scanned.is_err(), has_own_gap);
-        assert_eq!(follower.needs_repair(), has_own_gap);
+    let pair = pair(&[2], &[2]).await;
+    let follower = pair.follower.partition();
+    let scanned = follower.scan::<Box<dyn std::error::Error>>(0..END, 1000, |_, _| Ok(()));
+    scanned.expect("the gap is skipped");
+    assert!(!follower.needs_repair());
+}
+
+#[tokio::test]
+async fn a_repair_fetches_a_batch_that_is_larger_than_a_response() {
+    let mut pair = Pair::new().await;
+    let large = batch(&[&"x".repeat(rpc::requests::BODY_BYTES_MAX)]);
+    let large = [ValidatedBatch::new(&large).expect("one batch")];
+    for partition in [pair.leader.partition(), pair.follower.partition()] {
+        let mut log = partition.log().lock();
+        log.append_as_leader(&large, LeaderEpoch(0))
+            .expect("appended");
+        log.roll_active().expect("rolled");
     }
+    let follower = pair.follower.partition();
+    lose(&pair.follower.disk, Path::new("/data/t-0"), 0);
+    storage::find_lost_files(follower.log());
+    assert!(follower.needs_repair());
+    pair.leader.receive();
+    repair(&pair.follower).await;
+    assert!(!follower.needs_repair());
 }
 
 #[tokio::test]

@@ -45,8 +45,6 @@ impl FollowedPartitions for FollowedHere<'_> {
             registration: known.map(|known| KnownPartition {
                 leader_epoch: known.leader_epoch,
                 is_replica: known.replicas.contains(&own),
-                is_in_isr: known.isr.contains(&own),
-                counts: known.isr.contains(&own) || known.elr.contains(&own),
             }),
             partition: broker.replicas.contains_key(&key).then_some(key),
         }
@@ -78,14 +76,6 @@ impl FollowedPartitions for FollowedHere<'_> {
             "lets {leader} open {name} in epoch {leader_epoch}"
         );
         Ok((session, position))
-    }
-
-    fn lacks_from(
-        &mut self,
-        _partition: &SimPartitionKey,
-        _leader: &LeaderRanges,
-    ) -> Option<Offset> {
-        None
     }
 
     fn follow(
@@ -230,10 +220,7 @@ impl SimWorld {
         for conn in conns {
             self.on_receiver(id, conn, |receiver, mut followed| {
                 receiver.give_up_parked(now);
-                for _ in 0..receiver.parked_count() {
-                    let work = receiver.try_parked(&mut followed);
-                    carry_out(receiver, &mut followed, work);
-                }
+                receiver.try_parked(&mut followed);
             });
         }
     }
@@ -258,7 +245,7 @@ impl SimWorld {
                 state.on_cut(state.high_watermark().min(log.end()));
                 self.check_cut(id, key, cut.is_below_high_watermark);
             }
-            LogCut::StartAt { offset } | LogCut::CopyFrom { offset } => {
+            LogCut::StartAt { offset } => {
                 let follower = state.following_mut().ok_or(FollowerError::OtherSession)?;
                 follower.on_start_at(session, offset)?;
                 log.restart_at(offset);

@@ -3,23 +3,24 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use client::admin::ResourceKind;
 use client::{ConsumerConfig, IsolationLevel, OffsetSpec, ShareConfig, ShareConsumer};
 use simos::LinkFault;
 use storage::disk::Disk as _;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::SimCluster;
-use crate::load::{identical_log, identical_log_within};
+use crate::load::identical_log;
 use crate::node::{SimulatedNode, empty_disk};
 use crate::share_group::{EARLIEST, GROUP, configure_group};
-use crate::topic::{TrackedTopic, wait_for_reassignments};
+use crate::topic::{TrackedTopic, set_configs, wait_for_reassignments};
 use crate::violation::{check, within};
 
 scenarios![
     a_damaged_follower_is_repaired_although_its_metadata_lags,
     log_recovery_keeps_no_batch_whose_offset_was_raised,
     a_removed_segment_is_replicated_again_after_a_power_failure,
-    a_removed_segment_is_replicated_again_once_the_isr_can_spare_its_replica,
+    a_removed_segment_is_repaired_within_the_replication_quota,
     a_follower_serves_no_gap_where_its_leader_has_records,
     a_leader_serves_no_gap_where_an_in_sync_replica_has_records,
     a_leader_serves_no_gap_where_an_offline_replica_has_records,
@@ -122,11 +123,17 @@ async fn a_removed_segment_is_replicated_again_after_a_power_failure() -> Result
     Ok(())
 }
 
-async fn a_removed_segment_is_replicated_again_once_the_isr_can_spare_its_replica() -> Result<()> {
+async fn a_removed_segment_is_repaired_within_the_replication_quota() -> Result<()> {
     let (cluster, orders) = rejoin_isr_without_first_segment().await?;
+    sleep(REPLICATION_TIME).await;
+    let fetched = orders.fetch_from(2).await;
+    check!("R13", fetched.is_err(), "the repair has ignored the quota");
+    let kept = cluster.node(2).disk().segment_paths("orders", 0);
+    check!("R13", kept.len() >= 3, "only {kept:?} are left");
+    set_repair_rate(&orders, 1_000_000).await?;
+    within("R13", 10, async || orders.fetch_from(2).await).await;
     cluster.start_all().await;
     identical_log(&cluster, "orders", 0).await?;
-    orders.wait_for_full_isr("R13").await;
     orders.check_records("R1").await;
     Ok(())
 }
@@ -239,8 +246,7 @@ async fn replicas_with_overlapping_gaps_keep_only_the_gap_that_they_share() -> R
     }
     orders.acknowledged.borrow_mut().remove(&1);
     cluster.start_all().await;
-    // The second handover waits for its backoff.
-    identical_log_within(100, &cluster, "orders", 0).await?;
+    identical_log(&cluster, "orders", 0).await?;
     orders.check_records("R13").await;
     Ok(())
 }
@@ -308,9 +314,13 @@ async fn a_copied_gap_is_repaired_once_the_leader_has_its_files_back() -> Result
     Ok(())
 }
 
-/// Broker 3 is down, so follower 2 is in the ELR when it starts. It must keep its log, and rejoins the ISR with the gap.
+/// Broker 3 is down, and follower 2 rejoins the ISR with a gap. A quota delays its repair by more than a minute.
 async fn rejoin_isr_without_first_segment() -> Result<(SimCluster, TrackedTopic)> {
     let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
+    orders
+        .set_configs("leader.replication.throttled.replicas=*")
+        .await?;
+    set_repair_rate(&orders, 1).await?;
     let follower = cluster.node(2);
     cluster.node(3).stop().await;
     follower.stop().await;
@@ -321,6 +331,11 @@ async fn rejoin_isr_without_first_segment() -> Result<(SimCluster, TrackedTopic)
         .await;
     orders.produce(1).await?;
     Ok((cluster, orders))
+}
+
+async fn set_repair_rate(topic: &TrackedTopic, bytes_per_second: u64) -> Result<()> {
+    let rate = format!("leader.replication.throttled.rate={bytes_per_second}");
+    set_configs(&topic.admin, ResourceKind::Broker, "1", &rate).await
 }
 
 /// Each of the four segments has one record.

@@ -19,6 +19,7 @@ mod membership;
 mod moves;
 mod open_transactions;
 mod recovery;
+mod repair;
 mod replicas;
 mod shares;
 mod stale_metadata;
@@ -47,6 +48,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         moves::ALL,
         under_load::ALL,
         open_transactions::ALL,
+        repair::ALL,
         replicas::ALL,
         stale_metadata::ALL,
         startup::ALL,

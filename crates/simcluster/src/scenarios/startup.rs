@@ -10,6 +10,7 @@ use storage::disk::fault::{DiskFault, DiskOperation};
 use tokio::time::sleep;
 
 use crate::cluster::{SimCluster, pairs};
+use crate::load::identical_log;
 use crate::node::{LOG_DIR, SimulatedNode};
 use crate::topic::{TrackedTopic, only_result};
 use crate::violation::check;
@@ -99,7 +100,8 @@ async fn a_segment_that_was_emptied_during_a_stop_loses_no_record() -> Result<()
     cluster.start_all().await;
     orders.transfer_leadership(1).await?;
     orders.check_records("R13").await;
-    // The replica is rebuilt, and then serves everything itself.
+    // The replica is repaired, and then serves everything itself.
+    identical_log(&cluster, "orders", 0).await?;
     orders.transfer_leadership(1).await?;
     cluster.node(2).stop().await;
     orders.check_records("R13").await;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use protocol::records::{Batch, BatchError};
 use types::Offset;
 
-use super::throttler::{CleanerThrottler, CleaningAborted};
+use crate::cleaner_throttler::{CleanerThrottler, CleaningAborted};
 use crate::disk::DiskFile;
 use crate::segment::LogSegment;
 use crate::segment::scan::ScanStopReason;

@@ -20,7 +20,7 @@ pub(super) fn group<'a>(
         if let Some((group, sum)) = groups.last_mut()
             && sum.plus(sizes).fits(&view.config)
             && view.may_join(segment.base_offset())
-            && end_offset - 1 - group.base_offset() <= i64::from(i32::MAX)
+            && end_offset - 1 - group.base_offset <= i64::from(i32::MAX)
         {
             group.segments.push(Arc::clone(segment));
             group.end_offset = end_offset;
@@ -29,6 +29,7 @@ pub(super) fn group<'a>(
         }
         let group = SegmentGroup {
             segments: vec![Arc::clone(segment)],
+            base_offset: segment.base_offset(),
             end_offset,
         };
         groups.push((group, sizes));

@@ -17,14 +17,12 @@
 //! than `min.compaction.lag.ms`.
 
 mod batches;
-mod cleaned_segment;
 mod group;
 mod offset_map;
 mod outcomes;
 mod rewrite;
 mod round;
 mod rules;
-mod throttler;
 mod transactions;
 
 #[cfg(test)]
@@ -33,9 +31,10 @@ mod tests;
 use parking_lot::Mutex;
 use types::{Offset, TimestampMs};
 
+use crate::log::CleaningReservation;
 use crate::{Error, Log};
 
-pub use throttler::{CleanerThrottler, CleaningAborted};
+pub use crate::cleaner_throttler::{CleanerThrottler, CleaningAborted};
 pub use transactions::{CleanedTransactions, MarkerFate};
 
 /// Limits on what a round of compaction may use and remove.
@@ -106,7 +105,7 @@ pub fn clean(
     let Some(view) = log.lock().begin_cleaning(high_watermark) else {
         return Ok(None);
     };
-    let mut running = Running { log, result: None };
+    let mut running = CleaningReservation::new(log);
     let result = round::run(log, &view, now_ms, options, throttler);
     if let Ok(Some(report)) = &result {
         running.result = Some(report.clean_offset);
@@ -118,16 +117,4 @@ pub fn clean(
         log.lock().mark_uncleanable(error.to_string());
     }
     result
-}
-
-/// Ends the compaction in the log's state when it is dropped, also after a panic.
-struct Running<'a> {
-    log: &'a Mutex<Log>,
-    result: Option<Offset>,
-}
-
-impl Drop for Running<'_> {
-    fn drop(&mut self) {
-        self.log.lock().end_cleaning(self.result);
-    }
 }

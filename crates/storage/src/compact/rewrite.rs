@@ -7,14 +7,13 @@ use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::MarkerFate;
 use super::batches::SegmentBatches;
-use super::cleaned_segment::CleanedSegment;
 use super::round::{CleanerWorker, bad};
 use super::rules::CleaningRound;
-use super::throttler::{CleanerThrottler, CleaningAborted};
 use crate::Error;
+use crate::cleaner_throttler::{CleanerThrottler, CleaningAborted};
 use crate::disk::is_short_of_resources;
 use crate::files::names::LogFileKind;
-use crate::log::SegmentGroup;
+use crate::log::{CleanedSegment, SegmentGroup};
 use crate::producers::LastBatches;
 use crate::segment::LogSegment;
 
@@ -27,7 +26,7 @@ impl CleanerWorker<'_> {
     ) -> Result<(), CleaningAborted> {
         let result = self.try_group(group, round, throttler);
         if result.is_err() {
-            self.log.lock().discard_cleaned(group.base_offset());
+            self.log.lock().discard_cleaned(group.base_offset);
         }
         result
     }
@@ -49,7 +48,7 @@ impl CleanerWorker<'_> {
             self.change(&mut task, throttler)?;
         }
         let last = group.segments.iter().rposition(|s| !s.is_empty());
-        let epoch_before = self.log.lock().epoch_at(group.base_offset() - 1);
+        let epoch_before = self.log.lock().epoch_at(group.base_offset - 1);
         // No other epoch ends where epoch 0 begins.
         let mut epoch = epoch_before.max(LeaderEpoch(0));
         for (i, segment) in group.segments.iter().enumerate() {
@@ -198,7 +197,7 @@ impl CleanerWorker<'_> {
         if task.cleaned.files().is_some() {
             return Ok(());
         }
-        let base = task.group.base_offset();
+        let base = task.group.base_offset;
         let files = self.log.lock().create_cleaned(base);
         task.cleaned
             .change(files.map_err(gone_if_offline)?, throttler)
@@ -217,7 +216,7 @@ impl CleanerWorker<'_> {
         let has_transactions = group.segments.iter().any(|it| it.has_abort_index());
         let create = || {
             let log = self.log.lock();
-            log.create_cleaned_file(group.base_offset(), LogFileKind::TransactionIndex)
+            log.create_cleaned_file(group.base_offset, LogFileKind::TransactionIndex)
         };
         let aborts_file = has_transactions.then(create).transpose();
         let aborts_file = aborts_file.map_err(gone_if_offline)?;

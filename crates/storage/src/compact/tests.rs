@@ -143,6 +143,18 @@ fn open(
     recovery_point: Offset,
     shutdown: LastShutdown,
 ) -> Result<Log, Error> {
+    let log = open_with_gaps(disk, clock, config, recovery_point, shutdown)?;
+    assert_eq!(log.missing(), [], "no file was removed");
+    Ok(log)
+}
+
+fn open_with_gaps(
+    disk: &FaultDisk,
+    clock: &Arc<ManualClock>,
+    config: &LogConfig,
+    recovery_point: Offset,
+    shutdown: LastShutdown,
+) -> Result<Log, Error> {
     let options = LogOpenOptions {
         dir: PathBuf::from(DIR),
         topic_partition: TopicPartition::new("t", 0),
@@ -156,9 +168,7 @@ fn open(
         disk: Arc::new(disk.clone()),
         clock: Arc::clone(clock) as _,
     };
-    let log = Log::open(options, deps)?.0;
-    assert_eq!(log.missing(), [], "no file was removed");
-    Ok(log)
+    Ok(Log::open(options, deps)?.0)
 }
 
 fn batch(items: &str, change: impl FnOnce(&mut BatchBuilder)) -> ValidatedBatch {

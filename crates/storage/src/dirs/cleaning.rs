@@ -114,6 +114,19 @@ impl LogDirs {
         given_up.count()
     }
 
+    /// Makes the clean offset of this log durable.
+    ///
+    /// # Errors
+    /// If the disk returns an error.
+    pub fn checkpoint_clean_offset(&self, partition: &TopicPartition) -> Result<(), Error> {
+        let dir = self
+            .logs
+            .read()
+            .get(partition)
+            .map(|open| Arc::clone(&open.dir));
+        dir.map_or(Ok(()), |dir| self.write_clean_offsets(&dir))
+    }
+
     pub(super) fn write_clean_offsets(&self, dir: &Arc<LogDirectory>) -> Result<(), Error> {
         dir.write(CheckpointKind::Clean, || {
             let logs = self.logs_in(dir).into_iter();

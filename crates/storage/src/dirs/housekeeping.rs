@@ -159,7 +159,7 @@ pub struct HousekeepingReport {
     /// Logs that are offline while their directory is online, and that could not be reopened in this round. A log that
     /// has to wait for the next start is reported at least once.
     pub offline_logs: Vec<TopicPartition>,
-    /// Logs that have lost the file of a segment. [`verify_segment_files`](crate::verify_segment_files) finds out what is missing.
+    /// Logs that have lost the file of a segment. [`find_lost_files`](crate::find_lost_files) finds out what is missing.
     pub damaged_logs: Vec<TopicPartition>,
 }
 

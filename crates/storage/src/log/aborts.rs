@@ -164,6 +164,15 @@ impl Log {
         }
     }
 
+    /// Call it before the log gets batches whose aborts are not indexed. Durable on return, because `known-aborts` would
+    /// vouch for them after a crash.
+    pub(super) fn doubt_aborts_below(&mut self, end: Offset) -> Result<(), Error> {
+        self.aborts.doubted_below = self.aborts.doubted_below.max(end);
+        let path = self.dir.join(NAME);
+        self.disk().remove(&path).map_err(|e| Error::io(&path, e))?;
+        self.sync_names()
+    }
+
     /// Called after the segments have changed, or one has got its index.
     pub(super) fn list_aborting_segments(&mut self) {
         if self.aborts.is_kept {
@@ -494,7 +503,7 @@ impl Scanned {
                 |_, entry| self.entries.push(entry),
             );
             if !segment.is_changed() {
-                replayed?;
+                replayed.inspect_err(|error| segment.damage.mark_if_corrupt(error))?;
             }
             // There may be thousands of segments, and each open file takes a descriptor.
             if segments

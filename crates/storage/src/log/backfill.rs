@@ -17,7 +17,7 @@ use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::swap::beside;
 use super::tiered::{gap_batch, invalid};
-use super::{CleanedFiles, Log, aborts};
+use super::{CleanedFiles, Log};
 use crate::disk::write_all_at;
 use crate::epochs::LeaderEpochCache;
 use crate::files::names::{self, LogFileKind};
@@ -118,6 +118,9 @@ impl Log {
                 "no segment can have the offsets {offsets:?}"
             )));
         }
+        if self.cleaning.is_running {
+            return Err(invalid("the log is being compacted or repaired"));
+        }
         free_space::check_for_backfill(&**self.disk(), &self.dir, needed_bytes)?;
         Ok(BackfillSegment {
             files: self.create_cleaned(base_offset)?,
@@ -151,7 +154,7 @@ impl Log {
             return Ok(false);
         }
         // The segment has no index of aborted transactions, so the first read that needs one scans the log.
-        self.aborts.doubted_below = self.aborts.doubted_below.max(end);
+        self.doubt_aborts_below(end)?;
         self.truncation_count += 1;
         if let Err(error) = self.rename_backfill(base) {
             self.remove_segment_files(base)?;
@@ -208,11 +211,6 @@ impl Log {
     }
 
     fn rename_backfill(&mut self, base: Offset) -> Result<(), Error> {
-        // After a crash, `known-aborts` would vouch for the new segment's missing index.
-        let known = self.dir.join(aborts::NAME);
-        let removed = self.disk().remove(&known);
-        removed.map_err(|error| Error::io(&known, error))?;
-        self.sync_names()?;
         for kind in [
             LogFileKind::OffsetIndex,
             LogFileKind::TimeIndex,

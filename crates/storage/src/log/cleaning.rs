@@ -13,6 +13,7 @@
 
 use std::sync::{Arc, Weak};
 
+use parking_lot::Mutex;
 use types::{Offset, TimestampMs};
 
 use super::Log;
@@ -45,8 +46,8 @@ impl CleanableBytes {
 pub(super) struct LogCleaningState {
     /// Below this offset no key has two records. Exclusive; `None` before the first compaction.
     clean_offset: Option<Offset>,
-    /// Whether the log is being compacted.
-    is_running: bool,
+    /// Whether the log is being compacted or repaired.
+    pub(super) is_running: bool,
     /// The log's `truncation_count` when the compaction began.
     began_after: u64,
     /// Why the log is not compacted again until it is opened anew.
@@ -112,7 +113,7 @@ impl Log {
         self.cleaning.clean_offset = Some(offset.min(max)).filter(|offset| *offset >= 0);
     }
 
-    /// Lowers the clean offset after the log was truncated to `end`. That may also have removed a damaged segment, so
+    /// Lowers the clean offset when the log is truncated or repaired at `end`. That may remove a damaged segment, so
     /// compaction is tried again.
     pub(super) fn lower_clean_offset(&mut self, end: Offset) {
         self.cleaning.uncleanable = None;
@@ -157,9 +158,17 @@ impl Log {
     /// Reserves the log for one compaction, until [`end_cleaning`](Self::end_cleaning).
     pub(crate) fn begin_cleaning(&mut self, high_watermark: Offset) -> Option<CleaningView> {
         let view = self.cleaning_view(high_watermark)?;
+        self.reserve_cleaning().then_some(view)
+    }
+
+    /// Reserves the log for one compaction or repair. Returns `false` if another one is running.
+    pub(super) fn reserve_cleaning(&mut self) -> bool {
+        if self.cleaning.is_running {
+            return false;
+        }
         self.cleaning.is_running = true;
         self.cleaning.began_after = self.truncation_count;
-        Some(view)
+        true
     }
 
     /// Whether the log was truncated since the compaction began.
@@ -286,5 +295,24 @@ impl CleaningView {
     pub(crate) fn sealed(&self) -> impl Iterator<Item = (&Arc<LogSegment>, Offset)> {
         let ends = self.segments.iter().skip(1).map(|next| next.base_offset());
         self.segments.iter().zip(ends)
+    }
+}
+
+/// Ends the compaction or repair in the log's state when it is dropped, also after a panic.
+pub(crate) struct CleaningReservation<'a> {
+    log: &'a Mutex<Log>,
+    /// The new clean offset.
+    pub(crate) result: Option<Offset>,
+}
+
+impl<'a> CleaningReservation<'a> {
+    pub(crate) fn new(log: &'a Mutex<Log>) -> Self {
+        Self { log, result: None }
+    }
+}
+
+impl Drop for CleaningReservation<'_> {
+    fn drop(&mut self) {
+        self.log.lock().end_cleaning(self.result);
     }
 }

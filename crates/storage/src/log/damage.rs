@@ -1,6 +1,6 @@
 //! Segments in which a read has found damage.
 //!
-//! All offsets of such a segment count as [missing](Log::missing), so that it is copied again as a whole. Unlike a lost
+//! All offsets of such a segment count as [missing](Log::missing), until it is [repaired](super::repair()). Unlike a lost
 //! file, it stays in the log: its intact batches are served, and reads fail at the damage instead of skipping it.
 
 use std::ops::Range;
@@ -8,6 +8,12 @@ use std::ops::Range;
 use types::Offset;
 
 use super::Log;
+use super::replay::replay;
+use super::truncate::{CutPosition, find_cut};
+use crate::Error;
+use crate::files::names::LogFileKind;
+use crate::producers::ProducerStateManager;
+use crate::segment::LogSegment;
 
 impl Log {
     /// The offsets of the damaged segments, ascending. They may begin below the log start offset.
@@ -36,11 +42,44 @@ impl Log {
         is_new
     }
 
-    /// Where to truncate in order to copy the records from `offset` on again. A damaged segment is removed as a whole,
-    /// because its batch boundaries are unreliable.
-    #[must_use]
-    pub fn repair_offset(&self, offset: Offset) -> Offset {
-        let damaged = self.damaged().find(|range| range.contains(&offset));
-        damaged.map_or(offset, |range| range.start)
+    /// Finds where to truncate. If damage prevents the truncation, it has to wait for a repair. Cutting before the damage
+    /// instead would remove committed records from a replica that may be elected.
+    pub(super) fn find_intact_cut(
+        &mut self,
+        segment: &LogSegment,
+        offset: Offset,
+    ) -> Result<CutPosition, Error> {
+        let cut = find_cut(segment, offset).and_then(|cut| {
+            if self.is_damaged() {
+                // The truncation replays these batches, and would take the log offline if that failed.
+                let snapshot = self.snapshots.range(..=cut.end_offset).next_back();
+                let offsets = snapshot.copied().unwrap_or(0)..cut.end_offset;
+                replay(
+                    &self.segments,
+                    offsets,
+                    &mut ProducerStateManager::default(),
+                    |_, _| {},
+                )?;
+            }
+            Ok(cut)
+        });
+        self.missing.blocked_truncation = None;
+        if let Err(Error::Corrupt { path, .. }) = &cut {
+            let damaged = self
+                .segments
+                .iter()
+                .filter(|segment| segment.path(LogFileKind::Log) == *path);
+            damaged.for_each(|segment| segment.damage.mark_found());
+            self.missing.blocked_truncation =
+                Some(Box::new((offset..self.log_end_offset, self.latest_epoch())));
+        }
+        cut
+    }
+
+    /// The offset of the truncation that waits for a repair, unless the replica has led or appended since.
+    pub(super) fn blocked_truncation(&self) -> Option<Offset> {
+        let (offsets, epoch) = self.missing.blocked_truncation.as_deref()?;
+        (offsets.end == self.log_end_offset && *epoch == self.latest_epoch())
+            .then_some(offsets.start)
     }
 }

@@ -22,7 +22,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-use types::Offset;
+use types::{LeaderEpoch, Offset};
 
 use super::listing::LogFolderListing;
 use super::{LastShutdown, Log};
@@ -40,6 +40,10 @@ pub(super) struct MissingRanges {
     /// Records that the leader lacked when this log was copied from it. The ranges may lie beyond the log's end, as
     /// long as they are not copied yet.
     pub(super) at_leader: Vec<Range<Offset>>,
+    /// The producer snapshots after this offset lack batches that a repair has restored.
+    pub(super) unreplayed_from: Option<Offset>,
+    /// The offsets that a truncation could not remove because of damage, and the log's latest epoch at that time.
+    pub(super) blocked_truncation: Option<Box<(Range<Offset>, LeaderEpoch)>>,
     /// Whether the file `known-segments` exists.
     pub(super) has_list: bool,
     /// Whether the file `known-segments.previous` exists.

@@ -189,7 +189,7 @@ impl LogReader {
         if let ReadError::Storage(Error::Corrupt { offset, .. }) = error {
             let offset = self.log_start_offset().max(*offset);
             let no_epochs = LeaderEpochCache::default();
-            drop(self.clone().verify_step(offset, &no_epochs));
+            drop(self.read_verified(offset, &no_epochs));
         }
     }
 }

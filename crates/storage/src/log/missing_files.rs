@@ -295,7 +295,7 @@ impl MissingFiles {
 }
 
 /// The end of a segment's records, exclusive; `None` if it is damaged.
-pub(super) fn end_of_records(segment: &LogSegment) -> Result<Option<Offset>, Error> {
+fn end_of_records(segment: &LogSegment) -> Result<Option<Offset>, Error> {
     let mut scan = segment.scan_near(Offset::MAX)?;
     loop {
         match scan.next() {

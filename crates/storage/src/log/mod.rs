@@ -18,6 +18,7 @@
 mod aborts;
 mod append;
 mod backfill;
+mod cleaned_segment;
 mod cleaning;
 mod copy;
 mod damage;
@@ -37,6 +38,7 @@ mod reader;
 mod recovery;
 mod relocation;
 mod reopen;
+mod repair;
 mod replay;
 mod reserve;
 mod restart;
@@ -74,11 +76,12 @@ pub use crate::segment::timestamps::TimestampOffset;
 use aborts::AbortIndexState;
 pub(crate) use aborts::aborted_for_cleaning;
 pub use backfill::BackfillSegment;
+pub(crate) use cleaned_segment::CleanedSegment;
 pub use cleaning::CleanableBytes;
-pub(crate) use cleaning::CleaningView;
 use cleaning::LogCleaningState;
+pub(crate) use cleaning::{CleaningReservation, CleaningView};
 pub(crate) use copy::LogCopy;
-pub use file_check::{verify_batches, verify_segment_files};
+pub use file_check::find_lost_files;
 pub(crate) use flush::CloseMode;
 pub use flush::FlushJob;
 use known_segments::MissingRanges;
@@ -89,6 +92,7 @@ pub use model::{
 };
 pub use reader::LogReader;
 pub(crate) use relocation::RelocationOffsets;
+pub use repair::{RepairContext, RepairPiece, RepairRequest, read_for_repair, repair};
 use reserve::BlockReservation;
 pub use retention::{RetentionTime, RetiredSegment, SegmentTimes};
 pub use scrub::scrub_step;
@@ -136,7 +140,7 @@ pub struct Log {
     /// Whether the log exists only in memory, because nothing was written to it yet.
     is_in_memory: bool,
     epochs_file: EpochsFile,
-    /// Counts truncations and backfills. A flush that began before one does not move the recovery point.
+    /// Counts truncations, backfills and repairs. A flush that began before one does not move the recovery point.
     truncation_count: u64,
     /// Files of deleted segments.
     removals: DelayedRemovals,

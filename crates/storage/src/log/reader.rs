@@ -13,7 +13,7 @@ use crate::files::names::LogFileKind;
 use crate::segment::{LogSegment, ReadRequest, SegmentReadMode};
 use crate::{Error, ReadError, RegionRead};
 
-/// [`LogReader::verify_step`] reads in steps of this size.
+/// [`LogReader::read_verified`] reads in steps of this size.
 const VERIFIED_BYTES: usize = 1024 * 1024;
 
 /// A snapshot of a log. Reads need no lock of the log, and cloning is cheap. If a segment was deleted or truncated
@@ -93,18 +93,19 @@ impl LogReader {
         self
     }
 
-    /// Reads some batches from `offset` on with all checks, whatever the log's configuration says. Returns the next
-    /// offset and the bytes read. Waits for the disk.
-    pub(super) fn verify_step(
-        mut self,
+    /// Reads some batches of one segment from `offset` on with all checks, whatever the log's configuration says. Returns
+    /// the next offset and the batches, which end before any damage. Waits for the disk.
+    pub(super) fn read_verified(
+        &self,
         offset: Offset,
         epochs: &LeaderEpochCache,
-    ) -> Result<(Offset, usize), ReadError> {
-        self.is_direct = true;
-        let reader = self.checking_epochs();
+    ) -> Result<(Offset, Bytes), ReadError> {
+        let mut reader = self.clone().checking_epochs();
+        reader.is_direct = true;
         let first = reader.segments_from(offset).next();
         let (segment, end) = first.ok_or(ReadError::Changed)?;
         let read = reader.read(offset, VERIFIED_BYTES, end, true)?;
+        let mut length = 0;
         for batch in split_batches(read.bytes.clone()).flatten() {
             // No checksum covers the epoch. Batches that were converted from the formats v0 and v1 have none.
             let (last, epoch) = (
@@ -114,15 +115,26 @@ impl LogReader {
             let expected = epochs.at(last);
             if epoch.is_known() && expected.is_known() && epoch != expected {
                 segment.damage.mark_found();
+                if length > 0 {
+                    return Ok((batch.header.base_offset, read.bytes.slice(..length)));
+                }
                 let reason = format!("offset {last} has leader epoch {epoch}, not {expected}");
                 return Err(Error::Invalid(reason).into());
             }
+            length += batch.bytes.len();
         }
         if read.bytes.is_empty() || read.next_offset >= end {
             segment.close();
-            return Ok((end, read.bytes.len()));
+            return Ok((end, read.bytes));
         }
-        Ok((read.next_offset, read.bytes.len()))
+        Ok((read.next_offset, read.bytes))
+    }
+
+    /// The same reader with the deleted records that are still in the first segment, and with checksums.
+    pub(super) fn for_repair(mut self) -> Self {
+        self.log_start_offset = 0;
+        self.verifies_crc = true;
+        self
     }
 
     /// The same reader without the records below `offset`.

@@ -24,9 +24,10 @@ pub fn scrub_step(log: &Mutex<Log>, offset: Offset) -> Option<(Offset, usize)> {
         let (reader, epochs) = (log.reader(), log.epochs.clone());
         let segment_end = log.end_of(log.segment_of(offset));
         drop(log);
-        match reader.verify_step(offset, &epochs) {
+        match reader.read_verified(offset, &epochs) {
             Err(ReadError::Changed) if attempt < ATTEMPTS => attempt += 1,
-            step => return Some(step.unwrap_or((segment_end, 0))),
+            Err(_) => return Some((segment_end, 0)),
+            Ok((next, bytes)) => return Some((next, bytes.len())),
         }
     }
 }

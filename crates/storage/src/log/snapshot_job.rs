@@ -37,6 +37,12 @@ impl Log {
 }
 
 impl ProducerSnapshotJob {
+    /// Ignores the snapshot file at the offset itself.
+    pub(super) fn recomputing(mut self) -> Self {
+        self.snapshots.retain(|offset| *offset < self.offset);
+        self
+    }
+
     /// Returns the snapshot in the format of a `.snapshot` file. Blocks for the disk.
     ///
     /// A missing or damaged snapshot file is no error: the replay begins at an earlier one, or at the first segment.
@@ -101,7 +107,8 @@ impl ProducerSnapshotJob {
         // `DeleteRecords` can put the offset inside a batch, which is then left out.
         let end = find_cut(last, self.offset)?.end_offset;
         for segment in segments.chunks(1) {
-            replay(segment, from..end, producers, |_, _| {})?;
+            replay(segment, from..end, producers, |_, _| {})
+                .inspect_err(|error| segment[0].damage.mark_if_corrupt(error))?;
             // Frees the ended transactions, which a snapshot does not have.
             producers.on_high_watermark(Offset::MAX);
         }

@@ -63,21 +63,19 @@ fn write_entries<E: IndexEntry>(file: &dyn DiskFile, entries: &[E]) -> io::Resul
     write_all_at(file, &mut [IoSlice::new(&bytes)], 0)
 }
 
-/// Segments that are merged into one, and their end offset (exclusive).
+/// Segments that are merged into one, and their offsets. A repair that fills a gap replaces no segment.
 #[derive(Debug, Clone)]
 pub(crate) struct SegmentGroup {
     pub(crate) segments: Vec<Arc<LogSegment>>,
+    pub(crate) base_offset: Offset,
+    /// Exclusive.
     pub(crate) end_offset: Offset,
 }
 
 impl SegmentGroup {
-    pub(crate) fn base_offset(&self) -> Offset {
-        self.segments.first().map_or(0, |s| s.base_offset())
-    }
-
     fn pending(&self) -> PendingSwap {
         PendingSwap {
-            base_offset: self.base_offset(),
+            base_offset: self.base_offset,
             end_offset: self.end_offset,
         }
     }
@@ -149,9 +147,14 @@ impl Log {
         }
     }
 
+    fn index_of_group(&self, group: &SegmentGroup) -> usize {
+        self.segments
+            .partition_point(|segment| segment.base_offset() < group.base_offset)
+    }
+
     /// Whether the group's segments are still in the log, one after the other.
     fn has_group(&self, group: &SegmentGroup) -> bool {
-        let first = self.segment_of(group.base_offset());
+        let first = self.index_of_group(group);
         let found = self.segments.iter().skip(first);
         let is_same = found.zip(&group.segments).all(|(a, b)| Arc::ptr_eq(a, b));
         // The active segment is never part of a group.
@@ -176,8 +179,8 @@ impl Log {
             if kind == LogFileKind::TransactionIndex && !has_transactions {
                 continue;
             }
-            let from = beside(&self.dir, group.base_offset(), kind, names::CLEANED);
-            let to = beside(&self.dir, group.base_offset(), kind, names::SWAP);
+            let from = beside(&self.dir, group.base_offset, kind, names::CLEANED);
+            let to = beside(&self.dir, group.base_offset, kind, names::SWAP);
             if let Err(error) = self.disk().rename(&from, &to) {
                 let error = Error::io(&from, error);
                 self.cancel_swap()?;
@@ -215,8 +218,8 @@ impl Log {
             }
         }
         for kind in KINDS {
-            let from = beside(&self.dir, group.base_offset(), kind, names::SWAP);
-            let to = names::path(&self.dir, group.base_offset(), kind);
+            let from = beside(&self.dir, group.base_offset, kind, names::SWAP);
+            let to = names::path(&self.dir, group.base_offset, kind);
             match self.disk().rename(&from, &to) {
                 Ok(()) => {}
                 Err(error)
@@ -228,7 +231,7 @@ impl Log {
                 }
             }
         }
-        let first = self.segment_of(group.base_offset());
+        let first = self.index_of_group(group);
         let replaced = first..first + group.segments.len();
         self.change_segments(|segments| {
             segments.splice(replaced, [Arc::new(cleaned)]);

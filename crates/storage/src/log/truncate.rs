@@ -43,8 +43,9 @@ impl Log {
         let segment = Arc::clone(&self.segments[index]);
         // If one of these fails, nothing has changed yet.
         self.cancel_swap_from(offset)?;
-        let cut =
-            find_cut(&segment, offset).map_err(|error| self.dir_state.on_read_error(error))?;
+        let cut = self
+            .find_intact_cut(&segment, offset)
+            .map_err(|error| self.dir_state.on_read_error(error))?;
         self.lower_recovery_point(cut.end_offset, cut.end_offset < self.log_start_offset)
             .map_err(|error| self.dir_state.on_error(error))?;
         let result = self.cut_at(index, &segment, &cut);
@@ -136,6 +137,9 @@ impl Log {
             true => self.aborts.doubted_below.min(cut.end_offset),
             false => cut.end_offset,
         };
+        if old.damage.is_found() && cut.position > 0 {
+            segment.damage.mark_found();
+        }
         let segment = Arc::new(segment);
         segment.sync()?;
         self.start_active(base, now_ms);

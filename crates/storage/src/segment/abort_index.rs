@@ -36,7 +36,7 @@ impl AbortIndexDigest {
         self.checksum = self.checksum.wrapping_add(crc32c(&encode(entry)));
     }
 
-    pub(super) fn of(entries: &[AbortedTransaction]) -> Self {
+    pub(crate) fn of(entries: &[AbortedTransaction]) -> Self {
         let mut tally = Self::default();
         entries.iter().for_each(|entry| tally.add(entry));
         tally

@@ -21,11 +21,29 @@ pub(crate) struct SegmentDamage {
     is_reported: AtomicBool,
     /// See [`LogSegment::known_end`].
     known_end: AtomicI64,
+    /// One more than [`blocked_at`](Self::blocked_at), or 0.
+    blocked_end: AtomicI64,
 }
 
 impl SegmentDamage {
     pub(crate) fn mark_found(&self) {
         self.is_found.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn mark_if_corrupt(&self, error: &Error) {
+        if matches!(error, Error::Corrupt { .. }) {
+            self.mark_found();
+        }
+    }
+
+    /// The offset that no replica could supply in the last repair.
+    pub(crate) fn blocked_at(&self) -> Option<Offset> {
+        let end = self.blocked_end.load(Ordering::Relaxed);
+        (end > 0).then(|| end - 1)
+    }
+
+    pub(crate) fn set_blocked_at(&self, offset: Offset) {
+        self.blocked_end.store(offset + 1, Ordering::Relaxed);
     }
 
     pub(crate) fn is_found(&self) -> bool {

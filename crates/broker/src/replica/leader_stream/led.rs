@@ -2,8 +2,6 @@
 //! the page cache if the follower is slightly behind, or from the disk, on the catch-up lane, if it
 //! is far behind.
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -18,7 +16,7 @@ use replication::{
     ReconcileAction, ReplicationLane, SessionId,
 };
 use storage::{LogReader, ReadError, ReadResult};
-use tokio::sync::oneshot::{self, error::TryRecvError};
+use tokio::sync::oneshot;
 use tracing::{debug, warn};
 use types::Offset;
 
@@ -47,8 +45,6 @@ struct Reading {
 pub(super) struct StreamLeaderPartitions {
     state: Arc<BrokerState>,
     connection: FollowerConnection,
-    /// Partitions whose files are looked for, as the follower lacks records.
-    file_checks: HashMap<PartitionKey, oneshot::Receiver<bool>>,
     reading: Option<Reading>,
     /// The producer snapshot that a worker is reading.
     producers: Option<oneshot::Receiver<Result<Vec<u8>, ReadBackoff>>>,
@@ -61,7 +57,6 @@ impl StreamLeaderPartitions {
         Self {
             state,
             connection,
-            file_checks: HashMap::new(),
             reading: None,
             producers: None,
             read_count: 0,
@@ -187,30 +182,6 @@ impl StreamLeaderPartitions {
             );
         }
     }
-
-    /// Has a worker look whether this broker has the records that the follower lacks, for the next opening.
-    /// The scan ends with the connection, so that reconnects do not pile up scans.
-    fn check_files(&mut self, partition: &Arc<Partition>) {
-        let (state, key) = (Arc::clone(&self.state), partition.key());
-        let partition = Arc::clone(partition);
-        if let Entry::Vacant(entry) = self.file_checks.entry(key)
-            && let Ok(result) = self
-                .state
-                .verifier
-                .run_if_wanted(move |is_wanted| state.verify_segment_files(&partition, is_wanted))
-        {
-            entry.insert(result);
-        }
-    }
-
-    /// What came of that; `None` if it was not asked for, or is under way.
-    fn has_files(&mut self, key: PartitionKey) -> Option<bool> {
-        let result = self.file_checks.get_mut(&key)?.try_recv();
-        if result != Err(TryRecvError::Empty) {
-            self.file_checks.remove(&key);
-        }
-        result.ok()
-    }
 }
 
 /// What was read for a session, if that goes on there.
@@ -264,11 +235,10 @@ impl LedPartitions for StreamLeaderPartitions {
         let OpenDecision::Open(leader_epoch) = opening else {
             return None;
         };
-        let has_files = self.has_files(partition.key());
         Some(OpenedPartition {
             session,
             leader_epoch,
-            leader_ranges: partition.leader_ranges(self.connection.follower, has_files),
+            leader_ranges: partition.leader_ranges(),
         })
     }
 
@@ -364,7 +334,6 @@ impl LedPartitions for StreamLeaderPartitions {
         let follower = self.connection.follower;
         let name = partition.topic_partition();
         match reason {
-            FollowerRejection::Incomplete => self.check_files(partition),
             // It has waited for its metadata, and will be asked again.
             FollowerRejection::Behind => {}
             FollowerRejection::Storage => {

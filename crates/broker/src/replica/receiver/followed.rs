@@ -81,15 +81,9 @@ impl FollowedPartitions for StreamFollowerPartitions {
             registration: known.map(|known| KnownPartition {
                 leader_epoch: known.leader_epoch,
                 is_replica: known.replicas.contains(&own),
-                is_in_isr: known.isr.contains(&own),
-                counts: known.isr.contains(&own) || known.elr.contains(&own),
             }),
             partition: self.state.partitions.get(topic_id, index),
         }
-    }
-
-    fn since_leaving_isr(&self, partition: &Arc<Partition>) -> Option<Duration> {
-        partition.since_leaving_isr()
     }
 
     fn open(
@@ -106,10 +100,6 @@ impl FollowedPartitions for StreamFollowerPartitions {
             Err(FollowPartitionError::Behind) => Err(OpenFailure::NotYet),
             Err(failure) => Err(OpenFailure::Refused(self.reason_of(partition, &failure))),
         }
-    }
-
-    fn lacks_from(&mut self, partition: &Arc<Partition>, leader: &LeaderRanges) -> Option<Offset> {
-        partition.recopy_offset(leader)
     }
 
     fn follow(

@@ -198,10 +198,6 @@ impl FollowedPartitions for Logs {
         Ok((SessionId(handle.into()), position))
     }
 
-    fn lacks_from(&mut self, _: &PartitionIndex, _: &LeaderRanges) -> Option<Offset> {
-        None
-    }
-
     fn follow(
         &mut self,
         _: &PartitionIndex,

@@ -328,7 +328,8 @@ fn a_compacted_log_is_verified_with_an_outdated_segment_list() {
     bench.try_clean().unwrap().unwrap();
     bench.disk.overwrite(&path, &outdated);
     bench.reopen(LastShutdown::Clean);
-    assert!(crate::verify_segment_files(&bench.log, &|| true));
+    crate::find_lost_files(&bench.log);
+    assert_eq!(short(&bench.rows()), AFTER);
     assert_eq!(bench.log.lock().missing(), []);
 }
 

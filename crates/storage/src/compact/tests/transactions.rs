@@ -2,6 +2,7 @@
 
 mod history;
 mod index;
+mod repair;
 
 use std::collections::HashSet;
 

@@ -1,7 +1,5 @@
 //! Damage in a closed segment is never served or skipped, and counts as missing. Gaps do not.
 
-use std::cell::Cell;
-
 use parking_lot::Mutex;
 
 use super::*;
@@ -44,7 +42,7 @@ fn assert_found(mut log: Log, from: Offset, bad_offset: Offset, max_bytes: usize
     assert_eq!(log.missing(), std::slice::from_ref(&(5..10)));
     assert!(log.take_unreported_damage());
     assert!(!log.take_unreported_damage());
-    log.truncate_to(log.repair_offset(bad_offset)).unwrap();
+    log.truncate_to(5).unwrap();
     assert_eq!((log.missing(), log.log_end_offset()), (vec![], 5));
 }
 
@@ -92,15 +90,19 @@ fn a_timestamp_lookup_marks_the_damage_that_it_finds() {
     }
 }
 
+/// Returns the bytes read.
+fn scrub(log: &Mutex<Log>) -> u64 {
+    let steps = std::iter::successors(Some((0, 0)), |(offset, _)| scrub_step(log, *offset));
+    steps.map(|(_, bytes)| bytes as u64).sum()
+}
+
 #[test]
-fn verify_segment_files_verifies_checksums() {
-    assert!(verify_segment_files(
-        &Mutex::new(damaged(|_, _| {})),
-        &|| true
-    ));
+fn scrub_step_finds_unread_damage_and_continues_with_the_next_segment() {
     let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
-    assert!(!verify_segment_files(&log, &|| true));
-    assert_eq!(log.lock().missing(), std::slice::from_ref(&(5..10)));
+    let read_bytes = scrub(&log);
+    let log = log.lock();
+    assert_eq!(read_bytes, 2 * log.segments[0].size_bytes());
+    assert_eq!(log.missing(), std::slice::from_ref(&(5..10)));
 }
 
 #[test]
@@ -120,53 +122,9 @@ fn gaps_within_and_between_segments_are_not_damage() {
         let expected = kept.into_iter().find(|kept| *kept >= offset);
         assert_eq!(Some(read.first_offset), expected);
     }
-    assert_eq!(log.missing(), []);
-    let is_read = Cell::new(false);
     let log = Mutex::new(log);
-    assert!(!verify_segment_files(&log, &|| is_read.replace(true)));
-    assert!(!is_read.get(), "the gap is found before the log is read");
-    log.lock().flush().unwrap();
-    log.lock().restore_clean_offset(7);
-    assert!(
-        !verify_segment_files(&log, &|| true),
-        "a compacted segment may have been lost too"
-    );
-}
-
-#[test]
-fn verify_segment_files_continues_after_a_segment_is_replaced() {
-    let log = Mutex::new(damaged(|_, _| {}));
-    let is_replaced = Cell::new(false);
-    assert!(verify_segment_files(&log, &|| {
-        if !is_replaced.replace(true) {
-            log.lock().change_segments(|segments| {
-                segments[0].mark_changed();
-                segments[0] = Arc::new(segments[0].unmarked());
-            });
-        }
-        true
-    }));
-}
-
-#[test]
-fn verify_segment_files_stops_reading_when_it_is_cancelled() {
-    let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
-    let is_wanted = Cell::new(true);
-    assert!(!verify_segment_files(&log, &|| is_wanted.replace(false)));
-    assert!(!log.lock().is_damaged());
-}
-
-#[test]
-fn verify_batches_finds_unread_damage_and_counts_its_bytes() {
-    let log = Mutex::new(damaged(|bytes, _| bytes[70] ^= 1));
-    let total = Cell::new(0);
-    assert!(!verify_batches(&log, &|bytes| {
-        total.set(total.get() + bytes as u64);
-        true
-    }));
-    let log = log.lock();
-    assert_eq!(total.get(), log.segments[0].size_bytes());
-    assert!(log.take_unreported_damage());
+    scrub(&log);
+    assert_eq!(log.lock().missing(), []);
 }
 
 /// A closed segment with one batch in each of these leader epochs. All have the same timestamp.
@@ -209,15 +167,16 @@ fn a_read_error_in_a_closed_segment_damages_only_that_replica() {
 }
 
 #[test]
-fn verify_batches_finds_a_wrong_leader_epoch_that_is_in_order() {
+fn scrub_step_finds_a_wrong_leader_epoch_that_is_in_order() {
     let bench = Bench::new();
     let log = Mutex::new(closed_segment(&bench, &[0, 0, 2]));
-    assert!(verify_batches(&log, &|_| true));
+    scrub(&log);
+    assert!(!log.lock().is_damaged());
     let path = bench.path("00000000000000000000.log");
     let mut bytes = bench.disk.contents(&path).unwrap();
     let second = bytes.len() / 3;
     bytes[second + 15] ^= 1;
     bench.disk.overwrite(&path, &bytes);
-    assert!(!verify_batches(&log, &|_| true));
+    scrub(&log);
     assert!(log.lock().is_damaged());
 }

@@ -323,23 +323,20 @@ fn files_that_return_after_a_truncation_do_not_take_the_log_offline() {
 }
 
 #[test]
-fn files_removed_while_the_log_is_in_use_are_noticed_by_take_stock() {
+fn files_removed_while_the_log_is_in_use_are_noticed_by_find_lost_files() {
     let bench = Bench::new();
     let log = filled(&bench);
     let bases = bases(&log);
     log.close_files();
     let log = parking_lot::Mutex::new(log);
-    assert!(verify_segment_files(&log, &|| true));
+    find_lost_files(&log);
     for lost in [0, 2] {
         lose(&bench, bases[lost]);
-        assert!(
-            !verify_segment_files(&log, &|| true),
-            "some records are missing"
-        );
+        find_lost_files(&log);
     }
     let missing = [0..bases[1], bases[2]..bases[3]];
     assert_eq!(log.lock().missing(), missing);
-    assert!(verify_segment_files(&log, &|| true), "the others are there");
+    find_lost_files(&log);
     let mut log = log.into_inner();
     let read = log.reader().read(0, 1, Offset::MAX, true).unwrap();
     assert_eq!(read.first_offset, bases[1]);
@@ -355,12 +352,12 @@ fn a_log_without_its_last_file_does_not_change_while_it_is_in_use() {
     lose(&bench, bases[1]);
     lose(&bench, *bases.last().unwrap());
     let log = parking_lot::Mutex::new(log);
-    assert!(!verify_segment_files(&log, &|| true));
+    find_lost_files(&log);
     assert_eq!(self::bases(&log.lock()), bases);
 }
 
 #[test]
-fn take_stock_is_not_certain_if_there_is_an_unexplained_gap() {
+fn read_for_repair_passes_on_no_unexplained_gap() {
     let bench = Bench::new();
     let mut log = filled(&bench);
     let bases = bases(&log);
@@ -370,10 +367,13 @@ fn take_stock_is_not_certain_if_there_is_an_unexplained_gap() {
     lose(&bench, bases[2]);
     let log = bench.open(log.recovery_point(), LastShutdown::Clean);
     assert_eq!(log.missing(), []);
-    assert!(!verify_segment_files(
-        &parking_lot::Mutex::new(log),
-        &|| true
-    ));
+    let request = RepairRequest {
+        offset: bases[2],
+        end_offset: bases[3],
+        epoch: EPOCH,
+    };
+    let piece = read_for_repair(&parking_lot::Mutex::new(log), request);
+    assert_eq!(piece, RepairPiece::Unavailable { until: bases[3] });
 }
 
 impl Bench {

@@ -286,7 +286,7 @@ fn nothing_is_compacted_while_a_segment_is_missing_that_may_have_an_abort() {
     let path = &bench.paths("00000000000000000002.log")[0];
     let bytes = bench.disk.contents(path).unwrap();
     bench.disk.remove(path).unwrap();
-    assert!(!crate::verify_segment_files(&bench.log, &|| true));
+    crate::find_lost_files(&bench.log);
     assert_eq!(bench.try_clean().unwrap(), None);
     bench.disk.replace(path, &bytes, true).unwrap();
     bench.reopen(LastShutdown::Killed);

@@ -38,7 +38,7 @@ impl<'a> CleanerThrottler<'a> {
         Self { spend }
     }
 
-    pub(super) fn spend(&mut self, bytes: usize) -> Result<(), CleaningAborted> {
+    pub(crate) fn spend(&mut self, bytes: usize) -> Result<(), CleaningAborted> {
         match (self.spend)(bytes) {
             ControlFlow::Continue(()) => Ok(()),
             ControlFlow::Break(()) => Err(CleaningAborted::Asked),

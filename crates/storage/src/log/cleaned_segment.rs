@@ -1,4 +1,4 @@
-//! Writes a compacted segment beside the log, as `.cleaned` files.
+//! Writes a compacted or repaired segment beside the log, as `.cleaned` files.
 
 use std::io::{self, IoSlice};
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use protocol::records::BatchHeader;
 use types::{Offset, TimestampMs};
 
-use super::throttler::{CleanerThrottler, CleaningAborted};
+use crate::cleaner_throttler::{CleanerThrottler, CleaningAborted};
 use crate::disk::{DiskFile, write_all_at};
 use crate::files::names::LogFileKind;
 use crate::log::{CleanedFiles, SegmentGroup};
@@ -22,14 +22,14 @@ const COPY_BYTES: usize = 1 << 20;
 /// The compacted segment that replaces a group of segments. If it would equal the group's only segment, nothing is
 /// written.
 #[derive(Debug)]
-pub(super) struct CleanedSegment {
+pub(crate) struct CleanedSegment {
     /// The group's only segment, as long as all batches so far are the same as in it.
     unchanged: Option<Arc<LogSegment>>,
     files: Option<CleanedFiles>,
     builder: IndexBuilder,
     indexes: BuiltIndexes,
     /// The aborted transactions of the markers written so far.
-    pub(super) aborts: Vec<AbortedTransaction>,
+    pub(crate) aborts: Vec<AbortedTransaction>,
     /// Bytes of the batches so far, and how many of them are in the file.
     size_bytes: u64,
     written_bytes: u64,
@@ -40,7 +40,7 @@ pub(super) struct CleanedSegment {
 }
 
 impl CleanedSegment {
-    pub(super) fn new(group: &SegmentGroup, config: &LogConfig, buffer_bytes: usize) -> Self {
+    pub(crate) fn new(group: &SegmentGroup, config: &LogConfig, buffer_bytes: usize) -> Self {
         let unchanged = match &group.segments[..] {
             [only] => Some(Arc::clone(only)),
             _ => None,
@@ -48,29 +48,35 @@ impl CleanedSegment {
         Self {
             unchanged,
             files: None,
-            builder: IndexBuilder::new(group.base_offset(), config.index_interval_bytes),
+            builder: IndexBuilder::new(group.base_offset, config.index_interval_bytes),
             indexes: BuiltIndexes::default(),
             aborts: Vec::new(),
             size_bytes: 0,
             written_bytes: 0,
-            end_offset: group.base_offset(),
+            end_offset: group.base_offset,
             buffer: Vec::new(),
             buffer_bytes,
         }
     }
 
+    /// Writes all batches to `files`, even those that the old segment has.
+    pub(crate) fn writing_to(mut self, files: CleanedFiles) -> Self {
+        (self.unchanged, self.files) = (None, Some(files));
+        self
+    }
+
     /// Whether the batches so far are the beginning of the group's only segment, unchanged.
-    pub(super) fn is_unchanged(&self) -> bool {
+    pub(crate) fn is_unchanged(&self) -> bool {
         self.unchanged.is_some()
     }
 
     /// The files to write to; `None` as long as nothing has changed.
-    pub(super) fn files(&self) -> Option<&CleanedFiles> {
+    pub(crate) fn files(&self) -> Option<&CleanedFiles> {
         self.files.as_ref()
     }
 
     /// Called before the first batch that differs from the old segment: copies what came before into the new files.
-    pub(super) fn change(
+    pub(crate) fn change(
         &mut self,
         files: CleanedFiles,
         throttler: &mut CleanerThrottler<'_>,
@@ -107,7 +113,7 @@ impl CleanedSegment {
     }
 
     /// Appends a batch. A batch that differs from the old segment's needs [`change`](Self::change) first.
-    pub(super) fn put(
+    pub(crate) fn put(
         &mut self,
         header: &BatchHeader,
         bytes: &[u8],
@@ -122,7 +128,7 @@ impl CleanedSegment {
             return Ok(());
         }
         if self.size_bytes > SIZE_BYTES_MAX {
-            let reason = "a compacted segment would be larger than 2 GiB".to_owned();
+            let reason = "a rewritten segment would be larger than 2 GiB".to_owned();
             return Err(Error::Invalid(reason).into());
         }
         self.buffer.extend_from_slice(bytes);
@@ -147,7 +153,7 @@ impl CleanedSegment {
     ///
     /// `modified_ms` is when the group's newest segment was written. The new file gets that time, because retention
     /// would take its records for newer otherwise.
-    pub(super) fn finish(
+    pub(crate) fn finish(
         &mut self,
         aborts_file: Option<&Arc<dyn DiskFile>>,
         modified_ms: TimestampMs,
@@ -176,8 +182,8 @@ impl CleanedSegment {
 
     /// The segment over the files, once they have their final names. Its age is that of `like`, the group's newest
     /// segment.
-    pub(super) fn into_segment(self, group: &SegmentGroup, like: &LogSegment) -> LogSegment {
-        let base = group.base_offset();
+    pub(crate) fn into_segment(self, group: &SegmentGroup, like: &LogSegment) -> LogSegment {
+        let base = group.base_offset;
         let mut indexes = SegmentIndexes::of_files(like.disk(), like.dir(), base, 0, 0);
         indexes.offsets.trust(&self.indexes.offsets);
         indexes.times.trust(&self.indexes.times);
@@ -195,7 +201,7 @@ impl CleanedSegment {
         segment
     }
 
-    pub(super) fn size_bytes(&self) -> u64 {
+    pub(crate) fn size_bytes(&self) -> u64 {
         self.size_bytes
     }
 }

@@ -1,0 +1,254 @@
+//! Repairs from replicas with other segment boundaries, other compaction progress, gaps and other histories.
+
+use super::*;
+use crate::{RepairContext, RepairPiece, RepairRequest};
+
+struct Source<F>(F);
+
+impl<F: FnMut(RepairRequest) -> RepairPiece> RepairContext for Source<F> {
+    fn fetch(&mut self, request: RepairRequest) -> RepairPiece {
+        self.0(request)
+    }
+
+    fn is_stopped(&self) -> bool {
+        false
+    }
+
+    fn checkpoint_clean_offset(&self) -> Result<(), Error> {
+        Ok(())
+    }
+}
+
+/// Each word is a batch (`a1`), one of a transaction (`(a1`), an abort (`)`), a roll (`|`), or the next epoch (`^`).
+fn replica(compact: bool, script: &str) -> Bench {
+    let bench = Bench::with(LogConfig {
+        compact,
+        ..Bench::new().config
+    });
+    let mut epoch = EPOCH;
+    for word in script.split(' ') {
+        let append = |batch| {
+            bench.log.lock().append_as_leader(&[batch], epoch).unwrap();
+        };
+        match word.split_at(1) {
+            ("|", _) => bench.seal(),
+            ("^", _) => epoch.0 += 1,
+            (")", _) => append(marker(1, Outcome::Abort)),
+            ("(", item) => append(transactional(1, item)),
+            _ => append(batch(word, |_| {})),
+        }
+    }
+    bench.log.lock().flush().unwrap();
+    bench
+}
+
+impl Bench {
+    fn repair_from(&self, source: &Self) -> Result<(), CleaningAborted> {
+        crate::repair(
+            &self.log,
+            &mut Source(|request| crate::read_for_repair(&source.log, request)),
+        )
+    }
+
+    /// Changes the file of the segment with this index, and scrubs the log.
+    fn damage(&self, index: usize, change: impl FnOnce(&mut Vec<u8>)) {
+        let path = &self.paths(".log")[index];
+        let mut bytes = self.disk.contents(path).unwrap();
+        change(&mut bytes);
+        self.disk.overwrite(path, &bytes);
+        self.scrub();
+    }
+
+    fn scrub(&self) {
+        let mut offset = 0;
+        while let Some((next, _)) = crate::scrub_step(&self.log, offset) {
+            offset = next;
+        }
+    }
+
+    fn lose_segment(&self, index: usize) {
+        self.disk.remove(&self.paths(".log")[index]).unwrap();
+        crate::find_lost_files(&self.log);
+        self.log.lock().flush().unwrap();
+    }
+
+    fn gaps(&self) -> String {
+        format!("{:?}", self.log.lock().missing())
+    }
+}
+
+const SCRIPT: &str = "a1 (b1 | c1 ) ^ d1 | e1";
+const OTHER_BOUNDARIES: &str = "a1 | (b1 c1 | ) ^ d1 e1";
+const COMMITTED: &str = "a1@0 c1@2 d1@4 e1@5";
+
+#[test]
+fn repair_undoes_any_flipped_bit_and_any_truncation() {
+    for compact in [false, true] {
+        let (intact, source) = (replica(compact, SCRIPT), replica(compact, OTHER_BOUNDARIES));
+        let path = &intact.paths(".log")[1];
+        let expected = intact.disk.contents(path).unwrap();
+        for position in 0..expected.len() {
+            let bench = replica(compact, SCRIPT);
+            for truncates in [false, true] {
+                bench.damage(1, |bytes| {
+                    if truncates {
+                        bytes.truncate(position);
+                    } else {
+                        bytes[position] ^= 1;
+                    }
+                });
+                bench.repair_from(&source).unwrap();
+                assert_eq!(bench.disk.contents(path).unwrap(), expected, "{position}");
+                assert_eq!([bench.gaps(), bench.committed()], ["[]", COMMITTED]);
+            }
+        }
+    }
+}
+
+#[test]
+fn repair_keeps_the_segment_if_the_source_is_short_diverged_or_lacks_the_batch() {
+    let sources = [
+        "a1 (b1 c1 )",
+        "a1 (b1 c1 ) x1",
+        "a1 (b1 c1 ) ^ ^ x1",
+        SCRIPT,
+        SCRIPT,
+    ]
+    .map(|script| replica(true, script));
+    sources[3].lose_segment(1);
+    sources[4].log.lock().increment_log_start(5).unwrap();
+    for source in sources {
+        let bench = replica(true, SCRIPT);
+        bench.damage(1, |bytes| *bytes.last_mut().unwrap() ^= 1);
+        let files = || (bench.names(), bench.disk.contents(&bench.paths(".log")[1]));
+        let before = files();
+        bench.repair_from(&source).unwrap();
+        assert_eq!((&*bench.gaps(), files()), ("[2..5]", before));
+        bench.repair_from(&replica(true, SCRIPT)).unwrap();
+        assert_eq!(bench.committed(), COMMITTED);
+    }
+}
+
+#[test]
+fn repair_from_a_less_compacted_source_revives_no_deleted_or_aborted_value() {
+    let [bench, source] = [(); 2].map(|()| replica(true, "a1 (b1 ) a- c1 |"));
+    bench.clean();
+    bench.damage(0, Vec::clear);
+    bench.repair_from(&source).unwrap();
+    assert_eq!(bench.committed(), "a1@0 a-@3 c1@4");
+    bench.clean();
+    assert_eq!(bench.committed(), "a-@3 c1@4");
+}
+
+#[test]
+fn repair_from_a_more_compacted_source_ends_the_segment_with_an_empty_batch() {
+    let [mut bench, source] = [(); 2].map(|()| replica(true, "a1 | b1 b2 | b3 |"));
+    source.clean();
+    bench.lose_segment(1);
+    bench.repair_from(&source).unwrap();
+    bench.reopen(LastShutdown::Clean);
+    assert_eq!(bench.committed(), "a1@0 b3@3");
+    assert_eq!(bench.headers()[1].next_offset(), 3);
+}
+
+#[test]
+fn repair_of_a_copied_gap_restores_its_epochs_and_ends_its_transactions() {
+    let (source, mut bench) = (replica(true, SCRIPT), Bench::new());
+    bench
+        .log
+        .lock()
+        .note_missing_at_leader(std::slice::from_ref(&(2..5)));
+    let all = batches(&source.log.lock());
+    for offset in [0, 1, 5] {
+        bench
+            .log
+            .lock()
+            .append_as_follower(all[offset].bytes.clone())
+            .unwrap();
+    }
+    bench
+        .repair_from(&replica(true, "a1 (b1 c1 ) x1 y1"))
+        .unwrap();
+    assert_eq!([bench.gaps(), bench.committed()], ["[2..5]", "a1@0"]);
+    bench.repair_from(&source).unwrap();
+    for _ in 0..2 {
+        assert_eq!(bench.committed(), COMMITTED);
+        assert_eq!(bench.log.lock().epochs(), source.log.lock().epochs());
+        bench.reopen(LastShutdown::Killed);
+    }
+}
+
+#[test]
+fn repair_unblocks_the_truncation_of_a_tail_that_no_replica_can_read() {
+    let (bench, leader) = (replica(false, "a1 b1 x1"), replica(false, "a1 b1 ^ c1"));
+    bench.damage(0, |bytes| bytes[70..].fill(0xff));
+    bench.repair_from(&leader).unwrap();
+    assert_eq!(bench.gaps(), "[0..3]");
+    bench.log.lock().truncate_to(2).unwrap_err();
+    bench.repair_from(&leader).unwrap();
+    bench.log.lock().truncate_to(2).unwrap();
+    assert_eq!([bench.gaps(), bench.committed()], ["[]", "a1@0 b1@1"]);
+}
+
+#[test]
+fn truncation_and_deletion_cancel_a_repair() {
+    for (truncates, expected) in [(true, "a1@0"), (false, "e1@5")] {
+        let [bench, source] = [(); 2].map(|()| replica(false, SCRIPT));
+        bench.damage(1, |bytes| *bytes.last_mut().unwrap() ^= 1);
+        let mut source = Source(|request| {
+            if truncates {
+                bench.log.lock().truncate_to(1).unwrap();
+            } else {
+                bench.log.lock().increment_log_start(5).unwrap();
+            }
+            crate::read_for_repair(&source.log, request)
+        });
+        crate::repair(&bench.log, &mut source).unwrap_err();
+        assert_eq!(bench.committed(), expected);
+        assert_eq!(bench.paths(".cleaned").len(), 0);
+    }
+}
+
+/// The first source has only a part of the lost segment, and the rest must stay missing.
+#[test]
+fn a_power_cut_or_a_full_disk_at_any_call_of_a_repair_hides_no_gap() {
+    let [partial, whole] = [(); 2].map(|()| replica(true, "a1 (b1 c1 | ) | ^ d1 e1"));
+    partial.lose_segment(1);
+    for at in 0.. {
+        let mut was_hit = false;
+        for seed in 0..4 {
+            let bench = replica(true, SCRIPT);
+            bench.lose_segment(1);
+            bench.damage(0, |bytes| bytes[65] ^= 1);
+            let fault = if seed == 0 {
+                DiskFault::Errno(28)
+            } else {
+                DiskFault::Killed
+            };
+            bench.disk.plan(None, at, u64::MAX, fault);
+            was_hit |= bench.repair_from(&partial).is_err() || bench.gaps() != "[3..4]";
+            bench.disk.heal();
+            bench.disk.crash(Some(seed));
+            *bench.log.lock() = open_with_gaps(
+                &bench.disk,
+                &bench.clock,
+                &bench.config,
+                6,
+                LastShutdown::PowerLoss,
+            )
+            .unwrap();
+            bench.scrub();
+            bench.repair_from(&whole).unwrap();
+            assert_eq!(
+                [bench.gaps(), bench.committed()],
+                ["[]", COMMITTED],
+                "call {at}"
+            );
+            assert_eq!(bench.headers(), whole.headers());
+        }
+        if !was_hit {
+            break;
+        }
+        assert!(at < 1000, "the repair never succeeds");
+    }
+}
