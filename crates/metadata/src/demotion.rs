@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use types::{NodeId, TopicId};
+use types::NodeId;
 
-use crate::{MetadataImage, PartitionRegistration, v1};
+use crate::{MetadataImage, v1};
 
 /// Why a broker is demoted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,37 +71,30 @@ impl fmt::Display for DemotionCause {
 }
 
 impl MetadataImage {
-    /// The demoted broker. There is at most one.
-    #[must_use]
-    pub fn demoted(&self) -> Option<(NodeId, DemotionCause)> {
+    /// The demoted brokers, by ID.
+    pub fn demoted(&self) -> impl Iterator<Item = (NodeId, DemotionCause)> {
         self.brokers()
-            .find_map(|broker| Some((broker.id, broker.demotion?)))
+            .filter_map(|broker| Some((broker.id, broker.demotion?)))
     }
 
-    fn is_demoted(&self, id: NodeId) -> bool {
-        self.broker(id)
-            .is_some_and(|broker| broker.demotion.is_some())
+    /// Why the broker is demoted, if it is.
+    #[must_use]
+    pub fn demotion_of(&self, id: NodeId) -> Option<DemotionCause> {
+        self.broker(id)?.demotion
+    }
+
+    /// The demoted brokers whose fault can delay replication.
+    #[must_use]
+    pub fn sick_brokers(&self) -> Vec<NodeId> {
+        let sick = self
+            .demoted()
+            .filter(|(_, cause)| *cause != DemotionCause::WrongClock);
+        sick.map(|(id, _)| id).collect()
     }
 
     /// Whether the broker is draining or demoted, and so should lead no partition that another broker can lead.
     #[must_use]
     pub fn avoids_leadership(&self, id: NodeId) -> bool {
-        self.is_demoted(id) || self.is_draining(id)
-    }
-
-    /// Whether the broker is demoted, and the partition has `min.insync.replicas` without it.
-    #[must_use]
-    pub fn keeps_out_of_isr(
-        &self,
-        topic_id: TopicId,
-        partition: &PartitionRegistration,
-        id: NodeId,
-    ) -> bool {
-        self.is_demoted(id)
-            && self.topic_by_id(topic_id).is_some_and(|topic| {
-                let others = partition.isr.iter().filter(|node| **node != id);
-                others.count()
-                    >= self.min_insync_replicas(topic.name(), partition.replication_factor())
-            })
+        self.demotion_of(id).is_some() || self.is_draining(id)
     }
 }

@@ -289,6 +289,18 @@ impl RaudalVersion {
         self.0 >= 14
     }
 
+    /// Whether every node acts on [`BROKER_MAINTENANCE`](crate::BROKER_MAINTENANCE).
+    #[must_use]
+    pub const fn has_maintenance(self) -> bool {
+        self.0 >= 14
+    }
+
+    /// Whether every controller keeps a former leader in the ISR while its lease may hold.
+    #[must_use]
+    pub const fn guards_leases(self) -> bool {
+        self.0 >= 14
+    }
+
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers
     /// without one.
     #[must_use]

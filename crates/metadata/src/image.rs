@@ -21,6 +21,9 @@ use crate::{
 /// The config that drains a broker: while it is `true`, the broker leads only what no other broker can lead.
 pub const BROKER_DRAIN: &str = "raudal.broker.drain";
 
+/// The key of the time at which a broker's maintenance ends. The active controller then deletes it.
+pub const BROKER_MAINTENANCE: &str = "raudal.broker.maintenance.until.ms";
+
 /// The config that decommissions a broker: while it is `true`, the controller reassigns the broker's replicas.
 pub const BROKER_LEAVING: &str = "raudal.broker.leaving";
 
@@ -321,7 +324,21 @@ impl MetadataImage {
     /// and get no new replicas.
     #[must_use]
     pub fn is_draining(&self, id: NodeId) -> bool {
-        self.has_broker_flag(id, BROKER_DRAIN)
+        self.has_broker_flag(id, BROKER_DRAIN) || self.is_in_maintenance(id)
+    }
+
+    /// Whether that broker is draining for a limited time, and should also leave the ISRs that can spare it.
+    #[must_use]
+    pub fn is_in_maintenance(&self, id: NodeId) -> bool {
+        self.maintenance_end_ms(id).is_some()
+    }
+
+    /// The wall-clock time at which the maintenance of that broker ends.
+    #[must_use]
+    pub fn maintenance_end_ms(&self, id: NodeId) -> Option<i64> {
+        let end_ms = self.broker_config(id, BROKER_MAINTENANCE)?.parse().ok();
+        // An older controller stores any key, and older nodes must derive the same leaders.
+        end_ms.filter(|_| crate::feature::RaudalVersion::of(self).has_maintenance())
     }
 
     /// Whether an operator has asked to move all replicas off that broker.
@@ -340,14 +357,14 @@ impl MetadataImage {
     }
 
     fn has_broker_flag(&self, id: NodeId, key: &str) -> bool {
+        self.broker_config(id, key)
+            .is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    }
+
+    fn broker_config(&self, id: NodeId, key: &str) -> Option<&str> {
         // Called for every partition, and most clusters have no config on any broker.
-        let Some(brokers) = self.configs.get(&ConfigResourceType::Broker) else {
-            return false;
-        };
-        let configs = brokers.get(&*id.to_string());
-        configs
-            .and_then(|set| set.get(key))
-            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+        let brokers = self.configs.get(&ConfigResourceType::Broker)?;
+        Some(brokers.get(&*id.to_string())?.get(key)?.trim())
     }
 }
 

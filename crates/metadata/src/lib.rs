@@ -51,7 +51,8 @@ pub use delta::{ChangeKind, MetadataDelta, TopicDelta};
 pub use demotion::DemotionCause;
 pub use hash::content_hash;
 pub use image::{
-    ActiveController, BROKER_DRAIN, BROKER_LEAVING, MetadataImage, MetadataOffset, TopicNames,
+    ActiveController, BROKER_DRAIN, BROKER_LEAVING, BROKER_MAINTENANCE, MetadataImage,
+    MetadataOffset, TopicNames,
 };
 pub use record::v1;
 pub use record::{Kind, MetadataRecord};

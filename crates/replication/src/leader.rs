@@ -4,6 +4,7 @@
 mod durable;
 mod isr;
 mod low_watermark;
+mod membership;
 mod rest;
 mod session;
 
@@ -12,7 +13,8 @@ use std::time::Duration;
 
 use types::{LeaderEpoch, NodeId, Offset, PartitionEpoch};
 
-pub use isr::{IsrLimits, IsrProposal, IsrProposalFailure};
+pub use isr::{IsrProposal, IsrProposalFailure};
+pub use membership::IsrLimits;
 pub use session::AckError;
 
 use crate::FollowerProgress;

@@ -63,6 +63,7 @@ mod progress;
 mod receiver;
 mod replica;
 mod sender;
+mod stall;
 mod tiered;
 mod watch;
 

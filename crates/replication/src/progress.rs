@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use types::{BrokerEpoch, Offset};
 
+use crate::stall::FollowerStallTracker;
+
 /// Names one opening of a partition on a stream; never used twice by one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub u64);
@@ -61,6 +63,7 @@ pub struct FollowerProgress {
     /// The follower is not in the ISR yet, but has reached the log end offset on the catch-up lane.
     pub(crate) has_caught_up: bool,
     pub(crate) freshness: CaughtUpTracker,
+    pub(crate) stalls: FollowerStallTracker,
 }
 
 /// Tracks when a follower was last caught up with the leader. It is updated at each ISR check, so
@@ -87,6 +90,7 @@ impl FollowerProgress {
             is_incomplete: false,
             cannot_write: false,
             has_caught_up: false,
+            stalls: FollowerStallTracker::NEW,
             freshness: CaughtUpTracker {
                 caught_up_at: None,
                 looked_at: None,
@@ -166,9 +170,9 @@ impl FollowerProgress {
         std::mem::replace(&mut self.log_start, told) != told
     }
 
-    /// Looks at the replica at a moment when the leader's log ends at `leader_end`. Returns for how long
+    /// Checks the replica at a moment when the leader's log ends at `leader_end`. Returns for how long
     /// it has been behind, and for how long no stream has carried the partition.
-    pub(crate) fn look(&mut self, now: Duration, leader_end: Offset) -> ReplicaLagCheck {
+    pub(crate) fn check_lag(&mut self, now: Duration, leader_end: Offset) -> ReplicaLagCheck {
         let is_at_end = self.log_end_offset == Some(leader_end);
         let fresh = &mut self.freshness;
         if is_at_end || fresh.caught_up_at.is_none() {

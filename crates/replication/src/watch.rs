@@ -78,7 +78,7 @@ impl WatchedLeader {
     pub fn check_isr(
         &mut self,
         now: Duration,
-        limits: IsrLimits,
+        limits: IsrLimits<'_>,
         is_eligible: &dyn Fn(NodeId, BrokerEpoch) -> bool,
     ) -> Option<IsrProposal> {
         let proposal = self.leader.propose(now, limits, is_eligible);
@@ -109,10 +109,7 @@ mod tests {
     use super::*;
     use crate::{CommittedPartition, LeaderStart};
 
-    const LIMITS: IsrLimits = IsrLimits {
-        lag_max: Duration::from_secs(30),
-        disconnected_max: Duration::from_secs(2),
-    };
+    const LIMITS: IsrLimits<'_> = IsrLimits::new(Duration::from_secs(30), Duration::from_secs(2));
 
     fn watched(watch: &Arc<IsrWatch>) -> WatchedLeader {
         let nodes = vec![NodeId(1), NodeId(2)];

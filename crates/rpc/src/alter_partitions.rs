@@ -43,6 +43,8 @@ pub struct PartitionUpdate {
     pub incomplete: Vec<NodeId>,
     /// The leader that gives the partition up has all committed records after all, and only cannot write.
     pub stays_eligible: bool,
+    /// Members that leave the ISR without having followed in this leader epoch.
+    pub silent: Vec<NodeId>,
 }
 
 /// The partition after the change was committed.
@@ -86,8 +88,9 @@ pub enum AlterPartitionError {
     /// The proposal is not valid.
     #[error("the proposed ISR change is invalid")]
     Invalid,
-    /// A member is fenced, shutting down, or has registered again since it was in sync.
-    #[error("broker {0} is fenced, shutting down or has registered again")]
+    /// A member is fenced, shutting down, or has registered again since it was in sync. Or it cannot leave yet,
+    /// because it may still act as the leader.
+    #[error("broker {0} cannot join or leave the ISR at present")]
     Ineligible(NodeId),
 }
 
@@ -121,6 +124,7 @@ pub(crate) fn request_to_wire(
         isr: update.isr.iter().map(member).collect(),
         incomplete: update.incomplete.iter().map(|node| node.0).collect(),
         stays_eligible: update.stays_eligible,
+        silent: update.silent.iter().map(|node| node.0).collect(),
     };
     wire::AlterPartitionsRequest {
         broker_id: broker.0,
@@ -159,7 +163,13 @@ pub(crate) fn request_from_wire(
 }
 
 fn update_from_wire(update: wire::PartitionUpdate) -> Result<PartitionUpdate, InvalidRequest> {
-    if update.isr.len().max(update.incomplete.len()) > MEMBERS_MAX {
+    if update
+        .isr
+        .len()
+        .max(update.incomplete.len())
+        .max(update.silent.len())
+        > MEMBERS_MAX
+    {
         return Err(invalid("the size of the ISR"));
     }
     let topic_id = <[u8; 16]>::try_from(&update.topic_id[..]);
@@ -176,6 +186,7 @@ fn update_from_wire(update: wire::PartitionUpdate) -> Result<PartitionUpdate, In
         isr: members.collect(),
         incomplete: update.incomplete.into_iter().map(NodeId).collect(),
         stays_eligible: update.stays_eligible,
+        silent: update.silent.into_iter().map(NodeId).collect(),
     })
 }
 
@@ -298,6 +309,7 @@ mod tests {
             ],
             incomplete: vec![NodeId(3)],
             stays_eligible: true,
+            silent: vec![NodeId(4)],
         }
     }
 

@@ -12,7 +12,7 @@ use crate::violation::within;
 
 pub(crate) const BROKER_PORT: u16 = 9092;
 pub(crate) const CONTROLLER_PORT: u16 = 9093;
-/// A broker that has been demoted repeatedly stays out of the ISRs for minutes.
+/// Repeated faults make the backoffs of demotions and repairs grow to minutes.
 pub(crate) const RECOVERY_SECONDS_MAX: u64 = 200;
 
 /// Fewer partitions and smaller buffers than the defaults, which would only cost time.
@@ -76,6 +76,14 @@ impl SimCluster {
             nodes: (1..u8::MAX - host_offset).filter_map(configure).collect(),
             broker_ids: brokers.iter().map(|&id| id.into()).collect(),
             controller_ids: controllers.iter().map(|&id| id.into()).collect(),
+        }
+    }
+
+    /// Puts each node into its [rack](rack_of), from its next start on.
+    pub(crate) fn assign_racks(&self) {
+        for node in &self.nodes {
+            let rack = format!("zone-{}", rack_of(node.id));
+            node.properties.borrow_mut().set("broker.rack", rack);
         }
     }
 
@@ -179,6 +187,11 @@ impl SimCluster {
             simos::add_link_fault(fault);
         }
     }
+}
+
+/// There are three racks, and three consecutive IDs are in different ones.
+pub(crate) const fn rack_of(id: i32) -> i32 {
+    id % 3
 }
 
 pub(crate) fn heal_links() {

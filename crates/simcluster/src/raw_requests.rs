@@ -3,6 +3,9 @@
 use anyhow::{Context as _, Result};
 use client::Admin;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::records::{BatchBuilder, Compression};
 use protocol::{Request, frame};
@@ -24,6 +27,51 @@ pub(crate) async fn request_once<R: Request>(
     Ok(frame::decode_response::<R>(frame, version)?.1)
 }
 
+/// Sends one commit of offset 0 in the topic `orders` to the broker, and returns the error code.
+pub(crate) async fn commit_at(
+    admin: &Admin,
+    broker: i32,
+    group: &str,
+    generation: i32,
+    member_id: String,
+) -> Result<i16> {
+    let request = OffsetCommitRequest {
+        group_id: group.into(),
+        generation_id_or_member_epoch: generation,
+        member_id: member_id.into(),
+        topics: vec![OffsetCommitRequestTopic {
+            name: "orders".into(),
+            partitions: vec![OffsetCommitRequestPartition::default()],
+            ..OffsetCommitRequestTopic::default()
+        }],
+        ..OffsetCommitRequest::default()
+    };
+    // Later versions need the topic's ID.
+    let topics = request_once(admin, broker, &request, 9).await?.topics;
+    let partition = topics.iter().find_map(|topic| topic.partitions.first());
+    Ok(partition.context("the response is empty")?.error_code)
+}
+
+/// Adds one empty record to the batch, and returns a request for it with `acks=all`.
+pub(crate) fn produce_request(
+    topic: &str,
+    index: i32,
+    mut batch: BatchBuilder,
+) -> Result<ProduceRequest> {
+    batch.append(SystemClock::default().wall_ms(), None, None, &[])?;
+    let records = Some(batch.build()?.bytes.into());
+    Ok(ProduceRequest {
+        transactional_id: None,
+        acks: -1,
+        timeout_ms: 30_000,
+        topic_data: vec![TopicProduceData {
+            name: topic.into(),
+            partition_data: vec![PartitionProduceData { index, records }],
+            ..TopicProduceData::default()
+        }],
+    })
+}
+
 impl TrackedTopic {
     /// Sends the producer's first batch, of one record, with `acks=1`. The response's error code is ignored.
     pub(crate) async fn send_first_batch(
@@ -36,17 +84,10 @@ impl TrackedTopic {
         batch
             .set_producer(producer.id, producer.epoch, 0)
             .set_transactional(transactional_id.is_some());
-        batch.append(SystemClock::default().wall_ms(), None, None, &[])?;
-        let records = Some(batch.build()?.bytes.into());
         let request = ProduceRequest {
             transactional_id: transactional_id.map(Into::into),
             acks: 1,
-            timeout_ms: 1000,
-            topic_data: vec![TopicProduceData {
-                name: self.name.as_str().into(),
-                partition_data: vec![PartitionProduceData { index: 0, records }],
-                ..TopicProduceData::default()
-            }],
+            ..produce_request(&self.name, 0, batch)?
         };
         self.admin
             .raw_bytes(Some(broker), &request, PRODUCE_VERSION)

@@ -223,9 +223,14 @@ where
     })
 }
 
-/// Whether only the controller reads the changed keys. Any broker forwards those, so that they can be set for a dead one.
+/// Whether only other nodes act on the changed keys. Any broker forwards those, so that they can be set for a dead one.
 fn is_for_controller<R: Alter>(resource: &R::Resource) -> bool {
-    const KEYS: [&str; 3] = [metadata::BROKER_DRAIN, LEAVING_KEY, LEAVING_RATE_KEY];
+    const KEYS: [&str; 4] = [
+        metadata::BROKER_DRAIN,
+        metadata::BROKER_MAINTENANCE,
+        LEAVING_KEY,
+        LEAVING_RATE_KEY,
+    ];
     !R::REPLACES_ALL
         && R::changes(resource).next().is_some()
         && R::changes(resource).all(|(key, _)| KEYS.contains(&key))

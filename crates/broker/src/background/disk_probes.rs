@@ -9,7 +9,7 @@ use metadata::feature::RaudalVersion;
 use super::BackgroundDeps;
 use crate::executor::threads::{StopSignal, ThreadGroup};
 
-const INTERVAL: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The threads end when this is dropped. They are never joined, because they may hang and have nothing to finish.
 #[derive(Debug)]

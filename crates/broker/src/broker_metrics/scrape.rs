@@ -84,9 +84,12 @@ impl BrokerMetricsExporter {
 fn write_demoted(state: &BrokerState, page: &mut MetricsPage<'_>, image: &MetadataImage) {
     let has_lease = state.lease.is_valid(&*state.clock, &state.metadata_cache);
     let mut samples = page.family(&replica_names::DEMOTED);
-    match image.demoted().filter(|_| has_lease) {
-        Some((broker, cause)) => samples.add(&[broker.0.into(), cause.code().into()], true),
-        None => samples.add(&[], false),
+    let mut demoted = image.demoted().filter(|_| has_lease).peekable();
+    if demoted.peek().is_none() {
+        samples.add(&[], false);
+    }
+    for (broker, cause) in demoted {
+        samples.add(&[broker.0.into(), cause.code().into()], true);
     }
 }
 

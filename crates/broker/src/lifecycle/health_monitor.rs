@@ -115,11 +115,11 @@ impl HealthMonitor {
             self.peers.insert(key, peer);
         }
         // A demoted broker leads nothing, so only probes show when it has recovered.
-        let demoted = image.demoted().map(|(id, _)| id);
-        let probes_all = demoted == Some(local) || self.peers.values().any(|peer| peer.is_stalled);
+        let is_demoted = |id| image.demotion_of(id).is_some();
+        let probes_all = is_demoted(local) || self.peers.values().any(|peer| peer.is_stalled);
         for ((id, _), peer) in &mut self.peers {
             // An overdue request may be waiting for a third broker, so it only prompts a probe.
-            let is_suspect = state.peers.sample_responses(*id) || demoted == Some(*id);
+            let is_suspect = state.peers.sample_responses(*id) || is_demoted(*id);
             if peer.probe.is_none() && (probes_all || is_suspect) {
                 peer.probe = Some(state.peers.probe(state.broker_epoch(), *id).boxed());
             }

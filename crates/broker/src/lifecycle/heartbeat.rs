@@ -4,7 +4,7 @@
 //! A heartbeat is sent at an interval, and soon after new metadata. It is sent at once when the
 //! stream breaks, the broker has caught up, a disk fails, or a controlled shutdown begins.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use metadata::MetadataOffset;
@@ -42,6 +42,7 @@ pub(crate) struct BrokerLifecycleState {
     answer: watch::Sender<Option<HeartbeatResult>>,
     /// Cancelled when the heartbeat task has ended.
     over: CancellationToken,
+    interval_warning: Once,
     pub(super) heartbeat_probe: LoopLivenessProbe,
     pub(crate) observer_probe: LoopLivenessProbe,
 }
@@ -61,6 +62,7 @@ impl BrokerLifecycleState {
             news: Notify::new(),
             answer: watch::Sender::new(None),
             over: CancellationToken::new(),
+            interval_warning: Once::new(),
             heartbeat_probe: LoopLivenessProbe::default(),
             observer_probe: LoopLivenessProbe::default(),
         }
@@ -103,7 +105,14 @@ impl BrokerLifecycleState {
 
     /// How long until the next heartbeat, unless there are news.
     fn interval(&self, state: &BrokerState) -> Duration {
-        let interval = state.config.sessions.broker_heartbeat_interval;
+        let configured = state.config.sessions.broker_heartbeat_interval;
+        let session = session_timeout(state, self.answer.borrow().as_ref());
+        let interval = configured.min(session / 3);
+        if interval < configured {
+            self.interval_warning.call_once(|| {
+                warn!(?configured, ?session, ?interval, "broker.heartbeat.interval.ms exceeds a third of broker.session.timeout.ms on this broker or its controller; using a shorter interval");
+            });
+        }
         let is_leaving = self.words.lock().want_shutdown;
         let waits = match *self.answer.borrow() {
             Some(answer) if is_leaving => !answer.should_shutdown,
@@ -157,8 +166,6 @@ pub(crate) async fn run(
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let _over = lifecycle_state.over.clone().drop_guard();
-    // Enough for a few controllers to be asked before the session is over.
-    let deadline = state.config.sessions.broker_session_timeout / 3;
     let mut hash_due = Instant::now() + FIRST_HASH_AFTER;
     let mut hashed_offset = -1;
     let (mut monitor, mut isolation) = (HealthMonitor::default(), IsolationCheck::default());
@@ -178,6 +185,8 @@ pub(crate) async fn run(
             state.lease.end();
         }
         let sent = state.clock.uptime();
+        // Enough for a few controllers to be asked before the session is over.
+        let deadline = session_timeout(&state, lifecycle_state.answer.borrow().as_ref()) / 3;
         let beat = session.heartbeat(&status, deadline);
         let answer = tokio::select! {
             () = stop.cancelled() => return Ok(()),
@@ -217,11 +226,17 @@ async fn newer_metadata(metadata_cache: &mut watch::Receiver<MetadataOffset>, la
     sleep_until(last + METADATA_INTERVAL).await;
 }
 
+/// The shorter of this broker's session timeout and the controller's.
+fn session_timeout(state: &BrokerState, response: Option<&HeartbeatResult>) -> Duration {
+    let own = state.config.sessions.broker_session_timeout;
+    let theirs = response.and_then(|response| response.session_timeout);
+    theirs.map_or(own, |theirs| theirs.min(own))
+}
+
 /// Tells the lease what the controller answered, which measures the session by its own setting. `sent` is a time of
 /// [`Clock::uptime`](types::Clock::uptime).
 pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &HeartbeatResult) {
-    let own = state.config.sessions.broker_session_timeout;
-    let session = answer.session_timeout.map_or(own, |theirs| theirs.min(own));
+    let session = session_timeout(state, Some(answer));
     state.cluster_clock.on_heartbeat(answer.cluster_time_ms);
     state
         .events

@@ -88,7 +88,8 @@ impl BrokerState {
         if let Some(remote) = &self.remote {
             remote.scheduler.on_image(self, &before, delta);
         }
-        // Last, because it walks the whole delta, and a failover waits for the rest.
+        // Last, because these walk the whole delta, and a failover waits for the rest.
+        self.review_followers(&before, delta);
         let leaderships = &self.metrics.leaderships;
         leaderships.on_image(self.node_id(), (&before, &self.image()), delta);
     }

@@ -290,7 +290,7 @@ impl Partition {
     pub(crate) fn propose_isr(
         &self,
         now: Duration,
-        limits: IsrLimits,
+        limits: IsrLimits<'_>,
         is_eligible: &dyn Fn(NodeId, BrokerEpoch) -> bool,
     ) -> Option<IsrProposal> {
         let mut state = self.state.lock();

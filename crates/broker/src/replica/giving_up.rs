@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use metadata::{DemotionCause, MetadataImage};
+use metadata::MetadataImage;
 use replication::PartitionKey;
 use rpc::alter_partitions::{AlterPartitionOutcome, IsrMember, PartitionUpdate};
 use rpc::{AlterPartitionError, Error};
@@ -59,7 +59,7 @@ impl BrokerState {
 }
 
 /// Whether the partition has an in-sync leader and `min.insync.replicas` without these replicas. Otherwise giving up
-/// would not let writes resume. A demoted broker counts, because it rejoins an ISR that needs it.
+/// would not let writes resume. A broker in maintenance counts, because it rejoins an ISR that needs it.
 fn is_writable_without(
     image: &MetadataImage,
     (topic_id, index): PartitionKey,
@@ -71,14 +71,11 @@ fn is_writable_without(
     };
     let remains = |node: NodeId| !leaving.contains(&node) && image.is_replica_live(known, node);
     let in_sync = known.isr.iter().filter(|node| remains(**node)).count();
-    let demoted_can_join = image.demoted().is_some_and(|(node, cause)| {
-        cause != DemotionCause::FullDisk
-            && known.replicas.contains(&node)
-            && !known.isr.contains(&node)
-            && remains(node)
+    let can_join = known.replicas.iter().filter(|node| {
+        !known.isr.contains(node) && remains(**node) && image.is_in_maintenance(**node)
     });
     let min_isr = image.min_insync_replicas(topic.name(), known.replication_factor());
-    in_sync > 0 && in_sync + usize::from(demoted_can_join) >= min_isr
+    in_sync > 0 && in_sync + can_join.count() >= min_isr
 }
 
 /// The request that another replica leads, and that this one leaves the ISR. `None` if this broker does not lead, or if
@@ -124,6 +121,7 @@ fn request(
         isr: isr.into_iter().map(member).collect(),
         incomplete,
         stays_eligible,
+        silent: Vec::new(),
     })
 }
 

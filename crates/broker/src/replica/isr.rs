@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use metadata::PartitionRegistration;
+use metadata::feature::RaudalVersion;
+use metadata::{MetadataImage, PartitionRegistration};
 use parking_lot::Mutex;
 use replication::{IsrLimits, IsrProposal, IsrProposalFailure, IsrWatch, PartitionKey};
 use rpc::Error;
@@ -26,7 +27,7 @@ use crate::replica::giving_up::give_up;
 use crate::state::BrokerState;
 
 /// The interval between two checks for lagging followers.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// See [`IsrLimits::disconnected_max`]. The controller usually fences a dead follower sooner.
 const DISCONNECTED_MAX: Duration = Duration::from_millis(1500);
 /// How long a request may look for a controller before it is made again.
@@ -50,7 +51,7 @@ pub(crate) async fn keep_isrs(
     state: Arc<BrokerState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
-    let mut looks = interval_at(Instant::now() + LOOK_INTERVAL, LOOK_INTERVAL);
+    let mut looks = interval_at(Instant::now() + CHECK_INTERVAL, CHECK_INTERVAL);
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let isr = &state.replication.isr;
     let mut turn = 0;
@@ -120,12 +121,26 @@ fn proposals(
     now: Duration,
 ) -> (Vec<Asked>, Vec<PartitionUpdate>) {
     let mut unfit = Vec::new();
-    let lag_max = state.config.replication.replica_lag_time_max;
-    let limits = IsrLimits {
+    let (image, config) = (state.image(), &state.config);
+    let lag_max = config.replication.replica_lag_time_max;
+    let (suspects, sick) = (
+        state.replication.suspects.current(now),
+        image.sick_brokers(),
+    );
+    let brokers = image.brokers().map(|broker| broker.id);
+    let in_maintenance: Vec<_> = brokers.filter(|id| image.is_in_maintenance(*id)).collect();
+    let mut limits = IsrLimits {
         lag_max,
         disconnected_max: lag_max.min(DISCONNECTED_MAX),
+        stall_max: config.replication.replica_stall_time_max,
+        suspects: &suspects,
+        sick: &sick,
+        in_maintenance: &in_maintenance,
     };
-    let image = state.image();
+    let may_have_older_controller = !RaudalVersion::of(&image).guards_leases();
+    if may_have_older_controller {
+        limits = limits.with_stalls_of_at_least(config.sessions.broker_session_timeout);
+    }
     let led = partitions
         .into_iter()
         .filter(|partition| partition.begin_isr_check(now));
@@ -137,7 +152,8 @@ fn proposals(
         };
         let is_eligible = |node, epoch| {
             image.may_join_isr(known, node, epoch)
-                && !image.keeps_out_of_isr(partition.topic_id(), known, node)
+                && !(may_have_older_controller
+                    && is_spare_and_demoted(&image, &partition, known, node))
         };
         let Some(proposal) = partition.propose_isr(now, limits, &is_eligible) else {
             unfit.extend(unfit_heirs(&partition, known));
@@ -150,6 +166,18 @@ fn proposals(
     });
     let asked = asked.collect();
     (asked, unfit)
+}
+
+/// A controller of version 0.4.0 would remove this replica from the ISR as soon as it has joined.
+fn is_spare_and_demoted(
+    image: &MetadataImage,
+    partition: &Partition,
+    known: &PartitionRegistration,
+    node: NodeId,
+) -> bool {
+    let topic = &partition.topic_partition().topic;
+    image.demotion_of(node).is_some()
+        && known.isr.len() >= image.min_insync_replicas(topic, known.replication_factor())
 }
 
 /// Names replicas that would be elected if no replica in sync were left, although they came back with less than
@@ -175,6 +203,7 @@ pub(crate) fn unfit_heirs(
         isr: known.isr.iter().map(member).collect(),
         incomplete,
         stays_eligible: false,
+        silent: Vec::new(),
     })
 }
 
@@ -289,6 +318,7 @@ fn update(one: &Asked) -> PartitionUpdate {
         isr: one.proposal.isr.iter().map(member).collect(),
         incomplete: one.proposal.incomplete.clone(),
         stays_eligible: false,
+        silent: one.proposal.silent.clone(),
     }
 }
 
@@ -329,9 +359,9 @@ fn list(nodes: &[NodeId]) -> String {
     nodes.join(",")
 }
 
-/// Every tenth check also covers a twelfth of the partitions that are not watched, and so all of them within a minute.
+/// Every 25th check also covers a twelfth of the partitions that are not watched, and so all of them within a minute.
 /// This finds a partition that should be watched and is not.
-const RESTING_TURNS: usize = 10;
+const RESTING_TURNS: usize = 25;
 const RESTING_PARTS: usize = 12;
 
 /// The partitions whose ISR should be checked now. Each is queued at most once.

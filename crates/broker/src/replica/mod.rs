@@ -23,6 +23,7 @@ mod receiver;
 pub(crate) mod recovery;
 pub(crate) mod repair_fetch;
 mod sender;
+mod suspects;
 mod throttle;
 
 use std::sync::Arc;
@@ -33,6 +34,7 @@ use replication::SessionId;
 use self::directories::DirectoryQueue;
 use self::isr::IsrQueue;
 use self::peers::FollowerPeers;
+use self::suspects::SuspectFollowers;
 use self::throttle::ReplicationQuotaManager;
 use crate::partition::TailBudget;
 
@@ -54,6 +56,7 @@ pub(crate) use sender::send_to_followers;
 pub(crate) struct ReplicationState {
     pub(crate) peers: FollowerPeers,
     pub(crate) isr: IsrQueue,
+    suspects: SuspectFollowers,
     pub(crate) directories: DirectoryQueue,
     pub(crate) tail_budget: Arc<TailBudget>,
     pub(crate) leader_throttle: ReplicationQuotaManager,
@@ -69,6 +72,7 @@ impl ReplicationState {
         Self {
             peers: FollowerPeers::default(),
             isr: IsrQueue::default(),
+            suspects: SuspectFollowers::default(),
             directories: DirectoryQueue::default(),
             tail_budget: TailBudget::new(tail_bytes),
             leader_throttle: ReplicationQuotaManager::of_leader(),

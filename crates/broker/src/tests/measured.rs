@@ -190,10 +190,7 @@ async fn replicas_that_fall_behind_leave_and_come_back_show() {
         let acked = partition.on_follower_ack(NodeId(follower), LeaderEpoch(0), end);
         acked.expect("counts");
     }
-    let limits = replication::IsrLimits {
-        lag_max: Duration::MAX,
-        disconnected_max: Duration::MAX,
-    };
+    let limits = replication::IsrLimits::new(Duration::MAX, Duration::MAX);
     partition.propose_isr(types::Clock::monotonic(&*broker.clock), limits, &|_, _| {
         true
     });

@@ -273,10 +273,7 @@ async fn an_idle_follower_whose_log_goes_offline_is_no_longer_in_sync() {
     let tended = tokio::task::spawn_blocking(move || state.retry_failed_partitions());
     tended.await.expect("no panic");
     let leader = find(&pair.leader.state);
-    let limits = IsrLimits {
-        lag_max: Duration::from_secs(30),
-        disconnected_max: Duration::from_secs(30),
-    };
+    let limits = IsrLimits::new(Duration::from_secs(30), Duration::from_secs(30));
     let proposal = async {
         loop {
             let now = Duration::from_secs(1);

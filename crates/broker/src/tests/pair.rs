@@ -542,10 +542,7 @@ async fn a_replica_that_went_and_came_again_counts_by_its_new_log() {
     sleep(Duration::from_millis(100)).await;
     let may_join = pair.leader.partition().propose_isr(
         Duration::from_secs(1),
-        replication::IsrLimits {
-            lag_max: Duration::from_secs(30),
-            disconnected_max: Duration::from_secs(2),
-        },
+        replication::IsrLimits::new(Duration::from_secs(30), Duration::from_secs(2)),
         &|_, _| true,
     );
     assert_eq!(may_join, None);

@@ -21,6 +21,7 @@ const ONLY_AT_RUN_TIME: &[&str] = &[
     "raudal.broker.drain",
     "raudal.broker.leaving",
     "raudal.broker.leaving.bytes.per.second",
+    "raudal.broker.maintenance.until.ms",
 ];
 
 const ONLY_IN_FILE: &str = "No effect at run time: this key can only be set in server.properties.";

@@ -358,6 +358,8 @@ settings! {
     Replication {
         /// A follower that lags for longer leaves the ISR.
         replica_lag_time_max: Duration = "replica.lag.time.max.ms",
+        /// A follower that keeps a commit waiting for longer leaves an ISR that can spare it.
+        replica_stall_time_max: Duration = "raudal.replica.stall.time.max.ms",
         /// Time between two writes of high watermarks.
         replica_high_watermark_checkpoint_interval: Duration = "replica.high.watermark.checkpoint.interval.ms",
     }

@@ -10,7 +10,8 @@ use rpc::log_reports::BrokerLogReport;
 use rpc::{
     AlterPartitionError, AlterPartitionOutcome, AssignDirectoryOutcome, DirectoryAssignment,
     ForwardRequest, ForwardResult, HeartbeatResult, HeartbeatState, PartitionState,
-    ProducerIdBlock, QuorumStatus, RegistrationParams, RegistrationResult, ReplicaProgress,
+    PartitionUpdate, ProducerIdBlock, QuorumStatus, RegistrationParams, RegistrationResult,
+    ReplicaProgress,
 };
 use security::Principal;
 use security::quota::Kind;
@@ -79,10 +80,7 @@ impl ControllerEngine {
                 reply,
             } => self.on_forward(batch, request, &quorum, reply, now),
             ControllerEvent::AlterPartitions { proposals, reply } => {
-                match self.newest_proposals.have_overtaken(&proposals) {
-                    true => answer(reply, Err(ControllerRequestError::Busy)),
-                    false => on_alter_partitions(batch, &proposals, reply),
-                }
+                self.on_isr_proposals(batch, &proposals, reply, now.monotonic);
             }
             ControllerEvent::AssignDirectories {
                 sender,
@@ -140,6 +138,24 @@ impl ControllerEngine {
         self.next_tokens = now.monotonic.saturating_add(interval);
         let removed = decide::remove_expired_tokens(batch.image(), now_ms);
         record(batch, removed, "removing expired delegation tokens");
+    }
+
+    fn on_isr_proposals(
+        &mut self,
+        batch: &mut DecisionBatch,
+        proposals: &IsrProposals,
+        reply: ControllerReplySender<Vec<AlterPartitionOutcome>>,
+        now: Duration,
+    ) {
+        if self.newest_proposals.have_overtaken(proposals) {
+            return answer(reply, Err(ControllerRequestError::Busy));
+        }
+        let may_still_lead = |broker, update: &PartitionUpdate| {
+            let applied = (broker, self.sessions.applied_offset(broker));
+            self.leased_images
+                .may_still_lead(applied, (update.topic_id, update.index), now)
+        };
+        on_alter_partitions(batch, proposals, &may_still_lead, reply);
     }
 
     fn on_register(
@@ -224,6 +240,11 @@ impl ControllerEngine {
         let mut response = decision.response;
         let detector = &self.demotions.detector;
         response.cluster_time_ms = detector.cluster_time_ms(batch.image(), batch.wall_ms(), now);
+        // Without a cluster time, for example just after a failover, a wrong clock could end a maintenance early.
+        if let Some(now_ms) = response.cluster_time_ms {
+            let ended = decide::end_maintenance(batch.image(), now_ms);
+            record(batch, ended, "the end of a maintenance");
+        }
         if state.want_shutdown {
             response.should_shutdown &= self.have_seen_leave(batch, broker, epoch);
         }
@@ -385,16 +406,18 @@ impl ControllerEngine {
 fn on_alter_partitions(
     batch: &mut DecisionBatch,
     proposals: &IsrProposals,
+    may_still_lead: &dyn Fn(NodeId, &PartitionUpdate) -> bool,
     reply: ControllerReplySender<Vec<AlterPartitionOutcome>>,
 ) {
     let sender = ProposingBroker {
         broker: proposals.broker,
         epoch: proposals.broker_epoch,
     };
-    let decision = match decide::alter_partition(batch.image(), sender, &proposals.updates) {
-        Ok(decision) => decision,
-        Err(refusal) => return batch.refuse_at_commit(reply, heartbeat_refused(&refusal)),
-    };
+    let decision =
+        match decide::alter_partition(batch.image(), sender, &proposals.updates, may_still_lead) {
+            Ok(decision) => decision,
+            Err(refusal) => return batch.refuse_at_commit(reply, heartbeat_refused(&refusal)),
+        };
     if let Err(error) = batch.record(decision.records) {
         return answer(reply, Err(not_recorded(&error)));
     }
@@ -520,7 +543,7 @@ mod tests {
             updates: Vec::new(),
         };
         let (reply, mut answered) = reply();
-        on_alter_partitions(&mut batch, &proposals, reply);
+        on_alter_partitions(&mut batch, &proposals, &|_, _| false, reply);
         assert_eq!(batch.close(), BatchRequirement::Confirmation);
         assert!(
             answered.try_recv().is_err(),

@@ -26,6 +26,7 @@ use super::batch::{BatchCommit, BatchRequirement, DecisionBatch};
 use super::cause;
 use super::check::BackgroundCheck;
 use super::demotion::DemotionProgress;
+use super::former_leaders::LeasedImages;
 use super::image_check::ImageCheck;
 use super::proposals::NewestProposals;
 use super::recovery::RecoverySchedule;
@@ -60,8 +61,11 @@ pub struct ControllerEngine {
     pub(super) sessions: BrokerSessionTable,
     upkeep: UpkeepSchedule,
     pub(super) demotions: DemotionProgress,
-    /// The earliest time at which this controller resigns again because its node is sick.
-    pub(super) next_resignation: Duration,
+    pub(super) leased_images: LeasedImages,
+    /// When this controller last resigned, in any term.
+    pub(super) resigned_at: Option<Duration>,
+    /// Whether another voter could take over.
+    pub(super) has_successor: bool,
     pub(super) image_check: ImageCheck,
     pub(super) newest_proposals: NewestProposals,
     /// The clients' usage of their controller mutation quotas.
@@ -88,8 +92,10 @@ impl ControllerEngine {
             newest_proposals: NewestProposals::default(),
             mutations: QuotaBuckets::default(),
             next_tokens: now,
-            demotions: DemotionProgress::begin(node_id, -1, now),
-            next_resignation: now,
+            demotions: DemotionProgress::begin(node_id, now),
+            leased_images: LeasedImages::default(),
+            resigned_at: None,
+            has_successor: false,
             recovery: RecoverySchedule::begin(now),
             shutdown_permits: ShutdownPermits::begin(config.session_timeout, now),
             lost_at_ms: BTreeMap::new(),
@@ -127,7 +133,10 @@ impl ControllerEngine {
         self.upkeep = UpkeepSchedule::begin(&self.config.settings.elections, now);
         self.recovery = RecoverySchedule::begin(now);
         self.shutdown_permits = ShutdownPermits::begin(self.config.session_timeout, now);
-        self.demotions = DemotionProgress::begin(self.node_id, image.offset(), now);
+        self.demotions = DemotionProgress::begin(self.node_id, now);
+        self.leased_images = LeasedImages::default();
+        let (first, lease) = (Arc::new(image.clone()), self.config.session_timeout);
+        self.leased_images.on_committed(&first, lease, now);
         self.lost_at_ms.clear();
         let file = &self.config.settings.file;
         let check = image
@@ -140,7 +149,11 @@ impl ControllerEngine {
     #[must_use]
     pub fn next_wake(&self) -> Duration {
         let upkeep = self.upkeep.next();
-        let others = [self.sessions.next_end(), self.recovery.next()];
+        let others = [
+            self.sessions.next_end(),
+            self.recovery.next(),
+            self.demotions.cut_off_recheck,
+        ];
         others.into_iter().flatten().fold(upkeep, Duration::min)
     }
 
@@ -189,6 +202,7 @@ impl ControllerEngine {
             true => now,
             false => self.backlog.read_up_to(),
         };
+        self.check_own_node(batch.image(), heard_up_to, now);
         for (broker, epoch) in self.sessions.expire(heard_up_to) {
             if batch.image().is_live(broker)
                 && decide::demotion::is_enabled(batch.image(), &self.config.settings)
@@ -214,6 +228,8 @@ impl ControllerEngine {
         now: Duration,
     ) {
         self.image_check.on_image(image);
+        self.leased_images
+            .on_committed(image, self.config.session_timeout, now);
         let commit = BatchCommit {
             image,
             offset: batch.offset(),

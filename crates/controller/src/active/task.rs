@@ -2,6 +2,7 @@
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -38,6 +39,8 @@ pub(crate) struct ActiveTask {
     pub(super) leadership: LeadershipWatch,
     pub(super) self_check: Arc<SelfCheck>,
     pub(super) checks: TaskTracker,
+    /// How long the first commit of this term took.
+    pub(super) activation_time: Duration,
     pub(super) stop: CancellationToken,
     /// Why the controller cannot continue.
     pub(super) failure: watch::Sender<Option<String>>,
@@ -77,6 +80,7 @@ impl ActiveTask {
             mailbox,
             own_mailbox,
             checks: TaskTracker::new(),
+            activation_time: Duration::ZERO,
             stop,
             failure,
         }

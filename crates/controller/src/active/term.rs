@@ -22,7 +22,7 @@ use super::task::ActiveTask;
 use crate::decide::demotion;
 use crate::long_work::LongWork;
 use crate::quorum::{ProposeError, QuorumNode};
-use crate::session::{FaultDetector, until_refused};
+use crate::session::until_refused;
 
 /// The pause before an activation is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
@@ -99,7 +99,9 @@ impl ActiveTask {
             let now_ms = self.clock.wall_ms();
             records.extend(cause::record(&after, v1::Cause::default(), now_ms));
         }
+        let began = self.clock.monotonic();
         self.commit(term, base.offset() + 1, records).await?;
+        self.activation_time = self.clock.monotonic().saturating_sub(began);
         let epoch = activation.response.epoch;
         tracing::info!(term, epoch, "this is the active controller");
         let image = quorum.published().image();
@@ -199,6 +201,7 @@ impl ActiveTask {
             return Err(End::Retry);
         };
         self.engine.on_stall(self.self_check.take_stall(), now);
+        self.engine.has_successor = self.has_successor(&image);
         batch.set_time(self.clock.wall_ms());
         let long_work = LongWork::on(&image);
         let needs = long_work.run(|| self.fill(&mut batch, first, now));
@@ -231,33 +234,6 @@ impl ActiveTask {
             Err(_) => self.engine.on_lost(batch),
         }
         done
-    }
-
-    /// Returns when the disk of this node's broker hangs. The engine cannot find that out while it waits for a commit on
-    /// the same disk. It takes two reports in a row, because unanswered brokers report less often: at the first one, the
-    /// others may not have reported a stall of all disks yet.
-    fn until_own_disk_hangs(&self) -> impl Future<Output = ()> + use<> {
-        let (own, clock) = (self.quorum.node_id(), Arc::clone(&self.clock));
-        let sender = self.own_mailbox.health_reports.clone();
-        async move {
-            let mut reports = sender.subscribe();
-            let mut detector = FaultDetector::new(own, clock.monotonic());
-            let mut count = 0;
-            while count < 2 {
-                // `sender` keeps the channel open, so an error only means that reports were missed.
-                let Ok(((broker, epoch), report)) = reports.recv().await else {
-                    continue;
-                };
-                let now = clock.monotonic();
-                detector.on_report((broker, epoch), &report, now);
-                count = if detector.has_hanging_disk(own, now) {
-                    count + u8::from(broker == own)
-                } else {
-                    0
-                };
-            }
-            tracing::warn!("this node's disk hangs while the controller waits for a commit");
-        }
     }
 
     /// Decides messages while the batch has room, and closes it.

@@ -30,6 +30,7 @@ pub struct ProposingBroker {
 pub(super) type IsrChangeResult = Result<PartitionRegistration, AlterPartitionError>;
 
 /// Decides the proposals of one leader, with a result for each, in their order. A partition must not be named twice.
+/// `may_still_lead` says whether a broker may act as the leader of that partition under its lease.
 ///
 /// # Errors
 /// The sender is not registered with that epoch.
@@ -37,11 +38,12 @@ pub fn alter_partition(
     image: &MetadataImage,
     sender: ProposingBroker,
     updates: &[PartitionUpdate],
+    may_still_lead: &dyn Fn(NodeId, &PartitionUpdate) -> bool,
 ) -> Result<ControllerResult<Vec<IsrChangeResult>>, BrokerHeartbeatError> {
     registered_as(image, sender.broker, sender.epoch)?;
     let mut decision = ControllerResult::only(Vec::with_capacity(updates.len()));
     for update in updates {
-        let answer = alter(image, sender.broker, update).map(|(next, record)| {
+        let answer = alter(image, sender.broker, update, may_still_lead).map(|(next, record)| {
             decision.records.extend(record);
             next
         });
@@ -54,6 +56,7 @@ fn alter(
     image: &MetadataImage,
     sender: NodeId,
     update: &PartitionUpdate,
+    may_still_lead: &dyn Fn(NodeId, &PartitionUpdate) -> bool,
 ) -> Result<(PartitionRegistration, Option<MetadataRecord>), AlterPartitionError> {
     let topic = image.topic_by_id(update.topic_id);
     let topic = topic.ok_or(AlterPartitionError::UnknownTopicId)?;
@@ -61,6 +64,13 @@ fn alter(
     let partition = partition.ok_or(AlterPartitionError::UnknownPartition)?;
     check_epochs(partition, sender, update)?;
     check_members(image, partition, sender, update)?;
+    if let Some(former) = update
+        .silent
+        .iter()
+        .find(|node| may_still_lead(**node, update))
+    {
+        return Err(AlterPartitionError::Ineligible(*former));
+    }
     let has_elr = image.feature_level(metadata::feature::ELIGIBLE_LEADER_REPLICAS) > 0;
     let mut accepted = with_isr(partition, update, has_elr);
     if gives_up(sender, update) {

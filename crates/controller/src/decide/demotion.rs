@@ -1,15 +1,17 @@
-//! Demotes a sick broker, and moves its work to other replicas (ADR 32).
+//! Demotes a sick broker, and moves its leaderships to other replicas (ADR 32).
+
+use std::collections::BTreeMap;
 
 use metadata::feature::RaudalVersion;
 use metadata::{
     ConfigResourceType, DemotionCause, MetadataImage, MetadataRecord, PartitionRegistration, v1,
 };
-use types::{NodeId, PartitionIndex, TopicId};
+use types::NodeId;
 
 use super::ControllerSettings;
 use super::partition_change::change;
 use super::reassignments::settle_elr;
-use super::upkeep::{self, ROUND_MAX};
+use super::upkeep::ROUND_MAX;
 
 const ENABLE_KEY: &str = "raudal.demotion.enable";
 
@@ -20,44 +22,76 @@ pub(crate) fn is_enabled(image: &MetadataImage, settings: &ControllerSettings) -
         && value.is_none_or(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
-/// The records after which exactly this broker is demoted, or none.
-pub(crate) fn set_demoted(
-    image: &MetadataImage,
-    demoted: Option<(NodeId, DemotionCause)>,
-) -> Vec<MetadataRecord> {
-    let changes = image.brokers().filter_map(|broker| {
-        let cause = demoted.and_then(|(id, cause)| (id == broker.id).then_some(cause));
-        let demotion = cause.map_or(v1::Demotion::None, DemotionCause::to_record);
-        (cause != broker.demotion).then(|| v1::BrokerChange {
-            broker_id: broker.id.0,
-            broker_epoch: broker.epoch.0,
-            demotion: Some(demotion.into()),
-            ..v1::BrokerChange::default()
-        })
-    });
-    changes.map(Into::into).collect()
+/// How much a demoted broker's fault keeps it from leading.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum FaultSeverity {
+    /// It can serve writes, or its symptoms have ended.
+    Mild,
+    /// Some writes cannot complete.
+    Severe,
+    /// It accepts no write.
+    Total,
 }
 
-/// Moves the broker's leaderships to replicas that have all acknowledged records. The broker stays in the ISRs.
-///
-/// A member of the ELR lacks records with `acks=1`, so it is elected only if it is `unreachable` and cannot catch up.
+/// What decides who takes over from one demoted broker.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct SuccessorHealth {
+    /// All demoted brokers.
+    pub(crate) severities: BTreeMap<NodeId, FaultSeverity>,
+    /// The peers that do not respond to this broker.
+    pub(crate) unreachable: Vec<NodeId>,
+}
+
+/// The record that demotes or reinstates the broker, unless that changes nothing.
+pub(crate) fn set_demotion(
+    image: &MetadataImage,
+    id: NodeId,
+    cause: Option<DemotionCause>,
+) -> Option<MetadataRecord> {
+    let broker = image.broker(id).filter(|broker| broker.demotion != cause)?;
+    let demotion = cause.map_or(v1::Demotion::None, DemotionCause::to_record);
+    let change = v1::BrokerChange {
+        broker_id: id.0,
+        broker_epoch: broker.epoch.0,
+        demotion: Some(demotion.into()),
+        ..v1::BrokerChange::default()
+    };
+    Some(change.into())
+}
+
+/// Moves the broker's leaderships to healthier replicas that have all acknowledged records. It stays in the ISRs.
 pub(crate) fn move_leaderships(
     image: &MetadataImage,
     broker: NodeId,
-    unreachable: &[NodeId],
+    health: &SuccessorHealth,
 ) -> Vec<MetadataRecord> {
+    let severity = |node: &NodeId| health.severities.get(node);
+    let is_unreachable = |node: &NodeId| health.unreachable.contains(node);
     let led = image
         .partitions_of(broker)
         .filter(|(_, _, partition)| partition.leader == Some(broker));
     let changes = led.filter_map(|(topic, index, partition)| {
-        let eligible = partition
-            .elr
-            .iter()
-            .filter(|node| unreachable.contains(node));
+        // While the broker can commit without an unreachable replica, the fault may be that replica's.
+        let min_isr = image.min_insync_replicas(topic.name(), partition.replication_factor());
+        let reached = partition.isr.iter().filter(|node| !is_unreachable(node));
+        let can_commit = reached.count() >= min_isr.max(2);
+        // A member of the ELR lacks records with `acks=1`, so it is elected only if it cannot catch up.
+        let eligible = partition.elr.iter().filter(|node| is_unreachable(node));
         let complete = partition.isr.iter().chain(eligible).copied();
         let successor = complete
-            .filter(|node| *node != broker && image.is_replica_live(partition, *node))
-            .min_by_key(|node| (partition.elr.contains(node), image.is_draining(*node)))?;
+            .filter(|node| {
+                severity(node) < severity(&broker) && image.is_replica_live(partition, *node)
+            })
+            .filter(|node| !(can_commit && is_unreachable(node)))
+            .min_by_key(|node| {
+                let is_behind = partition.elr.contains(node);
+                (
+                    is_behind,
+                    severity(node),
+                    image.is_draining(*node),
+                    is_unreachable(node),
+                )
+            })?;
         let mut next = PartitionRegistration::clone(partition);
         next.leader = Some(successor);
         next.isr.clone_from(&partition.replicas);
@@ -68,25 +102,4 @@ pub(crate) fn move_leaderships(
         change(topic.id(), index, partition, &next)
     });
     changes.take(ROUND_MAX).collect()
-}
-
-/// Removes the demoted broker from the ISRs that can spare it, unless it may still believe that it leads the partition.
-pub(crate) fn leave_isrs(
-    image: &MetadataImage,
-    broker: NodeId,
-    may_still_lead: impl Fn(TopicId, PartitionIndex) -> bool,
-) -> Vec<MetadataRecord> {
-    let spared = image
-        .partitions_of(broker)
-        .filter(|(topic, index, partition)| {
-            partition.leader.is_some_and(|leader| leader != broker)
-                && partition.isr.contains(&broker)
-                && image.keeps_out_of_isr(topic.id(), partition, broker)
-                && !may_still_lead(topic.id(), *index)
-        });
-    upkeep::changes(spared, |partition| {
-        let mut next = partition.clone();
-        next.isr.retain(|node| *node != broker);
-        Some(next)
-    })
 }

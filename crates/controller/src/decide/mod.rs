@@ -96,7 +96,7 @@ pub use tokens::{
 pub use topic_name::{TopicNameError, check_topic_name};
 pub use unpin::unpin;
 pub use upkeep::{
-    OfflinePartitions, balance_leaders, complete_reassignments, elect_unclean,
+    OfflinePartitions, balance_leaders, complete_reassignments, elect_unclean, end_maintenance,
     grow_internal_topics, offline, relieve_draining,
 };
 

@@ -240,11 +240,12 @@ impl Cluster {
             isr: isr.iter().map(member).collect(),
             incomplete: Vec::new(),
             stays_eligible: false,
+            silent: Vec::new(),
         };
         let broker = partition.leader.expect("a leader");
         let epoch = self.epoch(broker);
         let sender = ProposingBroker { broker, epoch };
-        let decision = alter_partition(&self.image, sender, &[update]);
+        let decision = alter_partition(&self.image, sender, &[update], &|_, _| false);
         let decision = decision.expect("a registered leader");
         assert!(decision.response.iter().all(Result::is_ok));
         self.commit(&decision.records);

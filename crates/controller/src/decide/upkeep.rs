@@ -43,6 +43,24 @@ pub fn relieve_draining(image: &MetadataImage) -> Vec<MetadataRecord> {
     })
 }
 
+/// Ends the maintenance of each broker whose time is up.
+#[must_use]
+pub fn end_maintenance(image: &MetadataImage, now_ms: types::TimestampMs) -> Vec<MetadataRecord> {
+    let brokers = image.brokers().map(|broker| broker.id);
+    let ended = brokers.filter(|id| {
+        image
+            .maintenance_end_ms(*id)
+            .is_some_and(|end| end <= now_ms)
+    });
+    let deletions = ended.map(|id| metadata::v1::Config {
+        resource_type: metadata::v1::ResourceType::Broker.into(),
+        resource_name: id.to_string(),
+        key: metadata::BROKER_MAINTENANCE.to_owned(),
+        value: None,
+    });
+    deletions.map(Into::into).collect()
+}
+
 /// Gives leaderships back to preferred replicas that are in sync. Also returns whether another round is needed.
 #[must_use]
 pub fn balance_leaders(image: &MetadataImage) -> (Vec<MetadataRecord>, bool) {

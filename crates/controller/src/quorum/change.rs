@@ -137,7 +137,7 @@ pub(super) async fn remove_voter(
     demote(local, id, deadline).await?;
     warn_about_number(local);
     if raft_id == local.id() {
-        step_down(local).await;
+        step_down(local, |_| true).await;
     }
     Ok(())
 }
@@ -273,8 +273,8 @@ pub(super) async fn tidy(local: &LocalQuorumNode, leads_since: Instant) -> Resul
     commit(local, ChangeMembers::RemoveNodes(gone), deadline).await
 }
 
-/// Lets another voter lead, the one that has most of the log.
-pub(super) async fn step_down(local: &LocalQuorumNode) {
+/// Lets another voter lead: of those in sync with the greatest `fitness`, the one that has most of the log.
+pub(super) async fn step_down<K: Ord>(local: &LocalQuorumNode, fitness: impl Fn(NodeId) -> K) {
     let metrics = local.raft.metrics().borrow().clone();
     let Some(vote) = leading_vote(&local.metrics().borrow()) else {
         return;
@@ -282,7 +282,17 @@ pub(super) async fn step_down(local: &LocalQuorumNode) {
     let membership = metrics.membership_config.membership();
     let progress = metrics.replication.unwrap_or_default();
     let others = membership.voter_ids().filter(|id| *id != local.id());
-    let successor = others.max_by_key(|id| progress.get(id).copied().flatten());
+    let successor = others.max_by_key(|id| {
+        let is_in_sync = super::readiness::is_in_sync(local, *id);
+        // Equal voters take turns, so that two sick ones do not keep choosing each other.
+        let turn = local.id().wrapping_sub(*id);
+        (
+            is_in_sync,
+            fitness(node_id(*id)),
+            progress.get(id).copied().flatten(),
+            turn,
+        )
+    });
     let successor = successor.map(node_id);
     tracing::info!(
         term = vote.leader_id.term,

@@ -264,7 +264,11 @@ impl RaftTaskPulse {
     }
 
     pub(super) fn is_alive(&self) -> bool {
-        self.0.lock().elapsed() < PULSE_SILENCE_MAX
+        self.silence() < PULSE_SILENCE_MAX
+    }
+
+    pub(super) fn silence(&self) -> Duration {
+        self.0.lock().elapsed()
     }
 
     pub(super) fn feel(&self) {

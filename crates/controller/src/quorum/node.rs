@@ -449,7 +449,9 @@ impl QuorumNode {
         let own = self.local.id();
         let mut metrics = self.local.metrics();
         let taken_over = async {
-            change::step_down(&self.local).await;
+            let image = self.published().image();
+            let fitness = |id| (!image.is_in_maintenance(id), !image.avoids_leadership(id));
+            change::step_down(&self.local, fitness).await;
             let other = metrics.wait_for(|m| m.current_leader.is_some_and(|id| id != own));
             other.await.is_ok()
         };
@@ -472,6 +474,11 @@ impl QuorumNode {
             return Some(Duration::ZERO);
         }
         Some(self.local.followers.get(id).beat_at?.elapsed())
+    }
+
+    /// The time since openraft's task last responded. It does not while it waits for the disk.
+    pub(crate) fn raft_silence(&self) -> Duration {
+        self.local.pulse.silence()
     }
 
     /// Every voter, and whether it is in contact and has caught up. Only meaningful on the leader.

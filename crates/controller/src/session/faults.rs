@@ -1,4 +1,4 @@
-//! Compares the brokers' health reports, and decides which broker should be demoted (ADR 32). Pure; times are monotonic.
+//! Compares the brokers' health reports, and decides which brokers should be demoted (ADR 32). Pure; times are monotonic.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,10 +7,17 @@ use metadata::{DemotionCause, MetadataImage};
 use rpc::BrokerHealthReport;
 use types::{BrokerEpoch, ExponentialBackoff, NodeId, TimestampMs};
 
+use super::stalled_links::{self, StalledLinks};
+use crate::decide::demotion::{FaultSeverity, SuccessorHealth};
+
 /// A link that has stalled for this long is faulty.
 const LINK_STALL_MAX: Duration = Duration::from_millis(2500);
+/// Brokers take their samples at different times, so a stall of this length may have begun together with a faulty one.
+const CONCURRENT_STALL_MIN: Duration = Duration::from_millis(1500);
 /// For how long a stall that has ended still helps to choose between the two ends of another link.
 const STALL_MEMORY: Duration = Duration::from_secs(30);
+/// A sick rack in a large cluster has too many stalled links to compare them at every heartbeat.
+const BLAME_PAUSE_PER_100_LINKS: Duration = Duration::from_millis(5);
 /// A broker without a report for this long may be dead, which would explain a stall.
 const REPORT_AGE_MAX: Duration = LINK_STALL_MAX;
 /// The time that brokers get to reconnect after one of them was out of contact.
@@ -20,7 +27,7 @@ const SLOW_DISK_LATENCY: Duration = Duration::from_millis(50);
 const SLOW_DISK_FACTOR: u32 = 10;
 const SLOW_DISK_TIME_MAX: Duration = Duration::from_secs(30);
 /// A slow disk with this latency is faulty at once. The other brokers have measured their disks since it began to hang.
-const HANGING_DISK_LATENCY: Duration = Duration::from_millis(3500);
+const HANGING_DISK_LATENCY: Duration = Duration::from_millis(2500);
 const CLOCK_SKEW_MAX_MS: u64 = 5 * 60 * 1000;
 /// How long a controller waits for a second clock before it relies on its own.
 const SECOND_CLOCK_WAIT: Duration = Duration::from_mins(1);
@@ -38,6 +45,9 @@ pub(crate) struct FaultDetector {
     brokers: BTreeMap<NodeId, BrokerHistory>,
     /// When each link last stalled. The lower ID comes first.
     stalled_at: BTreeMap<[NodeId; 2], Duration>,
+    /// The last result of `blame_links`, and when it is computed again.
+    blamed: BTreeMap<NodeId, Duration>,
+    next_blame: Duration,
     /// The broker whose session timed out last, and when.
     last_timeout: Option<(NodeId, Duration)>,
 }
@@ -49,6 +59,8 @@ struct BrokerHistory {
     report: BrokerHealthReport,
     reported_at: Duration,
     in_contact_since: Duration,
+    /// When it last got `RECONNECT_TIME` after a silence. A broker that keeps pausing does not get it each time.
+    returned_at: Option<Duration>,
     /// Grows while the disk is slow, and shrinks as fast while it is not.
     slow_disk_time: Duration,
     /// Whether the session has timed out since the last verdict.
@@ -67,6 +79,8 @@ impl FaultDetector {
             began_at: now,
             brokers: BTreeMap::new(),
             stalled_at: BTreeMap::new(),
+            blamed: BTreeMap::new(),
+            next_blame: now,
             last_timeout: None,
         }
     }
@@ -78,7 +92,6 @@ impl FaultDetector {
         now: Duration,
     ) {
         for &peer in report.peer_stalls.keys() {
-            self.stalled_at.retain(|_, at| now < *at + STALL_MEMORY);
             self.stalled_at
                 .insert([broker.min(peer), broker.max(peer)], now);
         }
@@ -90,6 +103,7 @@ impl FaultDetector {
             report: BrokerHealthReport::default(),
             reported_at: now,
             in_contact_since: now,
+            returned_at: None,
             slow_disk_time: Duration::ZERO,
             has_timed_out: false,
             is_flapping: false,
@@ -99,7 +113,12 @@ impl FaultDetector {
         });
         let elapsed = now.saturating_sub(history.reported_at);
         if elapsed >= REPORT_AGE_MAX {
-            history.in_contact_since = now;
+            if history
+                .returned_at
+                .is_none_or(|at| now >= at + STALL_MEMORY)
+            {
+                (history.in_contact_since, history.returned_at) = (now, Some(now));
+            }
         } else if is_slow {
             history.slow_disk_time = (history.slow_disk_time + elapsed).min(SLOW_DISK_TIME_MAX);
         } else {
@@ -117,23 +136,49 @@ impl FaultDetector {
         self.brokers.insert(broker, history);
     }
 
-    /// The broker that is to blame for stalled links, however short the stalls are.
-    pub(crate) fn stalled_broker(&self, image: &MetadataImage, now: Duration) -> Option<NodeId> {
-        let mut brokers = self.brokers.keys().copied();
-        brokers.find(|broker| self.stall_caused_by(image, *broker, now).is_some())
+    /// The brokers that are to blame for stalled links, however short the stalls are.
+    pub(crate) fn stalled_brokers(&self, image: &MetadataImage, now: Duration) -> Vec<NodeId> {
+        self.blame_links(image, now).into_keys().collect()
     }
 
-    /// The peers to which the broker's links are faulty.
-    pub(crate) fn unreachable_from(&self, broker: NodeId) -> Vec<NodeId> {
+    /// Whether another broker reports that this one does not respond.
+    pub(crate) fn is_unresponsive(&self, broker: NodeId, now: Duration) -> bool {
+        self.others(broker, now)
+            .any(|other| other.report.peer_stalls.contains_key(&broker))
+    }
+
+    pub(crate) fn successor_health(
+        &self,
+        image: &MetadataImage,
+        broker: NodeId,
+        now: Duration,
+    ) -> SuccessorHealth {
+        let severity = |id, cause| match (self.brokers.get(&id), cause) {
+            (Some(history), _) if history.well_since + LINK_STALL_MAX <= history.reported_at => {
+                FaultSeverity::Mild
+            }
+            (Some(_), DemotionCause::SlowDisk) if !self.has_hanging_disk(id, now) => {
+                FaultSeverity::Mild
+            }
+            (_, DemotionCause::WrongClock) => FaultSeverity::Mild,
+            (_, DemotionCause::FullDisk) => FaultSeverity::Total,
+            _ => FaultSeverity::Severe,
+        };
         let history = self.brokers.get(&broker).into_iter();
-        history
-            .flat_map(|history| &history.report.peer_stalls)
-            .filter_map(|(peer, stall)| (*stall >= LINK_STALL_MAX).then_some(*peer))
-            .collect()
+        let stalls = history.flat_map(|history| &history.report.peer_stalls);
+        SuccessorHealth {
+            severities: image
+                .demoted()
+                .map(|(id, cause)| (id, severity(id, cause)))
+                .collect(),
+            unreachable: stalls
+                .filter_map(|(peer, stall)| (*stall > CONCURRENT_STALL_MIN).then_some(*peer))
+                .collect(),
+        }
     }
 
     /// Whether the broker's last report shows a disk that hangs while those of the other brokers do not.
-    pub(crate) fn has_hanging_disk(&self, broker: NodeId, now: Duration) -> bool {
+    fn has_hanging_disk(&self, broker: NodeId, now: Duration) -> bool {
         self.brokers.get(&broker).is_some_and(|history| {
             history.report.disk_latency >= Some(HANGING_DISK_LATENCY)
                 && self.has_slow_disk(broker, &history.report, now)
@@ -183,95 +228,96 @@ impl FaultDetector {
         is_reliable.then(|| *clocks.select_nth_unstable(middle).1)
     }
 
-    /// The broker that should be demoted from now on. Only `sender`, which has just reported, is judged: a silent broker
-    /// is left to its session timeout.
+    /// Whether `sender`, which has just reported, should be demoted from now on. A silent broker is left to its session
+    /// timeout. Brokers whose links have failed together are demoted together, so that none takes over from another.
     pub(crate) fn judge(
         &mut self,
         image: &MetadataImage,
         sender: NodeId,
         own_ms: TimestampMs,
         now: Duration,
-    ) -> Option<(NodeId, DemotionCause)> {
-        let current = image.demoted();
-        let (fault, has_symptom) = self.diagnose(image, sender, own_ms, now);
-        let is_other_sick = current.is_some_and(|(demoted, _)| {
-            let history = self.brokers.get(&demoted);
-            image.is_live(demoted)
-                && history.is_none_or(|history| history.well_since == history.reported_at)
-        });
-        let Some(history) = self.brokers.get_mut(&sender) else {
-            return current;
+    ) -> Vec<(NodeId, Option<DemotionCause>)> {
+        if now >= self.next_blame {
+            let hundreds = u32::try_from(self.stalled_at.len() / 100).unwrap_or(u32::MAX);
+            self.next_blame = now + BLAME_PAUSE_PER_100_LINKS * hundreds;
+            self.stalled_at.retain(|_, at| now < *at + STALL_MEMORY);
+            self.blamed = self.blame_links(image, now);
+        }
+        let (current, mut blamed) = (image.demotion_of(sender), self.blamed.clone());
+        let stall = blamed.remove(&sender);
+        let fault = self
+            .diagnose(sender, stall, own_ms, now)
+            .filter(|_| image.is_live(sender));
+        let has_symptom = match current {
+            Some(DemotionCause::SlowDisk) => self.is_slow_for(HANGING_DISK_LATENCY, sender, now),
+            Some(DemotionCause::Network | DemotionCause::Flapping) => stall.is_some(),
+            Some(DemotionCause::FullDisk) => {
+                (self.brokers.get(&sender)).is_some_and(|history| history.report.is_disk_full)
+            }
+            _ => false,
         };
+        let Some(history) = self.brokers.get_mut(&sender) else {
+            return Vec::new();
+        };
+        let is_flapping = std::mem::take(&mut history.is_flapping) && image.brokers().count() > 1;
         let has_timed_out = std::mem::take(&mut history.has_timed_out);
-        let is_flapping = std::mem::take(&mut history.is_flapping);
-        if current.is_some_and(|(demoted, _)| demoted == sender) {
-            if has_symptom || has_timed_out || !image.is_live(sender) {
-                history.well_since = now;
-            }
-            if now < history.well_since + history.probation {
-                return current;
-            }
+        if current.is_none()
+            || fault.is_some()
+            || has_symptom
+            || has_timed_out
+            || !image.is_live(sender)
+        {
+            history.well_since = now;
+        } else if now >= history.well_since + history.probation {
             history.probation =
                 ExponentialBackoff::new(PROBATION_MIN, PROBATION_MAX).after(history.probation);
             history.reinstated_at = Some(now);
-            return None;
+            return vec![(sender, None)];
         }
-        history.well_since = now;
-        match fault {
-            Some(cause) if image.is_live(sender) && !is_other_sick => Some((sender, cause)),
-            _ if is_flapping && current.is_none() && image.brokers().count() > 1 => {
-                Some((sender, DemotionCause::Flapping))
-            }
-            _ => current,
+        let verdict = fault
+            .filter(|cause| *cause != DemotionCause::WrongClock || !has_symptom)
+            .or(current)
+            .or(is_flapping.then_some(DemotionCause::Flapping));
+        let is_new = verdict == Some(DemotionCause::Network) && verdict != current;
+        blamed.retain(|id, stall| {
+            is_new && *stall >= CONCURRENT_STALL_MIN && image.demotion_of(*id).is_none()
+        });
+        let judged = blamed.into_keys().chain([sender]);
+        judged.map(|broker| (broker, verdict)).collect()
+    }
+
+    /// The worst fault of the broker. `stall` is the longest one for which it is blamed.
+    fn diagnose(
+        &self,
+        broker: NodeId,
+        stall: Option<Duration>,
+        own_ms: TimestampMs,
+        now: Duration,
+    ) -> Option<DemotionCause> {
+        let report = &self.brokers.get(&broker)?.report;
+        let others = || self.others(broker, now);
+        others().next()?;
+        let full = others().filter(|other| other.report.is_disk_full);
+        let clocks = || self.clocks(own_ms, now);
+        let disagreeing =
+            clocks().filter(|clock| clock.abs_diff(report.wall_ms) > CLOCK_SKEW_MAX_MS);
+        if report.is_disk_full && full.count() * 2 < others().count() {
+            Some(DemotionCause::FullDisk)
+        } else if self.has_hanging_disk(broker, now) {
+            Some(DemotionCause::SlowDisk)
+        } else if stall >= Some(LINK_STALL_MAX) {
+            Some(DemotionCause::Network)
+        } else if self.is_slow_for(SLOW_DISK_TIME_MAX, broker, now) {
+            Some(DemotionCause::SlowDisk)
+        } else {
+            (disagreeing.count() > clocks().count() / 2).then_some(DemotionCause::WrongClock)
         }
     }
 
-    /// The fault for which the broker should be demoted, and whether a symptom should prolong its demotion.
-    fn diagnose(
-        &self,
-        image: &MetadataImage,
-        broker: NodeId,
-        own_ms: TimestampMs,
-        now: Duration,
-    ) -> (Option<DemotionCause>, bool) {
-        let Some(history) = self.brokers.get(&broker) else {
-            return (None, false);
-        };
-        if self.others(broker, now).next().is_none() {
-            return (None, false);
-        }
-        let report = &history.report;
-        let is_slow = self.has_slow_disk(broker, report, now);
-        let is_too_slow = is_slow && history.slow_disk_time >= SLOW_DISK_TIME_MAX;
-        let stall = self.stall_caused_by(image, broker, now);
-        let (mut clock_count, mut disagreeing_count) = (0, 0);
-        for clock in self.clocks(own_ms, now) {
-            clock_count += 1;
-            disagreeing_count += u32::from(clock.abs_diff(report.wall_ms) > CLOCK_SKEW_MAX_MS);
-        }
-        let fault = if is_too_slow || self.has_hanging_disk(broker, now) {
-            Some(DemotionCause::SlowDisk)
-        } else if stall >= Some(LINK_STALL_MAX) && self.can_compare_links(image, now) {
-            Some(DemotionCause::Network)
-        } else if report.is_disk_full
-            && self
-                .others(broker, now)
-                .all(|other| !other.report.is_disk_full)
-        {
-            Some(DemotionCause::FullDisk)
-        } else if disagreeing_count > clock_count / 2 {
-            Some(DemotionCause::WrongClock)
-        } else {
-            None
-        };
-        let has_symptom = match image.demoted() {
-            Some((_, DemotionCause::SlowDisk)) => {
-                is_slow && history.slow_disk_time > HANGING_DISK_LATENCY
-            }
-            Some((_, DemotionCause::Network | DemotionCause::Flapping)) => stall.is_some(),
-            _ => false,
-        };
-        (fault, fault.is_some() || has_symptom)
+    fn is_slow_for(&self, time: Duration, broker: NodeId, now: Duration) -> bool {
+        self.brokers.get(&broker).is_some_and(|history| {
+            history.slow_disk_time >= time && self.has_slow_disk(broker, &history.report, now)
+        })
     }
 
     fn recent(&self, now: Duration) -> impl Iterator<Item = (NodeId, &BrokerHistory)> {
@@ -313,51 +359,61 @@ impl FaultDetector {
         median.is_some_and(|median| report.disk_latency >= Some(*median * SLOW_DISK_FACTOR))
     }
 
-    /// Whether there are two other brokers to compare with, and no broker is silent or has just returned.
-    fn can_compare_links(&self, image: &MetadataImage, now: Duration) -> bool {
-        let live_count = image.brokers().filter(|broker| broker.is_live()).count();
-        let steady = self.recent(now).filter(|(id, history)| {
-            image.is_live(*id) && now >= history.in_contact_since + RECONNECT_TIME
-        });
-        live_count >= 3 && steady.count() == live_count
+    /// The stalled links between live brokers. A stall counts as zero if a silence or a reconnect explains it, or if there
+    /// is no third broker to compare with.
+    fn stalled_links(&self, image: &MetadataImage, now: Duration) -> StalledLinks {
+        let can_compare = image
+            .brokers()
+            .filter(|broker| broker.is_live())
+            .nth(2)
+            .is_some();
+        let is_steady = |id| {
+            self.brokers.get(&id).is_some_and(|history| {
+                (history.in_contact_since + RECONNECT_TIME..history.reported_at + REPORT_AGE_MAX)
+                    .contains(&now)
+            })
+        };
+        let mut links = StalledLinks::new();
+        for (from, history) in self.recent(now) {
+            let stalls = history.report.peer_stalls.iter();
+            for (&to, &stall) in stalls.filter(|(to, _)| image.is_live(from) && image.is_live(**to))
+            {
+                let longest = links.entry([from.min(to), from.max(to)]).or_default();
+                if can_compare && is_steady(from) && is_steady(to) {
+                    *longest = stall.max(*longest);
+                }
+            }
+        }
+        links
     }
 
-    /// The longest stall of a link, if this broker is to blame for all stalled links.
-    fn stall_caused_by(
-        &self,
-        image: &MetadataImage,
-        broker: NodeId,
-        now: Duration,
-    ) -> Option<Duration> {
-        // Nearly every heartbeat ends here.
-        self.brokers
-            .values()
-            .find(|history| !history.report.peer_stalls.is_empty())?;
-        let reported = self.recent(now).flat_map(|(from, history)| {
-            let stalls = history.report.peer_stalls.iter();
-            stalls.map(move |(to, stall)| ([from, *to], *stall))
-        });
-        let links: Vec<_> = reported
-            .filter(|(ends, _)| ends.iter().all(|end| image.is_live(*end)))
+    /// The longest stall for which each broker is blamed. Under general overload, every end of a link has a stall of zero,
+    /// which neither demotes nor reinstates it.
+    fn blame_links(&self, image: &MetadataImage, now: Duration) -> BTreeMap<NodeId, Duration> {
+        let links = self.stalled_links(image, now);
+        let ends: BTreeMap<_, _> = links
+            .keys()
+            .flatten()
+            .map(|end| (*end, Duration::ZERO))
             .collect();
-        let (ends, longest) = *links.iter().max_by_key(|(_, stall)| *stall)?;
-        let suspects = ends
-            .into_iter()
-            .filter(|end| links.iter().all(|(ends, _)| ends.contains(end)));
+        let mut recent_counts = BTreeMap::<NodeId, usize>::new();
+        for end in self.stalled_at.keys().flatten() {
+            *recent_counts.entry(*end).or_default() += 1;
+        }
         // The links of a broker that loses packets stall in turn. Without such a history, the end that fails to respond is the
         // likelier cause, because a broker that sees a stall probes all its peers.
-        let culprit = suspects.max_by_key(|suspect| {
-            let is_demoted = image.demoted().is_some_and(|(id, _)| id == *suspect);
-            let is_unresponsive = links.iter().any(|([_, to], _)| to == suspect);
-            let recent_links = self.stalled_at.keys().filter(|ends| ends.contains(suspect));
+        let suspicion = |group: &[NodeId]| {
+            let group = || group.iter().copied();
             (
-                is_demoted,
-                recent_links.count(),
-                is_unresponsive,
-                *suspect != self.controller,
-                *suspect,
+                group().any(|id| image.demotion_of(id) == Some(DemotionCause::Network)),
+                group()
+                    .filter_map(|id| recent_counts.get(&id))
+                    .sum::<usize>(),
+                group().any(|id| self.is_unresponsive(id, now)),
+                group().all(|id| id != self.controller),
+                group().max(),
             )
-        });
-        (culprit == Some(broker)).then_some(longest)
+        };
+        stalled_links::blame(image, links, suspicion).unwrap_or(ends)
     }
 }

@@ -6,6 +6,7 @@
 mod faults;
 mod probe;
 mod self_check;
+mod stalled_links;
 mod stalls;
 mod table;
 

@@ -228,6 +228,12 @@ impl BrokerSessionTable {
         self.sessions.get(&broker)?.heard_at
     }
 
+    /// The last metadata offset that the broker has reported, or -1.
+    pub(crate) fn applied_offset(&self, broker: NodeId) -> Offset {
+        let session = self.sessions.get(&broker);
+        session.map_or(-1, |session| session.last_contact.metadata_offset)
+    }
+
     /// All brokers that have sent a heartbeat, by id.
     pub(crate) fn contacts(&self) -> impl Iterator<Item = (NodeId, LastContact)> {
         let heard = self

@@ -59,6 +59,7 @@ impl Pair {
             isr: isr.iter().map(member).collect(),
             incomplete: Vec::new(),
             stays_eligible: false,
+            silent: Vec::new(),
         }
     }
 }

@@ -46,14 +46,13 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, derived_events: &
 
 /// Compares images instead of the registrations of one process, because a demotion survives a restart.
 fn demotion(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
-    let (before, after) = (decision.before.demoted(), decision.after.demoted());
-    if before == after {
-        return;
-    }
-    if let Some((id, cause)) = before
-        && let Some(broker) = decision.after.broker(id)
-        && broker.demotion.is_none()
-    {
+    let (before, after) = (decision.before, decision.after);
+    let is_reinstated = |id| {
+        after
+            .broker(id)
+            .is_some_and(|broker| broker.demotion.is_none())
+    };
+    for (id, cause) in before.demoted().filter(|(id, _)| is_reinstated(*id)) {
         derived_events.add(
             EventCode::BrokerReinstated,
             EventSubject::Broker(id.0),
@@ -63,7 +62,8 @@ fn demotion(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvent
             },
         );
     }
-    if let Some((id, cause)) = after {
+    let demoted = after.demoted();
+    for (id, cause) in demoted.filter(|(id, cause)| before.demotion_of(*id) != Some(*cause)) {
         derived_events.add(EventCode::BrokerDemoted, EventSubject::Broker(id.0), || {
             let details = json!({ "broker": id.0, "cause": cause.code() });
             (format!("broker {id} is demoted: {cause}"), details)

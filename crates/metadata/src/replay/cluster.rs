@@ -6,7 +6,7 @@ use types::NodeId;
 
 use super::{Replay, ReplayErrorKind, convert};
 use crate::derive;
-use crate::image::{BROKER_DRAIN, MIN_INSYNC_REPLICAS};
+use crate::image::{BROKER_DRAIN, BROKER_MAINTENANCE, MIN_INSYNC_REPLICAS};
 use crate::{ActiveController, ConfigResource, ConfigResourceType, feature, v1};
 
 impl Replay {
@@ -36,7 +36,10 @@ impl Replay {
         if *key == *MIN_INSYNC_REPLICAS {
             self.on_min_isr(&resource);
         }
-        if *key == *BROKER_DRAIN {
+        if *key == *BROKER_DRAIN
+            || (*key == *BROKER_MAINTENANCE
+                && feature::RaudalVersion::of(&self.image).has_maintenance())
+        {
             self.on_drain(&resource);
         }
         self.delta.on_config(resource, key);

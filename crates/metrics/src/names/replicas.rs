@@ -4,7 +4,7 @@ use super::{MetricFamily, MetricType};
 
 families! {
     STATE Gauge "kafka_server_kafkaserver_brokerstate" [] "State of the broker: 1 starting, 2 recovering logs, 3 running, 6 in controlled shutdown, 7 closing logs.";
-    DEMOTED Gauge "raudal_broker_demoted" ["broker", "cause"] "1 for the demoted broker and the cause, or 0 without labels if there is none. Every broker reports it, so aggregate with max.";
+    DEMOTED Gauge "raudal_broker_demoted" ["broker", "cause"] "1 for each demoted broker and its cause, or 0 without labels if there is none. Every broker reports it, so aggregate with max.";
     FENCED Gauge "raudal_broker_fenced" [] "1 while this broker is fenced, as far as it knows. A fenced broker cannot lead partitions.";
     METADATA_OFFSET Gauge "kafka_server_brokermetadatametrics_last_applied_record_offset" [] "Offset up to which this broker has applied the metadata log.";
     LEADERS Gauge "kafka_server_replicamanager_leadercount" [] "Number of partitions that this broker leads.";

@@ -12,18 +12,8 @@ use std::time::Duration;
 
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 
-use super::LeaderState;
+use super::{IsrLimits, LeaderState};
 use crate::{FollowerProgress, SessionPhase};
-
-/// How long a follower may be behind before it leaves the ISR.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct IsrLimits {
-    /// The longest time without catching up with the leader (`replica.lag.time.max.ms`).
-    pub lag_max: Duration,
-    /// The same limit while no stream carries the partition to the follower. It is usually shorter,
-    /// because the follower cannot catch up. It never takes the ISR below `min.insync.replicas`.
-    pub disconnected_max: Duration,
-}
 
 /// An ISR change that the leader requests, like Kafka's `AlterPartition`: a compare-and-set on the
 /// partition epoch.
@@ -39,6 +29,8 @@ pub struct IsrProposal {
     /// Replicas that are left out because they lack committed records. They must not be elected
     /// either.
     pub incomplete: Vec<NodeId>,
+    /// Members that are left out although they have not followed in this leader epoch, and so may not know of it.
+    pub silent: Vec<NodeId>,
 }
 
 /// The outcome of a proposal that was not confirmed. Only a definite rejection lets the leader
@@ -62,64 +54,41 @@ impl LeaderState {
     pub fn propose(
         &mut self,
         now: Duration,
-        limits: IsrLimits,
+        limits: IsrLimits<'_>,
         is_eligible: &dyn Fn(NodeId, BrokerEpoch) -> bool,
     ) -> Option<IsrProposal> {
-        let leader_end = self.log_end_offset;
-        let mut isr = Vec::with_capacity(self.registration.replicas.len());
-        let mut incomplete = Vec::new();
-        let mut disconnected = Vec::new();
-        let replicas = self.registration.replicas.clone();
-        for node in replicas {
-            if node == self.local {
-                isr.push((node, BrokerEpoch::NONE));
-                continue;
-            }
-            let Some(progress) = self.followers.get_mut(&node) else {
-                continue;
-            };
-            let lag_check = progress.look(now, leader_end);
-            let progress = *progress;
-            let epoch = progress
-                .session()
-                .map_or(BrokerEpoch::NONE, |s| s.broker_epoch);
-            let belongs = if self.registration.isr.contains(&node) {
-                let is_late = lag_check.behind_for > limits.lag_max;
-                !progress.is_incomplete
-                    && !progress.cannot_write
-                    && (lag_check.is_at_end || !is_late)
-            } else {
-                self.may_join(progress) && is_eligible(node, epoch)
-            };
-            if belongs {
-                isr.push((node, epoch));
-                if lag_check.disconnected_for > limits.disconnected_max {
-                    disconnected.push(node);
-                }
-            } else if progress.is_incomplete {
-                incomplete.push(node);
-            }
-        }
-        // Below the minimum the high watermark stops anyway, so an early removal would only fail
-        // the produce requests that wait for a slow connection, such as a new leader's first one.
-        if isr.len() - disconnected.len() >= self.registration.min_isr {
-            isr.retain(|(node, _)| !disconnected.contains(node));
-        }
-        let is_same = isr.len() == self.registration.isr.len()
-            && isr
-                .iter()
-                .all(|(node, _)| self.registration.isr.contains(node));
+        let followers = self.choose_followers(now, limits, is_eligible);
+        let belongs = |node: &NodeId| *node == self.local || followers.contains(node);
+        let current = &self.registration.isr;
+        let members = self.registration.replicas.iter().copied().filter(belongs);
+        let is_same = members.clone().count() == current.len() && current.iter().all(belongs);
         if self.in_flight.is_some() || is_same {
             return None;
         }
+        let silent = self.followers().filter(|(node, progress)| {
+            current.contains(node)
+                && !belongs(node)
+                && progress.last_known_end.is_none()
+                && !progress.cannot_write
+        });
         let proposal = IsrProposal {
             leader_epoch: self.leader_epoch,
             partition_epoch: self.registration.partition_epoch,
-            isr,
-            incomplete,
+            isr: members
+                .map(|node| (node, self.broker_epoch_of(node)))
+                .collect(),
+            incomplete: self.incomplete().filter(|node| !belongs(node)).collect(),
+            silent: silent.map(|(node, _)| node).collect(),
         };
         self.in_flight = Some(proposal.clone());
         Some(proposal)
+    }
+
+    pub(super) fn broker_epoch_of(&self, node: NodeId) -> BrokerEpoch {
+        let progress = self.follower(node).unwrap_or_default();
+        progress
+            .session()
+            .map_or(BrokerEpoch::NONE, |s| s.broker_epoch)
     }
 
     /// Whether [`LeaderState::propose`] should be asked now rather than at the next look: a follower has

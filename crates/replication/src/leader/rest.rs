@@ -40,7 +40,7 @@ impl LeaderState {
         // At rest one look does for all: see the tests.
         let last_look = last_look.max(since);
         for progress in self.followers.values_mut() {
-            let _look = progress.look(last_look, self.log_end_offset);
+            progress.check_lag(last_look, self.log_end_offset);
         }
         true
     }

@@ -12,10 +12,7 @@ use crate::{
 };
 
 const EPOCH: LeaderEpoch = LeaderEpoch(5);
-const LIMITS: IsrLimits = IsrLimits {
-    lag_max: Duration::from_secs(10),
-    disconnected_max: Duration::from_secs(3),
-};
+const LIMITS: IsrLimits<'_> = IsrLimits::new(Duration::from_secs(10), Duration::from_secs(3));
 
 /// Everything was written by the leader's own epoch, but for what the test says.
 struct History(Offset);
@@ -514,6 +511,7 @@ proptest! {
 }
 
 mod rest;
+mod stalls;
 
 #[test]
 fn quotas_apply_outside_the_isr_except_between_catching_up_and_joining() {

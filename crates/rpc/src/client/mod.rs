@@ -182,14 +182,22 @@ impl ControllerClient {
         timeout: Duration,
     ) -> Result<Vec<AlterPartitionOutcome>, Error> {
         let request = alter_partitions::request_to_wire(broker, broker_epoch, updates);
-        let reply = self
-            .call(timeout, |mut stub, bound| {
-                let mut request = request.clone();
-                request.number = self.proposals.fetch_add(1, Ordering::Relaxed) + 1;
-                let request = bounded(request, bound);
-                async move { stub.alter_partitions(request).await }
-            })
-            .await?;
+        let propose = |mut stub: ControllerStub, bound| {
+            let mut request = request.clone();
+            request.number = self.proposals.fetch_add(1, Ordering::Relaxed) + 1;
+            let request = bounded(request, bound);
+            async move { stub.alter_partitions(request).await }
+        };
+        let mut proofs = self.pool.proofs();
+        // Writes wait for this call, and the follower that it removes may be on the node of a controller that hangs.
+        let reply = loop {
+            let active = proofs.borrow().peer_index;
+            tokio::select! {
+                biased;
+                reply = self.call(timeout, propose) => break reply?,
+                _ = proofs.wait_for(|proof| proof.peer_index != active) => {}
+            }
+        };
         alter_partitions::response_from_wire(reply, updates.len())
     }
 

@@ -242,6 +242,10 @@ pub struct PartitionUpdate {
     /// Controllers before version 0.5.0 ignore this.
     #[prost(bool, tag = "7")]
     pub stays_eligible: bool,
+    /// Members that leave the ISR without having followed in this leader epoch. The proposal is rejected while one of them
+    /// may still act as the leader. Controllers before version 0.5.0 ignore this.
+    #[prost(int32, repeated, tag = "8")]
+    pub silent: ::prost::alloc::vec::Vec<i32>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct IsrMember {

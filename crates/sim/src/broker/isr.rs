@@ -74,9 +74,11 @@ impl SimWorld {
     /// Proposes what should change in these partitions, and asks again for what was not answered.
     pub fn check_isrs(&mut self, id: NodeId, keys: impl IntoIterator<Item = SimPartitionKey>) {
         let now = self.now;
+        let sick = self.broker(id).image.sick_brokers();
         let limits = IsrLimits {
-            lag_max: self.plan.lag_max,
-            disconnected_max: self.plan.lag_max / 3,
+            stall_max: Duration::min(ms(900), self.plan.lag_max / 2),
+            sick: &sick,
+            ..IsrLimits::new(self.plan.lag_max, self.plan.lag_max / 3)
         };
         let broker = self.broker(id);
         let Some(epoch) = broker.epoch else {
@@ -95,10 +97,7 @@ impl SimWorld {
             let (Some(leading), Some(known)) = (leading, image.partition(key.0, key.1)) else {
                 continue;
             };
-            let is_eligible = |node, epoch| {
-                image.may_join_isr(known, node, epoch)
-                    && !image.keeps_out_of_isr(key.0, known, node)
-            };
+            let is_eligible = |node, epoch| image.may_join_isr(known, node, epoch);
             let fresh = leading.leader.check_isr(now, limits, &is_eligible);
             let proposal = fresh.or_else(|| leading.leader.in_flight().cloned());
             if let Some(proposal) = proposal.filter(|_| !outstanding.contains(&key)) {
@@ -157,5 +156,6 @@ fn update(key: SimPartitionKey, proposal: &IsrProposal) -> PartitionUpdate {
         isr: proposal.isr.iter().map(member).collect(),
         incomplete: proposal.incomplete.clone(),
         stays_eligible: false,
+        silent: proposal.silent.clone(),
     }
 }

@@ -31,7 +31,7 @@ impl SimWorld {
         if now < cut_at + OBSERVATION_TIME {
             return false;
         }
-        if self.truth.newest.demoted().is_some() && self.truth.acked_count() > 0 {
+        if self.truth.newest.demoted().next().is_some() && self.truth.acked_count() > 0 {
             self.truth.count("writes during a demotion");
         }
         self.check_final();

@@ -9,9 +9,6 @@ use client::{
     TransactionConfig, TransactionalProducer,
 };
 use protocol::messages::end_txn::EndTxnRequest;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use simos::LinkFault;
 use tokio::time::{sleep, timeout};
@@ -19,7 +16,7 @@ use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::cluster::{SimCluster, client_config, heal_links};
 use crate::node::{SimulatedNode, empty_disk};
-use crate::raw_requests::request_once;
+use crate::raw_requests::{commit_at, request_once};
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
 
@@ -96,7 +93,14 @@ async fn a_commit_of_an_older_generation_is_rejected() -> Result<()> {
     let described = admin.describe_groups(&[GROUP]).await?.remove(GROUP);
     let member = described.context("the response is empty")??.members.pop();
     let broker = coordinator(&admin, GROUP).await?;
-    commit_at(&admin, broker, 0, member.context("no member")?.member_id).await?;
+    commit_at(
+        &admin,
+        broker,
+        GROUP,
+        0,
+        member.context("no member")?.member_id,
+    )
+    .await?;
     let offset = fetch_offset(&admin, broker).await?;
     check!("G3", offset == Some(1), "the group is at {offset:?}");
     Ok(())
@@ -109,7 +113,7 @@ async fn a_coordinator_that_is_cut_off_keeps_no_client_waiting() -> Result<()> {
     cluster.break_links(former, LinkFault::Cut);
     // The first commit also waits until the lease has expired.
     for seconds in [4, 2, 2, 2] {
-        check_redirected(seconds, commit_at(&admin, former, -1, String::new())).await;
+        check_redirected(seconds, commit_at(&admin, former, GROUP, -1, String::new())).await;
     }
     Ok(())
 }
@@ -220,25 +224,6 @@ async fn commit(admin: &Admin, offset: Offset) -> Result<()> {
     let offsets = [(TopicPartition::new("orders", 0), offset.into())];
     let mut results = admin.alter_offsets(GROUP, &offsets).await?;
     Ok(results.pop_first().context("the response is empty")?.1?)
-}
-
-/// Sends one commit of offset 0 to the broker, and returns the error code.
-async fn commit_at(admin: &Admin, broker: i32, generation: i32, member_id: String) -> Result<i16> {
-    let request = OffsetCommitRequest {
-        group_id: GROUP.into(),
-        generation_id_or_member_epoch: generation,
-        member_id: member_id.into(),
-        topics: vec![OffsetCommitRequestTopic {
-            name: "orders".into(),
-            partitions: vec![OffsetCommitRequestPartition::default()],
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
-    };
-    // Later versions need the topic's ID.
-    let topics = request_once(admin, broker, &request, 9).await?.topics;
-    let partition = topics.iter().find_map(|topic| topic.partitions.first());
-    Ok(partition.context("the response is empty")?.error_code)
 }
 
 pub(super) async fn coordinator(admin: &Admin, group: &str) -> Result<i32> {

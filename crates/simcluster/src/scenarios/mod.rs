@@ -18,6 +18,7 @@ mod groups;
 mod membership;
 mod moves;
 mod open_transactions;
+mod outages;
 mod recovery;
 mod repair;
 mod replicas;
@@ -49,6 +50,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         under_load::ALL,
         open_transactions::ALL,
         repair::ALL,
+        outages::ALL,
         replicas::ALL,
         stale_metadata::ALL,
         startup::ALL,

@@ -17,7 +17,7 @@ use super::choose;
 use super::damage::damage_closed_segments;
 use super::plan::SearchPlan;
 use super::supervisor::NodeSupervisor;
-use crate::cluster::{BROKER_PORT, CONTROLLER_PORT, SimCluster};
+use crate::cluster::{BROKER_PORT, CONTROLLER_PORT, SimCluster, rack_of};
 use crate::disk::DiskLatency;
 use crate::node::{SimulatedNode, empty_disk};
 use crate::workloads::TolerableFault;
@@ -91,6 +91,20 @@ impl FaultKind {
         }
     }
 
+    const fn can_affect_rack(self) -> bool {
+        matches!(
+            self,
+            Self::Kill
+                | Self::Pause
+                | Self::Cut
+                | Self::OneWayCut
+                | Self::BlockedPort
+                | Self::Delay
+                | Self::HangingSync
+                | Self::HangingDisk
+        )
+    }
+
     /// R2, R13 and R14 cover these faults on only one machine.
     const fn is_destructive(self) -> bool {
         matches!(
@@ -117,6 +131,7 @@ pub(super) struct RandomFaultInjector<'a> {
     cluster: &'a SimCluster,
     supervisor: &'a NodeSupervisor<'a>,
     kinds: &'a [FaultKind],
+    has_racks: bool,
     /// The node that gets all destructive faults of the run.
     fragile_node: &'a SimulatedNode,
     has_damaged_segments: Cell<bool>,
@@ -132,6 +147,7 @@ impl<'a> RandomFaultInjector<'a> {
             cluster,
             supervisor,
             kinds: &plan.faults,
+            has_racks: plan.has_racks,
             fragile_node: random_node(cluster),
             has_damaged_segments: Cell::new(false),
         }
@@ -156,7 +172,13 @@ impl<'a> RandomFaultInjector<'a> {
                 // Some faults are shorter than a broker's session, and some are longer.
                 let duration =
                     up_to_ms(choose(&[500, 5000, 10_000])).min(end.saturating_sub(simos::now()));
-                self.inject(kind, node, duration).await;
+                if self.has_racks && kind.can_affect_rack() && rand::random_ratio(1, 3) {
+                    let nodes = self.cluster.nodes.iter();
+                    let rack = nodes.filter(|other| rack_of(other.id) == rack_of(node.id));
+                    join_all(rack.map(|member| self.inject(kind, member, duration))).await;
+                } else {
+                    self.inject(kind, node, duration).await;
+                }
             }
         };
         join_all((0..rand::random_range(1..=OVERLAPPING_COUNT_MAX)).map(|_| sequence())).await;

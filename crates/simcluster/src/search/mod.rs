@@ -37,9 +37,11 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(600);
 pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
     let plan = SearchPlan::draw(args);
     println!("{plan}");
-    let cluster =
-        SimCluster::start_with_roles(&plan.brokers, &plan.controllers, &plan.server_settings())
-            .await;
+    let cluster = SimCluster::new(&plan.brokers, &plan.controllers, 0, &plan.server_settings());
+    if plan.has_racks {
+        cluster.assign_racks();
+    }
+    cluster.start_all().await;
     for node in &cluster.nodes {
         node.disk().files.set_cold(rand::random_bool(0.2));
     }
@@ -182,7 +184,7 @@ async fn step<T>(workload: &str, action: &str, work: impl Future<Output = Result
         .context(failure)
 }
 
-fn choose<T: Copy>(options: &[T]) -> T {
+pub(crate) fn choose<T: Copy>(options: &[T]) -> T {
     *options
         .choose(&mut rand::rng())
         .expect("at least one option")

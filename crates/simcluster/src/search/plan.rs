@@ -62,6 +62,7 @@ pub(crate) struct SearchArgs {
 #[derive(Debug)]
 pub(super) struct SearchPlan {
     pub(super) brokers: Vec<u8>,
+    pub(super) has_racks: bool,
     pub(super) controllers: Vec<u8>,
     pub(super) workloads: Vec<&'static WorkloadKind>,
     pub(super) faults: Vec<FaultKind>,
@@ -101,8 +102,10 @@ impl SearchPlan {
         if !faults.contains(&FaultKind::None) {
             settings.push("log.cleaner.delete.retention.ms=1000");
         }
+        let broker_count = choose(&[3, 3, 3, 3, 4, 4, 5, 6, 6, 9]);
         Self {
-            brokers: (1..=choose(&[3, 3, 4, 5])).collect(),
+            brokers: (1..=broker_count).collect(),
+            has_racks: broker_count > 5 || rand::random(),
             controllers: if rand::random_bool(0.3) {
                 vec![11, 12, 13]
             } else {
@@ -135,8 +138,9 @@ impl fmt::Display for SearchPlan {
         let faults: Vec<_> = self.faults.iter().map(FaultKind::to_string).collect();
         write!(
             f,
-            "brokers {:?}; controllers {:?}; workloads {}; faults {}; settings {:?}",
+            "brokers {:?}; racks {}; controllers {:?}; workloads {}; faults {}; settings {:?}",
             self.brokers,
+            self.has_racks,
             self.controllers,
             workloads.join(","),
             faults.join(","),

@@ -234,6 +234,7 @@ fn whole_isrs(image: &MetadataImage, leader: NodeId) -> Vec<PartitionUpdate> {
         isr: partition.replicas.iter().map(member).collect(),
         incomplete: Vec::new(),
         stays_eligible: false,
+        silent: Vec::new(),
     });
     updates.collect()
 }

@@ -27,9 +27,14 @@ pub(super) fn answer(asking: &Asking) -> Value {
 fn condition(asking: &Asking) -> Value {
     let state = &asking.state;
     let image = state.image();
-    let demoted = image
+    let demoted: Vec<_> = image
         .demoted()
-        .map(|(broker, cause)| json!({ "broker": broker.0, "reason": cause.to_string() }));
+        .map(|(broker, cause)| json!({ "broker": broker.0, "reason": cause.to_string() }))
+        .collect();
+    let in_maintenance = image.brokers().filter_map(|broker| {
+        Some(json!({ "broker": broker.id.0, "untilMs": image.maintenance_end_ms(broker.id)? }))
+    });
+    let in_maintenance: Vec<_> = in_maintenance.collect();
     let fenced = image.brokers().filter(|broker| broker.fenced);
     let fenced: Vec<_> = fenced.map(|broker| broker.id.0).collect();
     let full = state.log_dirs.full_directories().into_iter();
@@ -43,7 +48,9 @@ fn condition(asking: &Asking) -> Value {
         "isDiskFull": state.disk_space.is_full(),
         "fullLogDirs": full,
         "metadataOffset": image.offset(),
-        "demoted": demoted,
+        "demoted": demoted.first(),
+        "demotedBrokers": demoted,
+        "inMaintenance": in_maintenance,
         "fenced": fenced,
         "blockedShareGroups": share_blocked::answer(asking),
         "tlsWarnings": net::tls::file_warnings(state.clock.wall_ms()),

@@ -7,10 +7,7 @@ use types::TopicId;
 use super::*;
 use crate::tests::TestBroker;
 
-const LIMITS: IsrLimits = IsrLimits {
-    lag_max: Duration::from_secs(30),
-    disconnected_max: Duration::from_secs(2),
-};
+const LIMITS: IsrLimits<'_> = IsrLimits::new(Duration::from_secs(30), Duration::from_secs(2));
 
 /// A partition for each name, whose follower 2 may join.
 async fn proposals_for(broker: &TestBroker, names: &[&str]) -> Vec<Asked> {
@@ -70,6 +67,7 @@ fn a_replica_that_must_not_lead_is_told_of_once_in_each_partition_epoch() {
         isr: Vec::new(),
         incomplete: vec![NodeId(3)],
         stays_eligible: false,
+        silent: Vec::new(),
     };
     let taken: AlterPartitionOutcome = Ok(rpc::PartitionState {
         leader: Some(NodeId(1)),

@@ -1,4 +1,6 @@
-//! The engine with three brokers whose reports a test scripts.
+//! The engine with brokers whose reports a test scripts.
+
+mod racks;
 
 use std::sync::Arc;
 
@@ -9,7 +11,7 @@ use rpc::BrokerHealthReport;
 
 use super::*;
 use crate::active::{BatchRequirement, ControllerEvent, DecisionTime, EngineConfig, reply};
-use crate::decide::testing::{Cluster, nodes};
+use crate::decide::testing::{Cluster, nodes, registration};
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY_MS: i64 = 86_400_000;
@@ -25,7 +27,16 @@ struct Scene {
 
 impl Scene {
     fn new(controller: i32) -> Self {
-        let mut cluster = Cluster::of(3);
+        Self::in_racks(3, controller)
+    }
+
+    fn in_racks(broker_count: i32, controller: i32) -> Self {
+        let mut cluster = Cluster::empty();
+        for id in 1..=broker_count {
+            let mut broker = registration(id);
+            broker.rack = Some((id % 3).to_string());
+            cluster.join(&broker);
+        }
         cluster.create("t", &[&[1, 2, 3], &[2, 3, 1], &[3, 1, 2]]);
         cluster.create("alone", &[&[1]]);
         let config = EngineConfig {
@@ -48,7 +59,7 @@ impl Scene {
         scene
     }
 
-    /// Returns the broker that is demoted afterwards.
+    /// Returns the first broker that is demoted afterwards.
     fn run(
         &mut self,
         seconds: u32,
@@ -56,7 +67,7 @@ impl Scene {
     ) -> Option<(i32, DemotionCause)> {
         for _ in 0..seconds * 2 {
             self.now += SECOND / 2;
-            for broker in 1..=3 {
+            for broker in (1..).take(self.cluster.image.brokers().count()) {
                 let mut report = BrokerHealthReport {
                     disk_latency: Some(SECOND / 500),
                     ..BrokerHealthReport::default()
@@ -70,21 +81,42 @@ impl Scene {
         self.cluster
             .image
             .demoted()
+            .next()
             .map(|(id, cause)| (id.0, cause))
     }
 
+    /// Broker 2 proposes an ISR without broker 1, which has not followed it. Returns whether that is accepted.
+    fn removes_silent_broker(&mut self, topic: &str, index: i32) -> bool {
+        let partition = self.cluster.partition(topic, index);
+        let member = |id| rpc::IsrMember {
+            node: NodeId(id),
+            broker_epoch: BrokerEpoch::NONE,
+        };
+        let update = rpc::PartitionUpdate {
+            topic_id: self.cluster.image.topic(topic).unwrap().id(),
+            index,
+            leader_epoch: partition.leader_epoch,
+            partition_epoch: partition.partition_epoch,
+            isr: vec![member(2), member(3)],
+            incomplete: Vec::new(),
+            stays_eligible: false,
+            silent: nodes(&[1]),
+        };
+        let proposals = rpc::alter_partitions::IsrProposals {
+            broker: NodeId(2),
+            broker_epoch: self.cluster.epoch(NodeId(2)),
+            number: 0,
+            updates: vec![update],
+        };
+        self.decide(ControllerEvent::AlterPartitions {
+            proposals,
+            reply: reply().0,
+        });
+        self.cluster.partition(topic, index).isr == nodes(&[2, 3])
+    }
+
     fn heartbeat(&mut self, broker: NodeId, report: BrokerHealthReport) {
-        let Self {
-            cluster,
-            engine,
-            now,
-            ..
-        } = self;
-        let offset = cluster.image.offset();
-        let mut batch = engine
-            .open_batch(&cluster.image, offset + 1, 1, *now)
-            .unwrap()
-            .unwrap();
+        let (cluster, offset) = (&self.cluster, self.cluster.image.offset());
         let event = ControllerEvent::Heartbeat {
             broker,
             epoch: cluster.epoch(broker),
@@ -99,6 +131,20 @@ impl Scene {
             },
             reply: reply().0,
         };
+        self.decide(event);
+    }
+
+    fn decide(&mut self, event: ControllerEvent) {
+        let Self {
+            cluster,
+            engine,
+            now,
+            ..
+        } = self;
+        let mut batch = engine
+            .open_batch(&cluster.image, cluster.image.offset() + 1, 1, *now)
+            .unwrap()
+            .unwrap();
         engine.decide(
             &mut batch,
             event,
@@ -127,9 +173,13 @@ impl Scene {
 fn healthy(_: i32, _: &mut BrokerHealthReport) {}
 
 fn stalled(links: &[(i32, i32)]) -> impl Fn(i32, &mut BrokerHealthReport) {
+    stalled_for(3 * SECOND, links)
+}
+
+fn stalled_for(stall: Duration, links: &[(i32, i32)]) -> impl Fn(i32, &mut BrokerHealthReport) {
     move |broker, report| {
         for (_, to) in links.iter().filter(|(from, _)| *from == broker) {
-            report.peer_stalls.insert(NodeId(*to), 3 * SECOND);
+            report.peer_stalls.insert(NodeId(*to), stall);
         }
     }
 }
@@ -150,11 +200,11 @@ fn disks(ms: [u64; 3]) -> impl Fn(i32, &mut BrokerHealthReport) {
 fn a_leader_without_followers_is_demoted_and_keeps_what_only_it_has() {
     let mut scene = Scene::new(100);
     assert_eq!(scene.run(1, cut_off()), Some((1, Network)));
-    scene.expect("t", 2, &[2, 3]);
+    scene.expect("t", 2, &[1, 2, 3]);
     scene.expect("alone", 1, &[1]);
     scene.cluster.create("new", &[&[1, 2, 3]]);
     assert_eq!(scene.run(60, cut_off()), Some((1, Network)));
-    scene.expect("new", 2, &[2, 3]);
+    scene.expect("new", 2, &[1, 2, 3]);
 }
 
 #[test]
@@ -172,49 +222,30 @@ fn a_broker_whose_links_stall_in_turn_is_demoted_instead_of_its_peer() {
 }
 
 #[test]
-fn a_demoted_leader_stays_in_the_isr_while_it_may_still_hold_its_lease() {
-    let mut scene = Scene::new(100);
-    scene.applied_offset = Some(scene.cluster.image.offset());
-    scene.run(3, cut_off());
-    scene.expect("t", 2, &[1, 2, 3]);
-    scene.run(1, cut_off());
-    scene.expect("t", 2, &[2, 3]);
-}
-
-#[test]
-fn a_later_leader_change_keeps_a_demoted_broker_only_in_the_isr_of_that_partition() {
-    let mut scene = Scene::new(100);
-    scene.cluster.create("late", &[&[1, 2, 3]]);
-    scene.cluster.set_min_isr("late", "1");
-    scene.cluster.set_isr("late", 0, &[1]);
-    scene.applied_offset = Some(scene.cluster.image.offset());
-    scene.run(2, cut_off());
-    scene.cluster.set_isr("late", 0, &[1, 2]);
-    scene.run(2, cut_off());
-    scene.expect("t", 2, &[2, 3]);
-    scene.expect("late", 2, &[1, 2]);
-    scene.run(2, cut_off());
-    scene.expect("late", 2, &[2]);
-}
-
-#[test]
-fn a_demoted_broker_that_misses_only_a_later_leader_change_stays_in_that_isr() {
+fn a_former_leader_stays_in_the_isr_while_it_may_still_hold_its_lease() {
     for is_moved_by_drain in [false, true] {
         let mut scene = Scene::new(100);
-        scene.cluster.set_min_isr("t", "1");
-        scene.cluster.set_isr("t", 0, &[1]);
-        scene.run(2, cut_off());
-        scene.cluster.set_isr("t", 0, &[1, 2]);
         scene.applied_offset = Some(scene.cluster.image.offset());
         if is_moved_by_drain {
             let drain = metadata::BROKER_DRAIN;
             scene.cluster.configure_broker("1", drain, "true").unwrap();
         }
         scene.run(3, cut_off());
-        scene.expect("t", 2, &[1, 2]);
+        assert!(!scene.removes_silent_broker("t", 0));
+        assert!(scene.removes_silent_broker("t", 1), "it never led this one");
         scene.run(1, cut_off());
-        scene.expect("t", 2, &[2]);
+        assert!(scene.removes_silent_broker("t", 0));
     }
+}
+
+#[test]
+fn a_new_controller_keeps_a_silent_replica_until_it_reports_current_metadata() {
+    let mut scene = Scene::new(100);
+    scene.run(1, cut_off());
+    scene.engine.begin_term(&scene.cluster.image, scene.now);
+    assert!(!scene.removes_silent_broker("t", 0));
+    scene.run(1, cut_off());
+    assert!(scene.removes_silent_broker("t", 0));
 }
 
 #[test]
@@ -360,7 +391,7 @@ fn a_controller_resigns_when_it_demotes_its_own_broker() {
 }
 
 #[test]
-fn after_any_history_of_stalls_no_isr_spans_a_stalled_link_of_one_machine() {
+fn after_any_history_of_stalls_no_stalled_link_is_between_two_leaders() {
     for seed in 0..40 {
         let mut random = StdRng::seed_from_u64(seed);
         let mut scene = Scene::new(random.random_range(1..=4));
@@ -371,33 +402,14 @@ fn after_any_history_of_stalls_no_isr_spans_a_stalled_link_of_one_machine() {
                 .flat_map(|peer| [(sick, peer), (peer, sick)])
                 .collect();
             links.retain(|_| random.random());
-            for _ in 0..5 {
-                let demoted = scene.run(1, stalled(&links)).map(|(id, _)| id);
-                let brokers = scene.cluster.image.brokers();
-                assert!(brokers.filter(|broker| broker.demotion.is_some()).count() <= 1);
-                for index in 0..3 {
-                    let partition = scene.cluster.partition("t", index);
-                    assert!(partition.isr.len() >= 2, "seed {seed}");
-                    let leader = partition.leader.unwrap().0;
-                    let joins = |id: i32| Some(id) != demoted && !links.contains(&(leader, id));
-                    let isr: Vec<_> = (1..=3)
-                        .filter(|id| partition.isr.contains(&NodeId(*id)) || joins(*id))
-                        .collect();
-                    if isr.len() > partition.isr.len() {
-                        scene.cluster.set_isr("t", index, &isr);
-                    }
-                }
-            }
-            for index in 0..3 {
-                let isr = scene.cluster.partition("t", index).isr;
-                let spans = |(from, to): &(i32, i32)| {
-                    isr.contains(&NodeId(*from)) && isr.contains(&NodeId(*to))
-                };
-                assert!(
-                    !links.iter().any(spans),
-                    "seed {seed}: {isr:?} with {links:?}"
-                );
-            }
+            scene.run(5, stalled(&links));
+            let partitions = [0, 1, 2].map(|index| scene.cluster.partition("t", index));
+            let leads = |id: &i32| partitions.iter().any(|one| one.leader == Some(NodeId(*id)));
+            assert!(partitions.iter().all(|one| one.isr.len() == 3));
+            assert!(
+                !links.iter().any(|(from, to)| leads(from) && leads(to)),
+                "seed {seed}: {partitions:?} with {links:?}"
+            );
         }
     }
 }

@@ -43,7 +43,7 @@ impl ActiveTask {
                     now.checked_sub(self.quorum.silence_of(node)?)
                 }
             },
-            stalled: self.engine.demotions.detector.stalled_broker(image, now),
+            stalled: self.engine.demotions.detector.stalled_brokers(image, now),
             now,
         };
         match self.engine.shutdown_permits.decide(&context, request) {

@@ -30,8 +30,8 @@ pub(super) struct ShutdownContext<'a> {
     pub(super) has_session: &'a dyn Fn(NodeId) -> bool,
     /// The time of a broker's last heartbeat, or of the last contact with a dedicated controller.
     pub(super) heard_at: &'a dyn Fn(NodeId) -> Option<Duration>,
-    /// The broker that is to blame for stalled links. It stays in the ISRs until it is demoted or lags.
-    pub(super) stalled: Option<NodeId>,
+    /// The brokers that are to blame for stalled links. They stay in the ISRs until they delay a commit.
+    pub(super) stalled: Vec<NodeId>,
     pub(super) now: Duration,
 }
 
@@ -197,15 +197,14 @@ impl ShutdownContext<'_> {
     fn partition_at_risk(&self, node: NodeId, stays: &dyn Fn(NodeId) -> bool) -> Option<String> {
         let image = self.image;
         // Writes that wait for these brokers may never complete, even if they are in the ISR.
-        let sick = [self.stalled, image.demoted().map(|(id, _)| id)];
+        let sick = [self.stalled.clone(), image.sick_brokers()].concat();
         image
             .partitions_of(node)
             .find_map(|(topic, index, partition)| {
                 let is_in_sync = |id: NodeId| {
                     partition.isr.contains(&id) && image.is_replica_live(partition, id)
                 };
-                let remains =
-                    |id: &NodeId| is_in_sync(*id) && stays(*id) && !sick.contains(&Some(*id));
+                let remains = |id: &NodeId| is_in_sync(*id) && stays(*id) && !sick.contains(id);
                 let others = partition.replicas.iter().copied().filter(|id| *id != node);
                 let remaining = others.clone().filter(remains).count();
                 let (name, replicas) = (topic.name(), partition.replication_factor());

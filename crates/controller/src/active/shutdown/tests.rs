@@ -12,7 +12,7 @@ use types::{NodeId, Uuid};
 use super::expected_voters;
 use super::permits::{CLUSTER_STOP_DELAY, ShutdownContext, ShutdownPermits};
 use crate::decide::BrokerHeartbeatError;
-use crate::decide::demotion::set_demoted;
+use crate::decide::demotion::set_demotion;
 use crate::decide::testing::{Cluster, restarted};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -66,7 +66,7 @@ impl Fixture {
             voters: &voters.collect::<Vec<_>>(),
             has_session: &|broker| !self.down.contains(&broker.0),
             heard_at: &|node| Some(self.heard_at.get(&node.0).copied().unwrap_or(self.now)),
-            stalled: self.stalled,
+            stalled: self.stalled.into_iter().collect(),
             now: self.now,
         };
         self.permits.decide(&context, request)
@@ -177,9 +177,9 @@ fn a_permit_does_not_rely_on_a_stalled_or_demoted_member_of_the_isr() {
     assert_eq!(fixture.wait_of(2), None);
 
     fixture.stalled = None;
-    let demoted = Some((NodeId(3), DemotionCause::Network));
-    let records = set_demoted(&fixture.cluster.image, demoted);
-    fixture.cluster.commit(&records);
+    let cause = Some(DemotionCause::Network);
+    let record = set_demotion(&fixture.cluster.image, NodeId(3), cause);
+    fixture.cluster.commit(record.as_slice());
     assert_eq!(fixture.wait_of(2), None);
     assert!(fixture.may_stop(3), "the sick broker itself can stop");
 }

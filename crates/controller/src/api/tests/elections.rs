@@ -99,9 +99,15 @@ fn grown_isr(cluster: &Cluster, index: i32) -> Vec<metadata::MetadataRecord> {
         isr: partition.replicas.iter().map(member).collect(),
         incomplete: Vec::new(),
         stays_eligible: false,
+        silent: Vec::new(),
     };
     let epoch = cluster.epoch(broker);
-    let decision = alter_partition(&cluster.image, ProposingBroker { broker, epoch }, &[update]);
+    let decision = alter_partition(
+        &cluster.image,
+        ProposingBroker { broker, epoch },
+        &[update],
+        &|_, _| false,
+    );
     decision.expect("a registered leader").records
 }
 

@@ -92,9 +92,15 @@ fn alter_isr(cluster: &mut Cluster, isr: &[i32]) {
         isr: nodes(isr).into_iter().map(member).collect(),
         incomplete: Vec::new(),
         stays_eligible: false,
+        silent: Vec::new(),
     };
     let epoch = cluster.epoch(broker);
-    let decision = alter_partition(&cluster.image, ProposingBroker { broker, epoch }, &[update]);
+    let decision = alter_partition(
+        &cluster.image,
+        ProposingBroker { broker, epoch },
+        &[update],
+        &|_, _| false,
+    );
     let decision = decision.expect("a registered leader");
     assert!(decision.response[0].is_ok(), "{:?}", decision.response);
     cluster.commit(&decision.records);

@@ -66,6 +66,7 @@ fn update(cluster: &Cluster, isr: &[i32]) -> PartitionUpdate {
         isr: nodes(isr).into_iter().map(member).collect(),
         incomplete: Vec::new(),
         stays_eligible: false,
+        silent: Vec::new(),
     }
 }
 
@@ -76,7 +77,12 @@ fn propose(
 ) -> Result<PartitionRegistration, AlterPartitionError> {
     let broker = NodeId(sender);
     let epoch = cluster.epoch(broker);
-    let decision = alter_partition(&cluster.image, ProposingBroker { broker, epoch }, &[update]);
+    let decision = alter_partition(
+        &cluster.image,
+        ProposingBroker { broker, epoch },
+        &[update],
+        &|_, _| false,
+    );
     let mut decision = decision.expect("a registered sender");
     cluster.commit(&decision.records);
     decision.response.pop().expect("one answer")
@@ -287,7 +293,7 @@ fn only_the_leader_of_this_epoch_proposes() {
         broker: NodeId(1),
         epoch: BrokerEpoch(0),
     };
-    let stale = alter_partition(&cluster.image, sender, &[]);
+    let stale = alter_partition(&cluster.image, sender, &[], &|_, _| false);
     assert!(matches!(
         stale,
         Err(BrokerHeartbeatError::StaleEpoch { .. })

@@ -128,7 +128,11 @@ impl Run {
             return None;
         }
         let is_eligible = self.is_eligible;
-        let proposal = self.leader.propose(now, LIMITS, &|_, _| is_eligible);
+        let limits = IsrLimits {
+            stall_max: Duration::from_secs(2),
+            ..LIMITS
+        };
+        let proposal = self.leader.propose(now, limits, &|_, _| is_eligible);
         if self.may_rest {
             self.leader.rest(now);
         }

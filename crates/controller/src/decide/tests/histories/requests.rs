@@ -426,10 +426,12 @@ fn propose(
             .collect(),
         incomplete: gives_up.then_some(broker).into_iter().collect(),
         stays_eligible: gives_up && members >> 6 & 1 == 1,
+        silent: Vec::new(),
     };
     let sender = ProposingBroker {
         broker,
         epoch: epoch(broker),
     };
-    alter_partition(image, sender, &[update]).map_or(vec![], |decision| decision.records)
+    alter_partition(image, sender, &[update], &|_, _| false)
+        .map_or(vec![], |decision| decision.records)
 }
