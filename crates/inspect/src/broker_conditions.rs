@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use crate::groups::BlockedShareGroup;
 use crate::reasons::HealthReason;
-use crate::{ClusterSnapshot, brokers};
+use crate::{ClusterSnapshot, brokers, time_spec};
 
 /// A fenced broker is usually down, so its timeout is divided by this number.
 const FENCED_TIMEOUT_DIVISOR: u32 = 5;
@@ -47,6 +47,8 @@ pub struct BrokerCondition {
     /// The first demoted broker. Older servers report only this one.
     demoted: Option<DemotedBroker>,
     demoted_brokers: Option<Vec<DemotedBroker>>,
+    #[serde(default)]
+    in_maintenance: Vec<BrokerMaintenance>,
     fenced: Vec<i32>,
     #[serde(default)]
     blocked_share_groups: Vec<BlockedShareGroup>,
@@ -62,6 +64,13 @@ struct DemotedBroker {
 }
 
 #[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct BrokerMaintenance {
+    broker: i32,
+    until_ms: i64,
+}
+
+#[derive(Debug, Deserialize)]
 struct AboutResponse {
     condition: Option<BrokerCondition>,
 }
@@ -69,6 +78,12 @@ struct AboutResponse {
 impl BrokerCondition {
     /// The code of the health warnings about certificates and CRL files.
     pub const TLS_HEALTH_CODE: &str = "tlsFileOutdated";
+
+    /// Whether the broker `id` is in maintenance according to this report.
+    #[must_use]
+    pub fn reports_maintenance_of(&self, id: i32) -> bool {
+        self.in_maintenance.iter().any(|entry| entry.broker == id)
+    }
 
     /// Queries a broker once, even if it is fenced. `None` if it does not respond in time, if it is Apache Kafka or an
     /// older version, or if the user may not describe the cluster.
@@ -150,6 +165,19 @@ pub(crate) fn demoted(snapshot: &ClusterSnapshot) -> impl Iterator<Item = Health
         HealthReason {
             remedy: Some(DEMOTED_REMEDY.to_owned()),
             ..HealthReason::new("brokerDemoted", message).blames([*broker])
+        }
+    })
+}
+
+/// One reason for each broker in maintenance. It explains the under-replicated partitions.
+pub(crate) fn in_maintenance(snapshot: &ClusterSnapshot) -> impl Iterator<Item = HealthReason> {
+    let entries = (newest(snapshot).into_iter()).flat_map(|condition| &condition.in_maintenance);
+    entries.map(|&BrokerMaintenance { broker, until_ms }| {
+        let until = time_spec::display(until_ms);
+        let message = format!("broker {broker} is in maintenance until {until}");
+        HealthReason {
+            remedy: Some(format!("wait, or run `kcli broker resume {broker}`")),
+            ..HealthReason::new("brokerInMaintenance", message).blames([broker])
         }
     })
 }

@@ -163,6 +163,7 @@ fn of_partitions(faults: &[PartitionFault<'_>]) -> HealthReason {
 fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     let mut reasons = quorum(snapshot, now_ms);
     reasons.extend(broker_conditions::demoted(snapshot));
+    reasons.extend(broker_conditions::in_maintenance(snapshot));
     reasons.extend(broker_conditions::unconfirmed_clocks(snapshot));
     let fenced = broker_conditions::fenced(snapshot).into_iter();
     reasons.extend(fenced.map(|id| {

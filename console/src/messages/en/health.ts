@@ -19,6 +19,12 @@ const reasons: Record<
       'The controller receives no heartbeats from a fenced broker and moves its leadership to other replicas.',
     remedy: 'Restart the broker. Its replicas catch up automatically.',
   },
+  brokerInMaintenance: {
+    title: (_, nodes) =>
+      nodes.includes(',') ? `Brokers ${nodes} are in maintenance` : `Broker ${nodes} is in maintenance`,
+    meaning: 'A broker in maintenance leaves the ISRs that can spare it, so that no write waits for it.',
+    remedy: 'The maintenance ends by itself at the time that the details name.',
+  },
   brokerDemoted: {
     title: (_, nodes) =>
       nodes.includes(',') ? `Brokers ${nodes} are demoted` : `Broker ${nodes} is demoted`,

@@ -18,6 +18,14 @@ const es: typeof en = {
       meaning: 'El controlador no recibe heartbeats de un broker caído y pasa su liderazgo a otras réplicas.',
       remedy: 'Vuelve a arrancar el broker. Sus réplicas se ponen al día automáticamente.',
     },
+    brokerInMaintenance: {
+      title: (_, nodes) =>
+        nodes.includes(',')
+          ? `Los brokers ${nodes} están en mantenimiento`
+          : `El broker ${nodes} está en mantenimiento`,
+      meaning: 'Un broker en mantenimiento sale de los ISR que pueden prescindir de él.',
+      remedy: 'El mantenimiento termina automáticamente a la hora que indican los detalles.',
+    },
     brokerDemoted: {
       title: (_, nodes) =>
         nodes.includes(',')

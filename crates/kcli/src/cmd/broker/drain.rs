@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use types::ErrorCode;
 
 use super::find::find;
-use super::{draining, leaving};
+use super::{draining, leaving, maintenance};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -77,13 +77,18 @@ pub(super) async fn drain(drain: &BrokerDrainArgs, context: &CommandContext) -> 
         .with("MOVED", leads.len().saturating_sub(left.len()))
         .with("LEADS", left.len());
     items::finish(context, "BROKER", &[item])?;
+    require_no_leaderships(drain.id, &left)
+}
+
+/// Fails if partitions are `left` that the broker still leads.
+pub(super) fn require_no_leaderships(id: i32, left: &[String]) -> Result {
     if left.is_empty() {
         return Ok(());
     }
     let shown: Vec<_> = left.iter().take(5).map(String::as_str).collect();
     let failure = CommandFailure::new(
         ExitReason::Failed,
-        format!("broker {} still leads {}", drain.id, shown.join(", ")),
+        format!("broker {id} still leads {}", shown.join(", ")),
     )
     .hint(
         "these partitions have no other in-sync replica that could become leader: see `kcli \
@@ -141,7 +146,7 @@ fn alone(cluster: &Cluster, id: i32) -> usize {
         .count()
 }
 
-/// Ends draining and decommissioning.
+/// Ends draining, maintenance and decommissioning.
 pub(super) async fn resume(resume: &BrokerResumeArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let broker = find(&admin, resume.id).await?;
@@ -151,7 +156,8 @@ pub(super) async fn resume(resume: &BrokerResumeArgs, context: &CommandContext) 
         timeout(DESCRIBE_TIMEOUT, is_draining(&admin, resume.id))
     );
     let is_leaving = is_leaving?;
-    let may_be_draining = is_leaving || reported != Ok(Some(false));
+    let had_maintenance = maintenance::end(&admin, resume.id, context).await?;
+    let may_be_draining = is_leaving || had_maintenance || reported != Ok(Some(false));
     let finish = |result| {
         let item = ItemResult::done(resume.id.to_string(), result);
         items::finish(context, "BROKER", &[item])

@@ -9,6 +9,7 @@ mod find;
 mod leaving;
 pub(crate) mod list;
 mod logdirs;
+mod maintenance;
 
 use clap::{Args, Subcommand};
 use clap_complete::ArgValueCompleter;
@@ -30,7 +31,10 @@ pub(crate) enum Command {
     /// Transfer a broker's leaderships to other brokers, so that it can be stopped without downtime
     #[command(after_help = drain::EXAMPLES)]
     Drain(drain::BrokerDrainArgs),
-    /// Allow a drained broker to lead partitions again, and cancel its decommissioning
+    /// Drain a broker for a time and take it out of the ISRs, so that pausing it delays no write
+    #[command(after_help = maintenance::EXAMPLES)]
+    Maintenance(maintenance::BrokerMaintenanceArgs),
+    /// Allow a drained broker to lead partitions again, and end its maintenance or decommissioning
     Resume(drain::BrokerResumeArgs),
     /// Reassign all replicas of a broker, then unregister it
     #[command(after_help = decommission::EXAMPLES)]
@@ -82,6 +86,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::List => list::run(context).await,
         Command::Describe(one) => describe::run(&one, context).await,
         Command::Drain(command) => drain::drain(&command, context).await,
+        Command::Maintenance(command) => maintenance::begin(&command, context).await,
         Command::Resume(command) => drain::resume(&command, context).await,
         Command::Decommission(command) => decommission::run(&command, context).await,
         Command::Logdirs(log_dirs) => logdirs::run(log_dirs, context).await,

@@ -51,7 +51,7 @@ pub(crate) enum Command {
     /// Show and change configs (alias of `kcli config`)
     #[command(subcommand)]
     Config(super::config::Command),
-    /// Put a broker into maintenance or end it (alias of `kcli broker drain` and `resume`)
+    /// Drain or resume a broker (alias of `kcli broker drain` and `resume`)
     #[command(subcommand)]
     Maintenance(super::broker::MaintenanceCommand),
 }

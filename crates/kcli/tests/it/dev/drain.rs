@@ -1,4 +1,4 @@
-//! `kcli broker drain` and `resume` for a broker that does not respond.
+//! `kcli broker drain`, `maintenance` and `resume` for a broker that does not respond.
 
 use std::path::Path;
 
@@ -20,6 +20,16 @@ pub(crate) fn needs_only_the_other_brokers(binary: &Path) {
             .json()[0]
             .take()
     };
+    assert_eq!(
+        run("maintenance")["isrs"],
+        1,
+        "the leader needs a successor"
+    );
+    let health = cluster.kcli("cluster health -o json").json();
+    assert_eq!(health["reasons"][0]["code"], "brokerInMaintenance");
+    assert_eq!(run("resume")["result"], "resumed");
+    cluster.kcli("cluster health --wait 60s").ok();
+    cluster.kcli("partition transfer t/0 --to 2").ok();
     for (fault, moved) in [("pause", 1), ("kill", 0)] {
         cluster.kcli(&format!("dev {fault} 2")).ok();
         let drained = run("drain");
@@ -27,4 +37,5 @@ pub(crate) fn needs_only_the_other_brokers(binary: &Path) {
         assert_eq!(drained["moved"], moved);
         assert_eq!(run("resume")["result"], "resumed");
     }
+    assert_eq!(run("maintenance")["isrs"], 0);
 }

@@ -20,6 +20,7 @@ const LINES: &[&str] = &[
     "broker connections --interval 100ms",
     "broker describe 1",
     "broker drain 2 --dry-run",
+    "broker maintenance 2 --dry-run",
     "broker list",
     "broker logdirs",
     "broker logdirs --replicas",
