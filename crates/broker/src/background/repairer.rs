@@ -102,7 +102,9 @@ pub(crate) fn repair_partition(
             .filter(|node| *node != state.node_id() && image.is_replica_live(known, *node))
             .collect()
     };
-    if sources.is_empty() || state.is_on_failed_disk(partition) {
+    let missing = partition.missing();
+    // The correction of producer state needs no other replica.
+    if (sources.is_empty() && !missing.is_empty()) || state.is_on_failed_disk(partition) {
         return None;
     }
     let fetcher = RepairFetcher {

@@ -351,6 +351,9 @@ impl BrokerState {
         }
         let partition = Arc::new(partition);
         self.tell_of_missing(&partition, &partition.missing());
+        if partition.wants_repair() {
+            self.failed_partitions.add(partition.key());
+        }
         self.partitions.insert(Arc::clone(&partition));
         if let Some(preferred) = preferred {
             resume_for_operator(self, partition.topic_partition(), preferred);

@@ -3,12 +3,13 @@
 //!
 //! ```text
 //! 0            version
-//! 5            lines
+//! 6            lines
 //! 0            base offset of a segment
 //! 100
 //! 200
 //! 200          repeated: the segment before ends exactly here
 //! 300 400      the leader lacked these records when they were copied from it
+//! 150 150      empty range: the producer snapshots after this offset lack batches that a repair has restored
 //! ```
 //!
 //! A repeated offset reveals a truncated segment. Unlike a file size, it stays true in an outdated list, because compaction
@@ -60,6 +61,7 @@ pub(super) struct KnownSegments {
     /// Those of `bases` at which the segment before ends without a gap, ascending.
     pub(super) ends: Vec<Offset>,
     pub(super) at_leader: Vec<Range<Offset>>,
+    pub(super) unreplayed_from: Option<Offset>,
 }
 
 impl KnownSegments {
@@ -88,6 +90,7 @@ impl KnownSegments {
         let mut known = Self::default();
         for (from, to) in lines {
             match to {
+                Some(to) if to == from => known.unreplayed_from = Some(from),
                 Some(to) => known.at_leader.push(from..to),
                 None if known.bases.last() == Some(&from) => known.ends.push(from),
                 None => known.bases.push(from),
@@ -103,7 +106,8 @@ impl KnownSegments {
         bases.sort_unstable();
         let bases = bases.into_iter().map(|base| (*base, None));
         let at_leader = self.at_leader.iter().map(|it| (it.start, Some(it.end)));
-        let lines: Vec<_> = bases.chain(at_leader).collect();
+        let unreplayed = self.unreplayed_from.map(|from| (from, Some(from)));
+        let lines: Vec<_> = bases.chain(at_leader).chain(unreplayed).collect();
         checkpoint::format_segments(&lines)
     }
 

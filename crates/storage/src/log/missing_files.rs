@@ -69,6 +69,7 @@ impl Log {
     /// Compares the segments with those in the list.
     pub(super) fn find_missing(&mut self, known: Option<KnownSegments>) -> Result<(), Error> {
         let known = known.unwrap_or_default();
+        self.missing.unreplayed_from = known.unreplayed_from;
         // The segment that was read last, and the end of its records.
         let mut before: Option<(Offset, Option<Offset>)> = None;
         for (i, base) in known.bases.iter().copied().enumerate() {
@@ -149,11 +150,13 @@ impl Log {
             .filter(|end| bases.binary_search(end).is_ok())
             .collect();
         let at_leader = self.missing.at_leader.clone();
-        let is_needed = bases.len() > 1 || !at_leader.is_empty();
+        let unreplayed_from = self.missing.unreplayed_from;
+        let is_needed = bases.len() > 1 || !at_leader.is_empty() || unreplayed_from.is_some();
         is_needed.then_some(KnownSegments {
             bases,
             ends,
             at_leader,
+            unreplayed_from,
         })
     }
 

@@ -36,6 +36,7 @@ impl RebuiltSegment<'_> {
         let create_aborts = || log.create_cleaned_file(base, LogFileKind::TransactionIndex);
         let aborts_file = log.aborts.is_kept.then(create_aborts).transpose()?;
         log.add_epochs(&self.epochs)?;
+        log.note_unreplayed(&self.covered);
         log.split_missing(&self.covered);
         // Recovery must never scan a segment that was swapped in.
         let flush = log.begin_flush()?;
@@ -59,7 +60,6 @@ impl RebuiltSegment<'_> {
         if log.missing.is_list_due {
             return Err(CleaningAborted::Changed);
         }
-        log.note_unreplayed(&self.covered);
         if log.may_be_compacted() {
             // The source may have removed markers.
             log.remove_snapshots_up_to(target.end_offset - 1)?;

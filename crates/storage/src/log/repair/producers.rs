@@ -11,7 +11,7 @@ use crate::cleaner_throttler::CleaningAborted;
 use crate::{Error, Log, ReadError};
 
 impl Log {
-    /// Called before these offsets stop being missing. The snapshot at the end of a lost file has seen its batches.
+    /// Called before the segment list is synced for the swap. The snapshot at the end of a lost file has seen its batches.
     pub(super) fn note_unreplayed(&mut self, covered: &[Range<Offset>]) {
         let mut unseen = self.lost();
         unseen.retain(|gap| !self.snapshots.contains(&gap.end));
@@ -38,6 +38,7 @@ impl Log {
         }
         self.recall_markers(high_watermark);
         self.missing.unreplayed_from = None;
+        self.note_segments();
         Ok(())
     }
 }
@@ -78,7 +79,7 @@ pub(super) fn replay_restored(
             return Err(CleaningAborted::Changed);
         }
         if log.snapshots.contains(&offset) {
-            log.write_snapshot_file(offset, &snapshot, false)?;
+            log.write_snapshot_file(offset, &snapshot, true)?;
         }
         log.missing.unreplayed_from = Some(offset);
     }

@@ -151,9 +151,9 @@ fn repair_from_a_more_compacted_source_ends_the_segment_with_an_empty_batch() {
     assert_eq!(bench.headers()[1].next_offset(), 3);
 }
 
-#[test]
-fn repair_of_a_copied_gap_restores_its_epochs_and_ends_its_transactions() {
-    let (source, mut bench) = (replica(true, SCRIPT), Bench::new());
+/// A replica of [`SCRIPT`] whose leader lacked the segment with the marker.
+fn copy_with_gap(source: &Bench) -> Bench {
+    let bench = Bench::new();
     bench
         .log
         .lock()
@@ -166,6 +166,39 @@ fn repair_of_a_copied_gap_restores_its_epochs_and_ends_its_transactions() {
             .append_as_follower(all[offset].bytes.clone())
             .unwrap();
     }
+    bench
+}
+
+#[test]
+fn a_power_cut_at_any_call_of_a_repair_leaves_no_transaction_open() {
+    let source = replica(true, SCRIPT);
+    for at in 0..1000 {
+        let mut was_hit = false;
+        for seed in 0..4 {
+            let bench = copy_with_gap(&source);
+            bench.seal();
+            bench.disk.plan(None, at, u64::MAX, DiskFault::Killed);
+            was_hit |= bench.repair_from(&source).is_err();
+            bench.disk.heal();
+            bench.disk.crash(Some(seed));
+            let (disk, clock) = (&bench.disk, &bench.clock);
+            *bench.log.lock() =
+                open_with_gaps(disk, clock, &bench.config, 6, LastShutdown::PowerLoss).unwrap();
+            bench.repair_from(&source).unwrap();
+            assert_eq!(bench.committed(), COMMITTED, "call {at}");
+            assert!(!bench.log.lock().wants_repair());
+        }
+        if !was_hit {
+            return;
+        }
+    }
+    panic!("the repair never succeeds");
+}
+
+#[test]
+fn repair_of_a_copied_gap_restores_its_epochs_and_ends_its_transactions() {
+    let source = replica(true, SCRIPT);
+    let mut bench = copy_with_gap(&source);
     bench
         .repair_from(&replica(true, "a1 (b1 c1 ) x1 y1"))
         .unwrap();
