@@ -113,7 +113,15 @@ pub(crate) fn repair_partition(
         runtime,
         signal,
     };
-    let result = storage::repair(partition.log(), &mut OtherReplicas { fetcher, sources });
+    let mut others = OtherReplicas { fetcher, sources };
+    let result = storage::repair(partition.log(), &mut others);
+    let has_responded = |node: &NodeId| *node == state.node_id() || others.sources.contains(node);
+    if result.is_ok()
+        && let Some(known) = state.image().partition(topic_id, index)
+        && known.leader.as_ref().is_some_and(has_responded)
+    {
+        partition.on_repair_ended(&missing, known.replicas.iter().all(has_responded));
+    }
     if let Err(CleaningAborted::Storage(error)) = result {
         warn!(partition = %partition.topic_partition(), %error, "cannot repair a segment");
         return Some(ERROR_BACKOFF);
@@ -141,7 +149,10 @@ impl RepairContext for OtherReplicas<'_> {
                     lowest = lowest.min(until);
                     self.sources.rotate_left(1);
                 }
-                Some(batches) => return batches,
+                Some(batches) => {
+                    self.fetcher.partition.on_repair_progress();
+                    return batches;
+                }
                 // It would delay each piece by a timeout.
                 None => drop(self.sources.pop_front()),
             }

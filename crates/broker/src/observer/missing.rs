@@ -62,6 +62,24 @@ impl BrokerState {
         known.is_some_and(|known| self.other_in_sync_count(&image, known) > 0)
     }
 
+    /// Whether this follower must stay out of the ISR until it is repaired. Reassignments, elections and rolling restarts
+    /// assume that an in-sync replica has all records.
+    pub(crate) fn must_repair_before_following(&self, partition: &Partition) -> bool {
+        let (image, (topic_id, index)) = (self.image(), partition.key());
+        let Some(known) = image.partition(topic_id, index) else {
+            return false;
+        };
+        // Such a reassignment deletes replicas as soon as the remaining ones are in sync.
+        let is_shrinking = known.adding_replicas.len() < known.removing_replicas.len()
+            && !known.removing_replicas.contains(&self.node_id());
+        let is_dispensable = || {
+            let topic = &partition.topic_partition().topic;
+            let min_isr = image.min_insync_replicas(topic, known.replication_factor());
+            self.other_in_sync_count(&image, known) >= min_isr.max(1)
+        };
+        partition.may_be_repairable(is_shrinking) && (is_shrinking || is_dispensable())
+    }
+
     /// Whether this replica may start again with an empty log: another broker leads, and it cannot be elected. Metadata
     /// from before this process registered prove neither.
     pub(super) fn may_rebuild(&self, image: &MetadataImage, known: &PartitionRegistration) -> bool {

@@ -47,6 +47,11 @@ impl BrokerState {
             let damaged = replica.as_deref().filter(|replica| replica.needs_repair());
             let gives_up = if !leads {
                 retry.on_other_leader();
+                if let Some(replica) = &replica
+                    && self.must_repair_before_following(replica)
+                {
+                    replica.reject_leader_session();
+                }
                 false
             } else if replica
                 .as_deref()

@@ -50,7 +50,7 @@ impl RepairableGaps {
     }
 }
 
-fn is_within(range: &Range<Offset>, others: &[Range<Offset>]) -> bool {
+pub(super) fn is_within(range: &Range<Offset>, others: &[Range<Offset>]) -> bool {
     range.is_empty()
         || (others.iter()).any(|other| other.start <= range.start && range.end <= other.end)
 }

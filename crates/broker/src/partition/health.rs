@@ -9,12 +9,13 @@
 //!
 //!  lacks records:
 //!  leader    ─► asks another replica to lead, as soon as one is in sync
+//!  follower  ─► stays out of an ISR that can spare it, unless no replica can supply the records
 //!  any role  ─► keeps what it has, while `background::repairer` copies the rest from other replicas
 //! ```
 //!
 //! Every gap is reported, and consumers wait at it until it is repaired. Only a gap that the replica
-//! shares with the leader that it last followed is accepted: reads skip it. So a follower
-//! waits at its leader's gap too, unless the leader has accepted it, or all other logs are known to end before it.
+//! shares with the leader that it last followed is accepted: reads skip it. A follower
+//! waits at its leader's gap, unless all replicas are known to lack those records.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -24,7 +25,7 @@ use rpc::replication::MISSING_MAX;
 use storage::Log;
 use types::Offset;
 
-use super::gaps::RepairableGaps;
+use super::gaps::{RepairableGaps, is_within};
 use super::{Partition, State};
 
 impl State {
@@ -139,11 +140,43 @@ impl Partition {
             || !self.repairable_gaps().is_empty()
     }
 
-    /// Lets reads skip the records that are lost by now.
+    /// Lets reads and followers skip the records that are lost by now.
     pub(crate) fn accept_gaps(&self) {
         if let Some(lost) = self.ask_log(|log| log.lost()) {
-            self.state.lock().health.accepted_gaps = lost;
+            let health = &mut self.state.lock().health;
+            health.unrecoverable.clone_from(&lost);
+            health.accepted_gaps = lost;
         }
+    }
+
+    /// Records which of the `requested` offsets are still missing after a repair.
+    pub(crate) fn on_repair_ended(&self, requested: &[Range<Offset>], have_all_responded: bool) {
+        let mut remaining = self.missing();
+        remaining.retain(|range| is_within(range, requested));
+        let health = &mut self.state.lock().health;
+        if have_all_responded {
+            health.unrecoverable.clone_from(&remaining);
+        }
+        health.unavailable = remaining;
+    }
+
+    /// Another replica has supplied records, so the results of earlier repairs are outdated.
+    pub(crate) fn on_repair_progress(&self) {
+        let health = &mut self.state.lock().health;
+        health.unavailable.clear();
+        health.unrecoverable.clear();
+    }
+
+    /// Whether another replica may have records that are missing here.
+    pub(crate) fn may_be_repairable(&self, includes_unreachable: bool) -> bool {
+        let missing = self.missing();
+        let health = &self.state.lock().health;
+        let excluded = if includes_unreachable {
+            &health.unrecoverable
+        } else {
+            &health.unavailable
+        };
+        missing.iter().any(|range| !is_within(range, excluded))
     }
 
     /// The missing offsets, if reads have found another damaged segment since the last call.

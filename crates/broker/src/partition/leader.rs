@@ -159,7 +159,7 @@ impl Partition {
             let log = self.log.lock();
             // A follower that skips a gap accepts it, and may replace the replica that has its records.
             let gaps = if leading.leader.may_follower_have_records_from(from) {
-                RepairableGaps::of(&log, &health.accepted_gaps)
+                RepairableGaps::of(&log, &health.unrecoverable)
             } else {
                 RepairableGaps::default()
             };

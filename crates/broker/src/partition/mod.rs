@@ -154,6 +154,10 @@ struct Health {
     /// The offsets that reads may skip: those that the last leader which this replica followed lacked too, or all that
     /// the only replica lacks.
     accepted_gaps: Vec<Range<Offset>>,
+    /// The missing offsets that neither the leader nor any other reachable replica could supply to the last repair.
+    unavailable: Vec<Range<Offset>>,
+    /// The missing offsets that all other replicas are known to lack too.
+    unrecoverable: Vec<Range<Offset>>,
 }
 
 impl fmt::Debug for Partition {

@@ -87,11 +87,11 @@ async fn pair(lost_by_leader: &[Offset], lost_by_follower: &[Offset]) -> Pair {
     })
     .await;
     pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
+    pair.leader.receive();
+    repair(&pair.follower).await;
     pair.follower.receive();
     pair.leader.produce(&batch(&["new"]));
     pair.ends_at(END + 1).await;
-    pair.leader.receive();
-    repair(&pair.follower).await;
     pair
 }
 
@@ -119,12 +119,12 @@ async fn a_follower_gives_up_nothing_for_records_whose_files_the_leader_has_lost
     for segment in [1, 3] {
         lose(&pair.leader.disk, Path::new("/data/t-0"), segment);
     }
-    pair.follower.receive();
-    pair.leader.produce(&batch(&["new"]));
-    pair.ends_at(END + 1).await;
     pair.leader.state.find_lost_files(&leader);
     pair.leader.receive();
     repair(&pair.follower).await;
+    pair.follower.receive();
+    pair.leader.produce(&batch(&["new"]));
+    pair.ends_at(END + 1).await;
     let follower = pair.follower.partition();
     assert_eq!(follower.missing(), [of(1..2)]);
     let reader = follower.log().lock().reader();
@@ -249,7 +249,6 @@ async fn assert_repaired_while_in_sync(prepare: fn(&FaultDisk), detect: fn(&Pair
     pair.ends_at(END).await;
     let (leader, follower) = (pair.leader.partition(), pair.follower.partition());
     detect(&pair);
-    pair.follower.state.retry_failed_partitions();
     pair.leader.receive();
     repair(&pair.follower).await;
     pair.leader.produce(&batch(&["new"]));
@@ -268,12 +267,12 @@ async fn replicas_that_are_damaged_in_different_places_repair_each_other_whichev
         .await;
         pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
         find_damage(&pair.follower.partition());
-        pair.follower.receive();
-        pair.leader.produce(&batch(&["new"]));
-        pair.ends_at(END + 1).await;
         find_damage(&pair.leader.partition());
         pair.leader.receive();
         repair(&pair.follower).await;
+        pair.follower.receive();
+        pair.leader.produce(&batch(&["new"]));
+        pair.ends_at(END + 1).await;
         repair(&pair.leader).await;
         pair.agrees_at(END + 1).await;
     }
@@ -311,6 +310,8 @@ async fn what_the_leader_has_deleted_is_not_missing() {
     let leader = pair.leader.partition();
     pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
     leader.delete_before(Some(3 * EACH)).expect("deleted");
+    pair.leader.receive();
+    repair(&pair.follower).await;
     pair.follower.receive();
     pair.leader.produce(&batch(&["new"]));
     pair.ends_at(END + 1).await;

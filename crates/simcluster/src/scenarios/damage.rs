@@ -31,6 +31,9 @@ scenarios![
     a_reassignment_copies_no_gap_where_an_offline_replica_has_records,
     an_empty_follower_copies_no_gap_where_an_offline_replica_has_records,
     a_copied_gap_is_repaired_once_the_leader_has_its_files_back,
+    a_reassignment_waits_for_the_repair_of_the_remaining_replica,
+    a_reassignment_waits_for_a_repair_although_the_isr_is_too_small,
+    a_reassignment_copies_no_gap_that_only_the_live_replicas_share,
 ];
 
 /// The internal topics can then be created while only one broker is up.
@@ -314,6 +317,54 @@ async fn a_copied_gap_is_repaired_once_the_leader_has_its_files_back() -> Result
     Ok(())
 }
 
+async fn a_reassignment_waits_for_the_repair_of_the_remaining_replica() -> Result<()> {
+    shrink_during_repair("min.insync.replicas=1").await
+}
+
+async fn a_reassignment_waits_for_a_repair_although_the_isr_is_too_small() -> Result<()> {
+    shrink_during_repair("min.insync.replicas=2").await
+}
+
+/// Removes the only intact replica while a quota delays the repair of the other one, and then sets `configs`.
+async fn shrink_during_repair(configs: &str) -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2]).await?;
+    orders
+        .set_configs("leader.replication.throttled.replicas=*")
+        .await?;
+    set_repair_rate(&orders, 1).await?;
+    cluster.node(2).stop().await;
+    remove_segment(cluster.node(2), 0)?;
+    cluster.node(2).start();
+    sleep(REPLICATION_TIME).await;
+    orders.start_reassignment(&[2]).await?;
+    orders.set_configs(configs).await?;
+    sleep(REPLICATION_TIME).await;
+    set_repair_rate(&orders, 1_000_000).await?;
+    wait_for_reassignments(&orders.admin, &[orders.partition()]).await;
+    orders.check_records("R13").await;
+    Ok(())
+}
+
+async fn a_reassignment_copies_no_gap_that_only_the_live_replicas_share() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3, 4], &[5], "").await;
+    let orders = create_with_segments(&cluster, &[1, 2, 3]).await?;
+    for id in [3, 2, 1] {
+        cluster.node(id).stop().await;
+    }
+    for id in [1, 2] {
+        remove_segment(cluster.node(id), 1)?;
+        cluster.node(id).start();
+    }
+    sleep(REPLICATION_TIME).await;
+    orders.start_reassignment(&[1, 2, 4]).await?;
+    sleep(REPLICATION_TIME).await;
+    cluster.node(3).start();
+    wait_for_reassignments(&orders.admin, &[orders.partition()]).await;
+    identical_log(&cluster, "orders", 0).await?;
+    orders.check_records("R13").await;
+    Ok(())
+}
+
 /// Broker 3 is down, and follower 2 rejoins the ISR with a gap. A quota delays its repair by more than a minute.
 async fn rejoin_isr_without_first_segment() -> Result<(SimCluster, TrackedTopic)> {
     let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
@@ -341,14 +392,19 @@ async fn set_repair_rate(topic: &TrackedTopic, bytes_per_second: u64) -> Result<
 /// Each of the four segments has one record.
 async fn write_segments(replicas: &[i32]) -> Result<(SimCluster, TrackedTopic)> {
     let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], COORDINATORS_ON_ANY_BROKER).await;
+    let orders = create_with_segments(&cluster, replicas).await?;
+    Ok((cluster, orders))
+}
+
+async fn create_with_segments(cluster: &SimCluster, replicas: &[i32]) -> Result<TrackedTopic> {
     let min_isr = replicas.len().div_ceil(2);
     let configs = format!("segment.ms=100 min.insync.replicas={min_isr}");
-    let orders = TrackedTopic::create(&cluster, "orders", replicas, &configs).await?;
+    let orders = TrackedTopic::create(cluster, "orders", replicas, &configs).await?;
     for _ in 0..4 {
         orders.produce(1).await?;
         sleep(Duration::from_millis(150)).await;
     }
-    Ok((cluster, orders))
+    Ok(orders)
 }
 
 fn remove_segment(node: &SimulatedNode, index: usize) -> Result<()> {

@@ -92,6 +92,11 @@ impl FollowedPartitions for StreamFollowerPartitions {
         handle: u32,
         leader_epoch: LeaderEpoch,
     ) -> Result<(SessionId, LogExtent), OpenFailure> {
+        if self.state.must_repair_before_following(partition) {
+            // The repair may not be scheduled yet.
+            partition.on_failed_read();
+            return Err(OpenFailure::Refused(FollowerRejection::Storage));
+        }
         let session = self.state.replication.session_id();
         let route = AckRoute::new(&self.late_acks, handle);
         let opened = partition.open_as_follower(session, self.leader, leader_epoch, route);
