@@ -23,6 +23,7 @@ use std::time::Duration;
 use replication::{LeaderRanges, ReplicaRole, ReplicaStopReason};
 use rpc::replication::MISSING_MAX;
 use storage::Log;
+use storage::compact::CompactionProgress;
 use types::Offset;
 
 use super::gaps::{RepairableGaps, is_within};
@@ -165,6 +166,19 @@ impl Partition {
         let health = &mut self.state.lock().health;
         health.unavailable.clear();
         health.unrecoverable.clear();
+    }
+
+    /// See [`Log::compaction_progress`]. `None` also if a lock is not available within `timeout`.
+    pub(crate) fn compaction_progress(&self, timeout: Duration) -> Option<CompactionProgress> {
+        let unrecoverable = self
+            .state
+            .try_lock_for(timeout)?
+            .health
+            .unrecoverable
+            .clone();
+        self.log
+            .try_lock_for(timeout)?
+            .compaction_progress(&unrecoverable)
     }
 
     /// Whether another replica may have records that are missing here.

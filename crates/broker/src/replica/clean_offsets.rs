@@ -13,6 +13,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic, ListOffsetsTopicResponse,
 };
+use storage::compact::{CompactionProgress, common_clean_offset};
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
@@ -22,7 +23,8 @@ use crate::state::BrokerState;
 
 const VERSION: i16 = 6;
 /// The timestamp with which a `ListOffsets` between brokers asks for the clean offset of one partition. The request has
-/// the partition epoch in place of the leader epoch. Older brokers reject it.
+/// the partition epoch in place of the leader epoch, and the response has the log's generation in place of the timestamp.
+/// Older brokers reject it.
 const CLEAN_OFFSET_TIMESTAMP: i64 = i64::MIN;
 /// How long a round of compaction waits for another replica.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -61,16 +63,24 @@ impl CleanOffsetClient {
             return Some(Offset::MAX);
         }
         let epoch = registration.partition_epoch;
-        let own = local_clean_offset(&state, &partition.topic, partition.partition, epoch)?;
         let request = request(partition, epoch);
-        let mut others = registration
-            .replicas
-            .iter()
-            .filter(|node| **node != state.node_id());
-        others.try_fold(own, |lowest, node| {
+        let remote_progress = |node: &NodeId| {
             let response = self.call(&state, *node, &request)?;
-            let offset = response.topics.first()?.partitions.first()?.offset;
-            (offset >= 0).then(|| lowest.min(offset))
+            let reported = response.topics.first()?.partitions.first()?;
+            (reported.offset >= 0).then_some(CompactionProgress {
+                clean_offset: reported.offset,
+                generation: reported.timestamp.cast_unsigned(),
+            })
+        };
+        common_clean_offset(|| {
+            let own = local_progress(&state, &partition.topic, partition.partition, epoch);
+            let others = registration
+                .replicas
+                .iter()
+                .filter(|node| **node != state.node_id());
+            std::iter::once(own)
+                .chain(others.map(remote_progress))
+                .collect()
         })
     }
 
@@ -125,13 +135,14 @@ pub(crate) fn serve(
         return None;
     }
     let epoch = PartitionEpoch(wanted.current_leader_epoch);
-    let offset = local_clean_offset(state, &topic.name, wanted.partition_index, epoch);
+    let progress = local_progress(state, &topic.name, wanted.partition_index, epoch);
     Some(ListOffsetsResponse {
         topics: vec![ListOffsetsTopicResponse {
             name: topic.name.clone(),
             partitions: vec![ListOffsetsPartitionResponse {
                 partition_index: wanted.partition_index,
-                offset: offset.unwrap_or(-1),
+                offset: progress.map_or(-1, |progress| progress.clean_offset),
+                timestamp: progress.map_or(-1, |progress| progress.generation.cast_signed()),
                 ..ListOffsetsPartitionResponse::default()
             }],
         }],
@@ -139,17 +150,17 @@ pub(crate) fn serve(
     })
 }
 
-fn local_clean_offset(
+fn local_progress(
     state: &BrokerState,
     topic: &str,
     index: PartitionIndex,
     epoch: PartitionEpoch,
-) -> Option<Offset> {
+) -> Option<CompactionProgress> {
     let partition = state.partitions.get_by_name(topic, index)?;
-    let offset = partition.log().try_lock_for(LOCK_TIMEOUT)?.clean_offset()?;
+    let progress = partition.compaction_progress(LOCK_TIMEOUT)?;
     // The image is read last, so it has every replica that copied from this log before it was compacted.
     let image = state.metadata_cache.coming();
     let registration = image.partition(partition.topic_id(), index)?;
     let is_in_sync = registration.isr.len() == registration.replicas.len();
-    (is_in_sync && registration.partition_epoch == epoch).then_some(offset)
+    (is_in_sync && registration.partition_epoch == epoch).then_some(progress)
 }

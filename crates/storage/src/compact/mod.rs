@@ -20,6 +20,7 @@ mod batches;
 mod group;
 mod offset_map;
 mod outcomes;
+mod progress;
 mod rewrite;
 mod round;
 mod rules;
@@ -35,6 +36,8 @@ use crate::log::CleaningReservation;
 use crate::{Error, Log};
 
 pub use crate::cleaner_throttler::{CleanerThrottler, CleaningAborted};
+pub use crate::log::CompactionProgress;
+pub use progress::common_clean_offset;
 pub use transactions::{CleanedTransactions, MarkerFate};
 
 /// Limits on what a round of compaction may use and remove.

@@ -11,6 +11,7 @@
 //! The clean offset only says where the next compaction begins. If it is lost, that begins at the log start and reads
 //! more than necessary.
 
+use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
@@ -39,6 +40,15 @@ impl CleanableBytes {
     pub fn ratio(&self) -> f64 {
         self.cleanable_bytes as f64 / self.total_bytes.max(1) as f64
     }
+}
+
+/// What one replica reports of its compaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CompactionProgress {
+    /// The replica has no record that a tombstone or marker below this offset has deleted.
+    pub clean_offset: Offset,
+    /// Changes with each repair and truncation.
+    pub generation: u64,
 }
 
 /// The state of a log's compaction.
@@ -84,6 +94,28 @@ impl Log {
     #[must_use]
     pub fn clean_offset(&self) -> Option<Offset> {
         self.cleaning.clean_offset
+    }
+
+    /// `None` before the first compaction. A gap limits the result, because it may hide tombstones that compaction has not
+    /// applied. The `unrecoverable` ranges, which no replica has, do not.
+    #[must_use]
+    pub fn compaction_progress(
+        &self,
+        unrecoverable: &[Range<Offset>],
+    ) -> Option<CompactionProgress> {
+        let mut gaps = self.lost();
+        gaps.retain(|gap| {
+            !unrecoverable
+                .iter()
+                .any(|range| range.start <= gap.start && gap.end <= range.end)
+        });
+        Some(CompactionProgress {
+            clean_offset: gaps
+                .iter()
+                .map(|gap| gap.start)
+                .fold(self.clean_offset()?, Offset::min),
+            generation: self.truncation_count,
+        })
     }
 
     /// Why the log cannot be compacted until it is truncated or opened again; `None` if it can.

@@ -285,3 +285,57 @@ fn a_power_cut_or_a_full_disk_at_any_call_of_a_repair_hides_no_gap() {
         assert!(at < 1000, "the repair never succeeds");
     }
 }
+
+impl Bench {
+    fn progress(&self) -> CompactionProgress {
+        self.log.lock().compaction_progress(&[]).unwrap()
+    }
+
+    /// Compacts again after the delete horizon.
+    fn expire_tombstones(&self, common_clean_offset: Offset) {
+        self.advance_ms(self.config.delete_retention_ms.cast_unsigned() + 1);
+        self.log.lock().restore_clean_offset(0);
+        let options = CleanOptions {
+            common_clean_offset,
+            ..CleanOptions::default()
+        };
+        let end = self.log.lock().log_end_offset();
+        self.clean_up_to(end, &options).unwrap().unwrap();
+    }
+}
+
+#[test]
+fn a_repair_between_two_reports_of_clean_offsets_revives_no_deleted_value() {
+    let [own, first, second] = [(); 3].map(|()| replica(true, "a1 | a- c1 |"));
+    // The value and its tombstone stay in separate segments.
+    own.log.lock().set_config(LogConfig {
+        segment_bytes: 100,
+        ..own.config.clone()
+    });
+    own.clean();
+    first.clean();
+    let common = common_clean_offset(|| {
+        let early = first.progress();
+        if second.log.lock().clean_offset().is_none() {
+            first.damage(0, Vec::clear);
+            first.repair_from(&second).unwrap();
+            second.clean();
+        }
+        Some(vec![own.progress(), early, second.progress()])
+    });
+    own.expire_tombstones(common.unwrap_or(0));
+    own.damage(0, Vec::clear);
+    own.repair_from(&first).unwrap();
+    assert_eq!(own.committed(), "a1@0 a-@1 c1@2");
+}
+
+#[test]
+fn a_tombstone_outlives_the_repair_of_a_replica_that_has_lost_it() {
+    let [bench, source] = [(); 2].map(|()| replica(true, "a1 | a- | c1 |"));
+    bench.lose_segment(1);
+    bench.clean();
+    source.clean();
+    source.expire_tombstones(bench.progress().clean_offset);
+    bench.repair_from(&source).unwrap();
+    assert_eq!(bench.committed(), "a1@0 a-@1 c1@2");
+}
