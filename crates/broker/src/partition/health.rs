@@ -14,7 +14,7 @@
 //! ```
 //!
 //! Every gap is reported, and consumers wait at it until it is repaired. Only a gap that the replica
-//! shares with the leader that it last followed is accepted: reads skip it. A follower
+//! shares with the leader that it last followed, or with all replicas, is accepted: reads skip it. A follower
 //! waits at its leader's gap, unless all replicas are known to lack those records.
 
 use std::ops::Range;
@@ -157,6 +157,7 @@ impl Partition {
         let health = &mut self.state.lock().health;
         if have_all_responded {
             health.unrecoverable.clone_from(&remaining);
+            health.accepted_gaps.clone_from(&remaining);
         }
         health.unavailable = remaining;
     }

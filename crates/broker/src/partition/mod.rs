@@ -151,8 +151,8 @@ struct Health {
     is_suspended: bool,
     /// Whether the replica is elected, but its log has to be repaired from the bucket before it leads.
     awaits_repair: bool,
-    /// The offsets that reads may skip: those that the last leader which this replica followed lacked too, or all that
-    /// the only replica lacks.
+    /// The offsets that reads may skip: those that the last leader which this replica followed lacked too, or that
+    /// all replicas lack.
     accepted_gaps: Vec<Range<Offset>>,
     /// The missing offsets that neither the leader nor any other reachable replica could supply to the last repair.
     unavailable: Vec<Range<Offset>>,

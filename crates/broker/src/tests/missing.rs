@@ -383,7 +383,17 @@ async fn a_follower_gets_what_its_leader_has_though_that_has_lost_other_records(
 async fn a_new_replica_knows_what_its_leader_could_not_give_it() {
     let mut pair = Pair::on_disks(|leader, _| leave_log(leader, &[0, 3])).await;
     pair.follower.receive();
-    pair.ends_at(END).await;
+    pair.leader.receive();
+    // After each gap, the follower continues once a repair has shown that no replica has those records.
+    let repairing = async {
+        loop {
+            repair(&pair.follower).await;
+        }
+    };
+    tokio::select! {
+        () = pair.ends_at(END) => {}
+        () = repairing => {}
+    }
     let missing = [of(0..1), of(3..4)];
     assert_eq!(pair.leader.partition().missing(), missing);
     assert_eq!(pair.follower.partition().missing(), missing);
