@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use metadata::MetadataImage;
+use metadata::{DemotionCause, MetadataImage};
 use replication::PartitionKey;
 use rpc::alter_partitions::{AlterPartitionOutcome, IsrMember, PartitionUpdate};
 use rpc::{AlterPartitionError, Error};
@@ -59,7 +59,7 @@ impl BrokerState {
 }
 
 /// Whether the partition has an in-sync leader and `min.insync.replicas` without these replicas. Otherwise giving up
-/// would not let writes resume. A broker in maintenance counts, because it rejoins an ISR that needs it.
+/// would not let writes resume. A broker that is demoted or in maintenance counts, because it rejoins an ISR that needs it.
 fn is_writable_without(
     image: &MetadataImage,
     (topic_id, index): PartitionKey,
@@ -71,9 +71,16 @@ fn is_writable_without(
     };
     let remains = |node: NodeId| !leaving.contains(&node) && image.is_replica_live(known, node);
     let in_sync = known.isr.iter().filter(|node| remains(**node)).count();
-    let can_join = known.replicas.iter().filter(|node| {
-        !known.isr.contains(node) && remains(**node) && image.is_in_maintenance(**node)
-    });
+    let is_standby = |node| {
+        (image.demotion_of(node)).map_or_else(
+            || image.is_in_maintenance(node),
+            |cause| cause != DemotionCause::FullDisk,
+        )
+    };
+    let can_join = known
+        .replicas
+        .iter()
+        .filter(|node| !known.isr.contains(node) && remains(**node) && is_standby(**node));
     let min_isr = image.min_insync_replicas(topic.name(), known.replication_factor());
     in_sync > 0 && in_sync + can_join.count() >= min_isr
 }
