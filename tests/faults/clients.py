@@ -12,9 +12,6 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaExcepti
 from nodes import BOOTSTRAP
 
 TOPIC = "load"
-PARTITIONS = range(3)
-# Consecutive IDs hash to all three partitions of an internal topic, so every node coordinates one of them.
-IDS = ("client-0", "client-1", "client-2")
 # Larger than a packet.
 VALUE = "x" * 1500
 PAUSE_MS = 250
@@ -37,18 +34,21 @@ def retry(call: Callable[[], object]) -> None:
 
 
 class Load:
-    def __init__(self, libs: Path) -> None:
+    def __init__(self, libs: Path, broker_count: int) -> None:
+        self.partitions = range(broker_count)
+        # Consecutive IDs hash to all partitions of an internal topic, so every broker coordinates one of them.
+        ids = [f"client-{number}" for number in self.partitions]
         self.acknowledged: set[Record] = set()
         # The times of success by client, and within a client by whatever can stall on its own.
         self.successes: dict[str, dict[object, list[float]]] = {
-            "producer": {partition: [] for partition in PARTITIONS},
-            "transactions": {name: [] for name in IDS},
-            "group": {pair: [] for pair in itertools.product(IDS, PARTITIONS)},
-            "java": {partition: [] for partition in PARTITIONS},
+            "producer": {partition: [] for partition in self.partitions},
+            "transactions": {name: [] for name in ids},
+            "group": {pair: [] for pair in itertools.product(ids, self.partitions)},
+            "java": {partition: [] for partition in self.partitions},
         }
         threading.Thread(target=self.produce, daemon=True).start()
         threading.Thread(target=self.produce_with_java, args=[libs], daemon=True).start()
-        for client, name in itertools.product((self.transact, self.consume), IDS):
+        for client, name in itertools.product((self.transact, self.consume), ids):
             threading.Thread(target=client, args=[name], daemon=True).start()
 
     def note(self, client: str, stream: object, *records: Record) -> None:
@@ -64,7 +64,7 @@ class Load:
 
         producer = Producer({**SETTINGS, "enable.idempotence": True, "acks": "all"})
         for number in itertools.count():
-            for partition in PARTITIONS:
+            for partition in self.partitions:
                 producer.produce(TOPIC, VALUE, f"producer-{number}", partition, on_delivery=delivered)
             time.sleep(PAUSE_MS / 1000)
             producer.poll(0)
@@ -83,7 +83,7 @@ class Load:
         producer = Producer({**SETTINGS, "transactional.id": name})
         retry(producer.init_transactions)
         for number in itertools.count():
-            records = [(partition, f"{name}-{number}") for partition in PARTITIONS]
+            records = [(partition, f"{name}-{number}") for partition in self.partitions]
             producer.begin_transaction()
             try:
                 for partition, key in records:
@@ -113,7 +113,7 @@ class Load:
         """Counts the records acknowledged so far that a new read_committed consumer does not receive."""
         missing = self.acknowledged.copy()
         consumer = Consumer({**SETTINGS, "group.id": "check", "enable.auto.commit": False})
-        consumer.assign([TopicPartition(TOPIC, partition, OFFSET_BEGINNING) for partition in PARTITIONS])
+        consumer.assign([TopicPartition(TOPIC, partition, OFFSET_BEGINNING) for partition in self.partitions])
         deadline = time.monotonic() + READ_MAX_S
         while missing and time.monotonic() < deadline:
             messages = consumer.consume(1000, 0.2)

@@ -1,6 +1,9 @@
 """The faults. Each is a context manager that injects on entry and heals on exit."""
 
 import errno
+import itertools
+import os
+import signal
 import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
@@ -8,25 +11,45 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import network
+from layouts import rack
 
 
 @dataclass
 class SickNode:
     number: int
-    # The first peer is never the active controller.
+    # The other brokers. The first one is never in the active controller's rack.
     peers: list[int]
     pid: int
     disk: Path
 
+    @property
+    def own_rack(self) -> list[int]:
+        return [node for node in (self.number, *self.peers) if rack(node) == rack(self.number)]
+
+    @property
+    def other_racks(self) -> list[int]:
+        return [node for node in self.peers if node not in self.own_rack]
+
+    @property
+    def next_rack(self) -> list[int]:
+        return [node for node in self.peers if rack(node) == rack(self.peers[0])]
+
 
 @contextmanager
-def dropped(node: int, peers: list[int], condition: str = "", both_ways: bool = True) -> Iterator[None]:
-    for peer in peers:
+def dropped(nodes: list[int], peers: list[int], condition: str = "", both_ways: bool = True) -> Iterator[None]:
+    for node, peer in itertools.product(nodes, peers):
         network.drop(node, peer, condition)
         if both_ways:
             network.drop(peer, node, condition)
     yield
-    network.heal()
+    network.heal(nodes + peers)
+
+
+@contextmanager
+def paused(node: SickNode) -> Iterator[None]:
+    os.kill(node.pid, signal.SIGSTOP)
+    yield
+    os.kill(node.pid, signal.SIGCONT)
 
 
 @contextmanager
@@ -56,12 +79,28 @@ def full_disk(node: SickNode) -> Iterator[None]:
     filler.unlink()
 
 
-FAULTS: dict[str, Callable[[SickNode], AbstractContextManager[None]]] = {
-    "blocked-port": lambda node: dropped(node.number, node.peers, f"tcp dport {network.BROKER_PORT}", both_ways=False),
-    "cut-link": lambda node: dropped(node.number, node.peers[:1]),
-    "isolated": lambda node: dropped(node.number, node.peers),
-    "packet-loss": lambda node: dropped(node.number, node.peers, "numgen random mod 100 < 20"),
-    "large-packets": lambda node: dropped(node.number, node.peers, "meta length > 1400"),
-    "hanging-syncs": hanging_syncs,
-    "full-disk": full_disk,
+@dataclass
+class Fault:
+    outage_max_s: float
+    inject: Callable[[SickNode], AbstractContextManager[None]]
+    # The verb of `kcli broker` that precedes the fault.
+    preparation: str = ""
+    duration_s: int = 20
+
+
+TO_BROKER = f"tcp dport {network.BROKER_PORT}"
+FAULTS = {
+    "paused-follower": Fault(2, paused, "drain"),
+    "blocked-port": Fault(5, lambda node: dropped([node.number], node.peers, TO_BROKER, both_ways=False)),
+    "cut-link": Fault(5, lambda node: dropped([node.number], node.peers[:1])),
+    "isolated": Fault(5, lambda node: dropped([node.number], node.peers)),
+    "packet-loss": Fault(8, lambda node: dropped([node.number], node.peers, "numgen random mod 100 < 20")),
+    "large-packets": Fault(5, lambda node: dropped([node.number], node.peers, "meta length > 1400")),
+    "hanging-syncs": Fault(5, hanging_syncs),
+    "full-disk": Fault(5, full_disk),
+    "rack-blocked-port": Fault(6, lambda node: dropped(node.own_rack, node.other_racks, TO_BROKER)),
+    "rack-isolated": Fault(6, lambda node: dropped(node.own_rack, node.other_racks)),
+    "rack-cut-link": Fault(6, lambda node: dropped(node.own_rack, node.next_rack)),
+    "dedicated-cut-off": Fault(5, lambda node: dropped([node.number], node.peers)),
+    "maintenance": Fault(0.3, paused, "maintenance", duration_s=5),
 }

@@ -2,7 +2,6 @@
 
 import subprocess
 
-NODES = (1, 2, 3)
 BROKER_PORT = 9092
 CONTROLLER_PORT = 9093
 
@@ -20,13 +19,13 @@ def ip(arguments: str) -> None:
     subprocess.run(["ip", *arguments.split()], check=True)
 
 
-def create() -> None:
+def create(nodes: list[int]) -> None:
     # A private /run keeps the names of the namespaces from those of parallel runs.
     subprocess.run(["mount", "-t", "tmpfs", "run", "/run"], check=True)
     ip("link set lo up")
     ip("link add switch up type bridge")
     ip(f"address add {address(254)}/24 dev switch")
-    for node in NODES:
+    for node in nodes:
         ip(f"netns add node{node}")
         ip(f"link add port{node} up master switch type veth peer name uplink netns node{node}")
         ip(f"-n node{node} address add {address(node)}/24 dev uplink")
@@ -41,6 +40,6 @@ def drop(sender: int, receiver: int, condition: str) -> None:
     subprocess.run([*inside(receiver), "nft", table], check=True)
 
 
-def heal() -> None:
-    for node in NODES:
+def heal(nodes: list[int]) -> None:
+    for node in nodes:
         subprocess.run([*inside(node), "nft", "flush ruleset"], check=True)

@@ -9,16 +9,15 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import network
-from clients import TOPIC, Load
+from clients import PAUSE_MS, TOPIC, Load
 from faults import FAULTS, SickNode
 from harness.targets import Kafka, Raudal
+from layouts import layout_for
 from nodes import Cluster, disk
 
-FAULT_S = 20
-DIAGNOSIS_AFTER_S = 10
+AFTER_PREPARATION_S = 3
 AFTER_HEALING_S = 5
 PROGRESS_MAX_S = 90
-OUTAGE_MAX_S = 10
 
 
 def await_progress(load: Load) -> bool:
@@ -38,31 +37,38 @@ def longest_outage(load: Load, client: str, start: float, end: float) -> float:
         gap, since = max((after - before, before) for before, after in itertools.pairwise(moments))
         logging.info("%s %s: no success for %.1f s from second %.1f of the fault", client, stream, gap, since - start)
         gaps.append(gap)
-    return max(gaps)
+    return max(0, max(gaps) - PAUSE_MS / 1000)
 
 
 def measure(server: str, programs: Path, libs: Path, name: str) -> bool:
     fault, _, on_controller = name.partition("@")
-    network.create()
-    cluster = Cluster(Kafka(libs) if server == "kafka" else Raudal(programs / "raudal"), programs / "kcli")
+    layout, spec = layout_for(fault), FAULTS[fault]
+    network.create(layout.nodes)
+    cluster = Cluster(Kafka(libs) if server == "kafka" else Raudal(programs / "raudal"), programs / "kcli", layout)
     cluster.start_stopped_nodes()
     cluster.await_health()
     flush = "--config flush.messages=1" if fault == "hanging-syncs" else ""
-    cluster.kcli(f"topic create {TOPIC} --replica-assignment 1:2:3,2:3:1,3:1:2 {flush}")
-    load = Load(libs)
+    ring = [str(broker) for broker in layout.brokers * 2]
+    assignment = ",".join(":".join(ring[first : first + 3]) for first in range(len(layout.brokers)))
+    cluster.kcli(f"topic create {TOPIC} --replica-assignment {assignment} {flush}")
+    load = Load(libs, len(layout.brokers))
     if not await_progress(load):
         raise RuntimeError("a client did not succeed before the fault")
     controller = cluster.await_health()
-    others = [node for node in network.NODES if node != controller]
-    sick, *peers = [controller, *others] if on_controller else [*others, controller]
+    sick = controller if on_controller else next(node for node in layout.controllers if node != controller)
+    peers = sorted((node for node in layout.brokers if node != sick), key=lambda node: node == controller)
+    if spec.preparation:
+        cluster.kcli(f"broker {spec.preparation} {sick}")
+        time.sleep(AFTER_PREPARATION_S)
+        await_progress(load)
 
     logging.info("injecting %s on node %d; the active controller is %d", fault, sick, controller)
     start = time.monotonic()
-    with FAULTS[fault](SickNode(sick, peers, cluster.servers[sick].pid, disk(sick))):
-        time.sleep(DIAGNOSIS_AFTER_S)
+    with spec.inject(SickNode(sick, peers, cluster.servers[sick].pid, disk(sick))):
+        time.sleep(spec.duration_s / 2)
         # A slow response must not prolong the fault.
         diagnosis = ThreadPoolExecutor().submit(cluster.diagnosis)
-        time.sleep(FAULT_S - DIAGNOSIS_AFTER_S)
+        time.sleep(spec.duration_s / 2)
         health = diagnosis.result() if diagnosis.done() else "no result during the fault"
     logging.info("healed")
     cluster.start_stopped_nodes()
@@ -74,7 +80,7 @@ def measure(server: str, programs: Path, libs: Path, name: str) -> bool:
     total, lost = len(load.acknowledged), load.count_lost()
     cells = [f"`{name}`", str(sick), *(f"{outage:.1f} s" for outage in outages), f"{lost} of {total}", health]
     print(f"| {' | '.join(cells)} |", flush=True)
-    return server == "kafka" or (lost == 0 and max(outages) <= OUTAGE_MAX_S)
+    return server == "kafka" or (lost == 0 and max(outages) <= spec.outage_max_s)
 
 
 if __name__ == "__main__":
