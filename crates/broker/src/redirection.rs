@@ -10,17 +10,26 @@ use tokio::time::sleep;
 /// A client that connects to several brokers asks the one that is ready first.
 const HANDSHAKE_DELAY: Duration = Duration::from_millis(300);
 
-/// The first connection ID of the current round of reconnections, or 0 if there is none.
+/// For this many rounds, the broker also avoids naming leaders and coordinators. A client that it sends back here loses a round.
+const EARLY_ROUND_COUNT: u64 = 3;
+
+/// The rounds of reconnections.
 #[derive(Debug, Default)]
-pub(crate) struct ClientRedirection(AtomicU64);
+pub(crate) struct ClientRedirection {
+    /// The first connection ID of the current round, or 0 if there is none.
+    first_id: AtomicU64,
+    round_count: AtomicU64,
+}
 
 impl ClientRedirection {
     pub(crate) fn begin_round(&self) {
-        self.0.store(next_connection_id(), Relaxed);
+        self.round_count.fetch_add(1, Relaxed);
+        self.first_id.store(next_connection_id(), Relaxed);
     }
 
     pub(crate) fn end(&self) {
-        self.0.store(0, Relaxed);
+        self.first_id.store(0, Relaxed);
+        self.round_count.store(0, Relaxed);
     }
 
     /// Calls `handle`, unless the request is from a producer or consumer that connected before this round. Admin
@@ -31,11 +40,21 @@ impl ClientRedirection {
         api_key: ApiKey,
         handle: impl FnOnce() -> ServiceReply,
     ) -> ServiceReply {
-        let first_id = self.0.load(Relaxed);
+        let first_id = self.first_id.load(Relaxed);
         if first_id == 0 {
             return handle();
         }
-        if needs_leader(api_key) && connection_id < first_id {
+        let (is_early, is_old) = (
+            self.round_count.load(Relaxed) <= EARLY_ROUND_COUNT,
+            connection_id < first_id,
+        );
+        let closes = match api_key {
+            ApiKey::FindCoordinator => is_early || is_old,
+            // The client may have come from another broker of the same cut-off rack.
+            ApiKey::Metadata => is_early && is_old,
+            _ => needs_leader(api_key) && is_old,
+        };
+        if closes {
             return ServiceReply::Close("this broker may have been replaced");
         }
         match handle() {
@@ -56,7 +75,6 @@ const fn needs_leader(api_key: ApiKey) -> bool {
         ApiKey::Produce
             | ApiKey::Fetch
             | ApiKey::ShareFetch
-            | ApiKey::FindCoordinator
             | ApiKey::JoinGroup
             | ApiKey::Heartbeat
             | ApiKey::ConsumerGroupHeartbeat
@@ -77,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_round_closes_only_earlier_connections_of_producers_and_consumers() {
+    fn a_round_closes_earlier_connections_of_producers_and_consumers() {
         let redirection = ClientRedirection::default();
         let closes = |id, api_key| {
             let reply = redirection.dispatch(id, api_key, || ServiceReply::None);
@@ -90,6 +108,15 @@ mod tests {
         assert!(closes(earlier, ApiKey::FindCoordinator));
         assert!(!closes(earlier, ApiKey::DescribeCluster));
         assert!(!closes(next_connection_id(), ApiKey::Produce));
+        for round in 1..=4 {
+            assert_eq!(closes(earlier, ApiKey::Metadata), round < 4);
+            assert_eq!(
+                closes(next_connection_id(), ApiKey::FindCoordinator),
+                round < 4
+            );
+            assert!(!closes(next_connection_id(), ApiKey::Metadata));
+            redirection.begin_round();
+        }
         redirection.end();
         assert!(!closes(earlier, ApiKey::Produce));
     }

@@ -2,7 +2,6 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -83,12 +82,12 @@ impl OutageProbes {
         &self,
         (admin, healthy_broker): (&Admin, i32),
         fault: impl Future<Output = ()>,
-    ) -> Result<MeasuredOutages> {
+    ) -> MeasuredOutages {
         let leaders = watch::Sender::default();
         tokio::select! {
             () = fault => {}
             _ = join_all(self.0.iter().map(|probe| probe.run(&leaders))) => {}
-            Err(error) = poll_leaders(admin, healthy_broker, &leaders) => return Err(error),
+            () = poll_leaders(admin, healthy_broker, &leaders) => {}
         }
         let mut outages = MeasuredOutages::new();
         for probe in &self.0 {
@@ -96,22 +95,20 @@ impl OutageProbes {
             let longest = outages.entry(probe.topic).or_default();
             *longest = probe.longest_wait.take().max(*longest);
         }
-        Ok(outages)
+        outages
     }
 }
 
-async fn poll_leaders(
-    admin: &Admin,
-    broker: i32,
-    leaders: &watch::Sender<PartitionLeaders>,
-) -> Result<Infallible> {
+async fn poll_leaders(admin: &Admin, broker: i32, leaders: &watch::Sender<PartitionLeaders>) {
     loop {
-        let view = admin.client().all_topics_from(broker).await?;
-        let current = view.topics.values().flat_map(|topic| {
-            (topic.partitions.iter())
-                .map(|partition| ((topic.name.to_string(), partition.index), partition.leader))
-        });
-        leaders.send_replace(current.collect());
+        // A broker without a lease may close the connection.
+        if let Ok(view) = admin.client().all_topics_from(broker).await {
+            let current = view.topics.values().flat_map(|topic| {
+                (topic.partitions.iter())
+                    .map(|partition| ((topic.name.to_string(), partition.index), partition.leader))
+            });
+            leaders.send_replace(current.collect());
+        }
         sleep(RETRY_INTERVAL).await;
     }
 }

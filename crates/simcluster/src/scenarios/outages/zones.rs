@@ -169,7 +169,7 @@ impl ZonedCluster {
             inject();
             sleep(duration).await;
         };
-        let outages = Box::pin(self.probes.measure(source, fault)).await?;
+        let outages = Box::pin(self.probes.measure(source, fault)).await;
         println!("outages: {outages:.2?}");
         Ok(outages)
     }
