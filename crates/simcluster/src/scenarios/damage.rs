@@ -304,10 +304,8 @@ async fn a_copied_gap_is_repaired_once_the_leader_has_its_files_back() -> Result
         cluster.node(id).replace_disk(empty_disk());
     }
     cluster.start_all().await;
-    orders
-        .wait_until("R13", |partition| matches!(partition.leader, 2 | 3))
-        .await;
     orders.wait_for_full_isr("R13").await;
+    orders.transfer_leadership(2).await?;
     cluster.node(1).stop().await;
     disk.files.replace(&segment, &contents, true)?;
     cluster.node(1).start();

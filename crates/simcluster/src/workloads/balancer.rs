@@ -95,12 +95,18 @@ impl SearchWorkload for BalancerWorkload {
                 );
             }
             let brokers = inspect::balancer::status(&self.admin).await?.brokers;
-            let mut counts: Vec<_> = brokers.iter().map(|broker| broker.replicas).collect();
-            counts.sort_unstable();
-            ensure!(
-                counts.iter().all(|count| count - counts[0] <= 1),
-                "at rest with {counts:?} replicas"
-            );
+            // Each rack has one replica of a partition, however many brokers it has.
+            let mut racks = BTreeMap::<_, Vec<_>>::new();
+            for broker in &brokers {
+                racks.entry(&broker.rack).or_default().push(broker.replicas);
+            }
+            for counts in racks.values_mut() {
+                counts.sort_unstable();
+                ensure!(
+                    counts.iter().all(|count| count - counts[0] <= 1),
+                    "at rest with {counts:?} replicas"
+                );
+            }
             Ok(())
         })
         .await;
