@@ -47,7 +47,10 @@ async fn writes_resume_after_a_leader_hangs() -> Result<()> {
     let zones = ZonedCluster::draw(BROKER_COUNTS, "").await?;
     let (sick, fault) = ([zones.draw_broker().await?], choose(&[Pause, PowerLoss]));
     let inject = || zones.inject(fault, &sick);
-    zones.check_outage(4000, &sick, inject).await
+    // The session begins again after the election of another controller.
+    let needs_election = [zones.active_controller().await?] == sick;
+    let limit_ms = if needs_election { 4500 } else { 3200 };
+    zones.check_outage(limit_ms, &sick, inject).await
 }
 
 async fn writes_resume_despite_a_sick_broker() -> Result<()> {
