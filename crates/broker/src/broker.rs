@@ -33,7 +33,7 @@ use crate::lifecycle::heartbeat::{self, BrokerLifecycleState};
 use crate::lifecycle::inter_broker::InterBrokerAcceptor;
 use crate::lifecycle::liveness::BrokerLiveness;
 use crate::lifecycle::rpc_handler::BrokerRpcHandler;
-use crate::lifecycle::{listeners, registration};
+use crate::lifecycle::{isolation, listeners, registration};
 use crate::observer::BrokerMetadataObserver;
 use crate::remote::{self, RemoteLogManager};
 use crate::replica;
@@ -192,6 +192,10 @@ impl Broker {
         let session = session.on_end(move || state.lease.end());
         let (state, lifecycle_state) = (Arc::clone(&self.state), Arc::clone(&self.lifecycle_state));
         let stop = self.stop_tasks.clone();
+        self.spawn(
+            "isolation",
+            isolation::run(Arc::clone(&state), stop.clone()),
+        );
         self.spawn(
             "heartbeat",
             heartbeat::run(state, lifecycle_state, session, stop),

@@ -3,15 +3,18 @@
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use net::server::{ServiceReply, next_connection_id};
+use net::server::{ConnectionContext, ServiceReply, next_connection_id};
 use protocol::ApiKey;
+use tokio::sync::Notify;
 use tokio::time::sleep;
 
 /// A client that connects to several brokers asks the one that is ready first.
 const HANDSHAKE_DELAY: Duration = Duration::from_millis(300);
 
 /// For this many rounds, the broker also avoids naming leaders and coordinators. A client that it sends back here loses a round.
-const EARLY_ROUND_COUNT: u64 = 3;
+const EARLY_ROUND_COUNT: u64 = 5;
+
+const CLOSE_REASON: &str = "this broker may have been replaced";
 
 /// The rounds of reconnections.
 #[derive(Debug, Default)]
@@ -19,12 +22,20 @@ pub(crate) struct ClientRedirection {
     /// The first connection ID of the current round, or 0 if there is none.
     first_id: AtomicU64,
     round_count: AtomicU64,
+    round_began: Notify,
 }
 
 impl ClientRedirection {
     pub(crate) fn begin_round(&self) {
         self.round_count.fetch_add(1, Relaxed);
         self.first_id.store(next_connection_id(), Relaxed);
+        self.round_began.notify_waiters();
+    }
+
+    /// Returns the reply for a request that is still waiting when the next round begins.
+    pub(crate) async fn interruption(&self) -> ServiceReply {
+        self.round_began.notified().await;
+        ServiceReply::Close(CLOSE_REASON)
     }
 
     pub(crate) fn end(&self) {
@@ -36,7 +47,7 @@ impl ClientRedirection {
     /// requests are served, because an operator needs them most when the other nodes are down.
     pub(crate) fn dispatch(
         &self,
-        connection_id: u64,
+        connection: &ConnectionContext,
         api_key: ApiKey,
         handle: impl FnOnce() -> ServiceReply,
     ) -> ServiceReply {
@@ -46,7 +57,7 @@ impl ClientRedirection {
         }
         let (is_early, is_old) = (
             self.round_count.load(Relaxed) <= EARLY_ROUND_COUNT,
-            connection_id < first_id,
+            connection.id < first_id,
         );
         let closes = match api_key {
             ApiKey::FindCoordinator => is_early || is_old,
@@ -55,13 +66,16 @@ impl ClientRedirection {
             _ => needs_leader(api_key) && is_old,
         };
         if closes {
-            return ServiceReply::Close("this broker may have been replaced");
+            return ServiceReply::Close(CLOSE_REASON);
         }
         match handle() {
             ServiceReply::Now(frame) if api_key == ApiKey::ApiVersions => {
+                // librdkafka looks for its coordinator on any open connection, and waits for half a second after each failure.
+                let is_refused = is_early
+                    && (connection.entry.as_ref()).is_some_and(|entry| entry.is_librdkafka());
                 ServiceReply::Later(Box::pin(async move {
                     sleep(HANDSHAKE_DELAY).await;
-                    Some(frame)
+                    (!is_refused).then_some(frame)
                 }))
             }
             reply => reply,
@@ -98,7 +112,18 @@ mod tests {
     fn a_round_closes_earlier_connections_of_producers_and_consumers() {
         let redirection = ClientRedirection::default();
         let closes = |id, api_key| {
-            let reply = redirection.dispatch(id, api_key, || ServiceReply::None);
+            let address = ([127, 0, 0, 1], 1).into();
+            let connection = ConnectionContext {
+                id,
+                peer: address,
+                local: address,
+                listener: "TEST".into(),
+                opened: None,
+                principal: None,
+                has_delegation_token: false,
+                entry: None,
+            };
+            let reply = redirection.dispatch(&connection, api_key, || ServiceReply::None);
             matches!(reply, ServiceReply::Close(_))
         };
         let earlier = next_connection_id();
@@ -108,11 +133,11 @@ mod tests {
         assert!(closes(earlier, ApiKey::FindCoordinator));
         assert!(!closes(earlier, ApiKey::DescribeCluster));
         assert!(!closes(next_connection_id(), ApiKey::Produce));
-        for round in 1..=4 {
-            assert_eq!(closes(earlier, ApiKey::Metadata), round < 4);
+        for round in 1..=6 {
+            assert_eq!(closes(earlier, ApiKey::Metadata), round < 6);
             assert_eq!(
                 closes(next_connection_id(), ApiKey::FindCoordinator),
-                round < 4
+                round < 6
             );
             assert!(!closes(next_connection_id(), ApiKey::Metadata));
             redirection.begin_round();

@@ -240,7 +240,7 @@ impl RequestService for KafkaService {
                 let reply = self
                     .state
                     .redirection
-                    .dispatch(connection.id, header.api_key, handle);
+                    .dispatch(connection, header.api_key, handle);
                 if let Some(quota) = quota {
                     quota.on_dispatched();
                 }

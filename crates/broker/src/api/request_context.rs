@@ -193,7 +193,11 @@ impl RequestContext<'_> {
         let (state, connection) = (Arc::clone(self.state), self.connection.clone());
         let (header, quota, timed) = (self.header.clone(), self.quota.cloned(), self.timed.clone());
         ServiceReply::Deferred(Box::pin(async move {
-            let outcome = awaited.await;
+            let outcome = tokio::select! {
+                biased;
+                outcome = awaited => outcome,
+                reply = state.redirection.interruption() => return reply,
+            };
             let ctx = RequestContext {
                 state: &state,
                 connection: &connection,

@@ -18,7 +18,6 @@ use tracing::{debug, warn};
 use types::{DirectoryId, ErrorCode};
 
 use super::health_monitor::HealthMonitor;
-use super::isolation::IsolationCheck;
 use super::liveness::LoopLivenessProbe;
 use crate::directory_moves::cordon::cordoned_ids;
 use crate::error::BrokerError;
@@ -168,7 +167,7 @@ pub(crate) async fn run(
     let _over = lifecycle_state.over.clone().drop_guard();
     let mut hash_due = Instant::now() + FIRST_HASH_AFTER;
     let mut hashed_offset = -1;
-    let (mut monitor, mut isolation) = (HealthMonitor::default(), IsolationCheck::default());
+    let mut monitor = HealthMonitor::default();
     let mut metadata_cache = state.metadata_cache.offsets();
     let mut previous = None;
     loop {
@@ -177,7 +176,6 @@ pub(crate) async fn run(
             hash_image(&state, &lifecycle_state);
         }
         metadata_cache.mark_unchanged();
-        isolation.run(&state);
         let status = lifecycle_state.state(&state, &mut monitor, previous.take());
         let began = Instant::now();
         if status.want_fence {

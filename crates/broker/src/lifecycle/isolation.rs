@@ -6,49 +6,70 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
+use crate::error::BrokerError;
 use crate::state::BrokerState;
 
-/// Longer than the failover of a controller, which also interrupts the lease.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// A client may choose this broker again, so the first rounds follow each other quickly. Then the pause grows up to this,
-/// so that clients that have no other broker are rarely disturbed.
+/// The time from the end of the session to the first round. A client that asks the others before they know the new leaders
+/// returns here with a longer backoff.
+const FIRST_ROUND_DELAY: Duration = Duration::from_millis(250);
+/// A client may choose this broker again, so the first rounds follow each other quickly. Then the pause grows, so that
+/// clients that have no other broker are rarely disturbed.
+const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 
-/// The heartbeat task's schedule for redirecting clients.
-#[derive(Debug, Default)]
-pub(super) struct IsolationCheck {
-    /// While there is no lease: since when, and the time of the next check.
-    schedule: Option<(Duration, Duration)>,
+/// Redirects clients whenever the session has ended, until `stop`. It never fails.
+pub(crate) async fn run(
+    state: Arc<BrokerState>,
+    stop: CancellationToken,
+) -> Result<(), BrokerError> {
+    while stop
+        .run_until_cancelled(watch_session(&state))
+        .await
+        .is_some()
+    {}
+    Ok(())
 }
 
-impl IsolationCheck {
-    pub(super) fn run(&mut self, state: &Arc<BrokerState>) {
-        if state.lease.is_valid(&*state.clock, &state.metadata_cache) {
-            self.schedule = None;
-            return state.redirection.end();
-        }
-        if self.is_due(state.clock.monotonic()) {
+/// Waits for the end of the current session, and then redirects clients until there is a later one.
+async fn watch_session(state: &Arc<BrokerState>) {
+    let end = state.lease.session_end();
+    sleep(end.saturating_sub(state.clock.uptime())).await;
+    // With a separate wait, a process that was suspended has time for a heartbeat.
+    sleep(FIRST_ROUND_DELAY).await;
+    let mut rounds = schedule();
+    while !state.lease.is_valid(&*state.clock, &state.metadata_cache)
+        && state.lease.session_end() == end
+    {
+        if rounds.next() == Some(true) {
             let own = Arc::clone(state);
             drop(state.workers.run(move || redirect_clients(&own)));
         }
+        sleep(PAUSE_MIN).await;
     }
+    state.redirection.end();
+}
 
-    fn is_due(&mut self, now: Duration) -> bool {
-        let (since, due) = self.schedule.get_or_insert((now, now + FIRST_PAUSE));
-        let is_due = now >= *due;
+/// Whether a round begins, for each multiple of [`PAUSE_MIN`].
+fn schedule() -> impl Iterator<Item = bool> {
+    let times = (0..=u32::MAX).map(|step| PAUSE_MIN * step);
+    times.scan(Duration::ZERO, |due, elapsed| {
+        let is_due = elapsed >= *due;
         if is_due {
-            *due = now + (now.saturating_sub(*since) / 5).clamp(FIRST_PAUSE, PAUSE_MAX);
+            *due = elapsed + (elapsed / 4).min(PAUSE_MAX);
         }
-        is_due
-    }
+        Some(is_due)
+    })
 }
 
 fn redirect_clients(state: &BrokerState) {
     let mut stuck = state.partitions.all();
     stuck.retain(|partition| partition.lacks_in_sync_follower());
-    if stuck.is_empty() {
+    // The lease may have returned while this job waited for a thread or a lock.
+    if stuck.is_empty() || state.lease.is_valid(&*state.clock, &state.metadata_cache) {
         return state.redirection.end();
     }
     warn!(
@@ -70,12 +91,14 @@ mod tests {
 
     #[test]
     fn rounds_are_frequent_at_first_and_rare_later() {
-        let mut check = IsolationCheck::default();
-        let mut rounds = |seconds: std::ops::Range<u64>| {
-            let due = seconds.filter(|second| check.is_due(Duration::from_secs(*second)));
-            due.collect::<Vec<_>>()
+        let count = |skipped, taken| {
+            schedule()
+                .skip(skipped)
+                .take(taken)
+                .filter(|is_due| *is_due)
+                .count()
         };
-        assert_eq!(rounds(0..9), [1, 2, 3, 4, 5, 6, 8]);
-        assert_eq!(rounds(300..361), [300, 330, 360]);
+        assert_eq!(count(0, 6), 6);
+        assert_eq!(count(600, 120), 2);
     }
 }

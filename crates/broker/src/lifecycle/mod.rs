@@ -4,7 +4,7 @@ pub(crate) mod connections;
 mod health_monitor;
 pub(crate) mod heartbeat;
 pub(crate) mod inter_broker;
-mod isolation;
+pub(crate) mod isolation;
 pub(crate) mod listeners;
 pub(crate) mod liveness;
 pub(crate) mod registration;

@@ -14,6 +14,8 @@ use crate::metadata_cache::MetadataCache;
 pub(crate) struct MetadataLease {
     /// Until when `lease` holds, in nanoseconds of [`Clock::uptime`]. Written under its lock only.
     until: AtomicU64,
+    /// The highest value of `until` that a heartbeat has brought.
+    session_end: AtomicU64,
     lease: Mutex<replication::BrokerLease>,
 }
 
@@ -21,6 +23,7 @@ impl Default for MetadataLease {
     fn default() -> Self {
         Self {
             until: AtomicU64::new(u64::MAX),
+            session_end: AtomicU64::new(0),
             lease: Mutex::default(),
         }
     }
@@ -44,10 +47,19 @@ impl MetadataLease {
             || self.change(|lease| lease.holds(now, metadata_cache.newest().offset()))
     }
 
+    /// When the last confirmed session times out, even if the lease has ended before.
+    pub(crate) fn session_end(&self) -> Duration {
+        Duration::from_nanos(self.session_end.load(Ordering::Relaxed))
+    }
+
     fn change<T>(&self, act: impl FnOnce(&mut replication::BrokerLease) -> T) -> T {
         let mut lease = self.lease.lock();
         let result = act(&mut lease);
-        self.until.store(nanos(lease.until()), Ordering::Relaxed);
+        let until = nanos(lease.until());
+        self.until.store(until, Ordering::Relaxed);
+        if until < u64::MAX {
+            self.session_end.fetch_max(until, Ordering::Relaxed);
+        }
         result
     }
 }
