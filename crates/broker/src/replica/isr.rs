@@ -133,13 +133,15 @@ fn proposals(
         lag_max,
         disconnected_max: lag_max.min(DISCONNECTED_MAX),
         stall_max: config.replication.replica_stall_time_max,
+        silent_stall_min: Duration::ZERO,
         suspects: &suspects,
         sick: &sick,
         in_maintenance: &in_maintenance,
     };
     let may_have_older_controller = !RaudalVersion::of(&image).guards_leases();
     if may_have_older_controller {
-        limits = limits.with_stalls_of_at_least(config.sessions.broker_session_timeout);
+        // Such a controller would accept the removal of a former leader whose lease is still valid.
+        limits.silent_stall_min = config.sessions.broker_session_timeout;
     }
     let led = partitions
         .into_iter()

@@ -6,6 +6,7 @@ use std::time::Duration;
 use types::{BrokerEpoch, NodeId, Offset};
 
 use super::LeaderState;
+use crate::FollowerProgress;
 
 /// The part of `stall_max` that applies to a broker against which there is other evidence.
 const SUSPECT_STALL_DIVISOR: u32 = 6;
@@ -20,6 +21,8 @@ pub struct IsrLimits<'a> {
     pub disconnected_max: Duration,
     /// The longest wait for records that `min.insync.replicas` others, and at least one other follower, have acknowledged.
     pub stall_max: Duration,
+    /// The minimum of the last two limits for a follower that has not followed in this leader epoch.
+    pub silent_stall_min: Duration,
     /// Brokers that have just left another ISR. They get only a part of `stall_max`.
     pub suspects: &'a [NodeId],
     /// Brokers with a known fault. They count as suspects, and after `stall_max` leave even if no other follower is ahead.
@@ -36,17 +39,18 @@ impl IsrLimits<'_> {
             lag_max,
             disconnected_max,
             stall_max: Duration::MAX,
+            silent_stall_min: Duration::ZERO,
             suspects: &[],
             sick: &[],
             in_maintenance: &[],
         }
     }
 
-    /// Raises `stall_max` until it gives even a sick broker this much time.
-    #[must_use]
-    pub fn with_stalls_of_at_least(mut self, time: Duration) -> Self {
-        self.stall_max = self.stall_max.max(time * SUSPECT_STALL_DIVISOR);
-        self
+    fn at_least_silent_min(&self, limit: Duration, follower: &FollowerProgress) -> Duration {
+        match follower.last_known_end {
+            Some(_) => limit,
+            None => limit.max(self.silent_stall_min),
+        }
     }
 }
 
@@ -120,7 +124,9 @@ impl LeaderState {
             } else {
                 self.may_join(progress) && is_eligible(node, self.broker_epoch_of(node))
             };
-            let standing = if lag.disconnected_for > limits.disconnected_max {
+            let standing = if lag.disconnected_for
+                > limits.at_least_silent_min(limits.disconnected_max, &progress)
+            {
                 CandidateStanding::Stalled
             } else if limits.in_maintenance.contains(&node) {
                 CandidateStanding::InMaintenance
@@ -169,7 +175,7 @@ impl LeaderState {
                 (is_sick || limits.suspects.contains(&one.node)) && one.end < witnessed;
             let divisor = if is_suspect { SUSPECT_STALL_DIVISOR } else { 1 };
             let stall = (progress.stalls).measure(now, one.end, awaited, limits.stall_max / 2);
-            if stall > limits.stall_max / divisor {
+            if stall > limits.at_least_silent_min(limits.stall_max / divisor, progress) {
                 one.standing = CandidateStanding::Stalled;
             }
         }
