@@ -53,6 +53,9 @@ impl ControllerEngine {
             .take_if(|at| now >= *at)
             .is_some();
         if !self.has_successor {
+            if is_recheck {
+                self.demotions.cut_off_recheck = Some(now + HANDOVER_TIME);
+            }
             return;
         }
         if image.is_in_maintenance(self.node_id) {
