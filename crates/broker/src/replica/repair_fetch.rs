@@ -166,12 +166,14 @@ async fn try_serve(state: &BrokerState, request: &FetchRequest) -> Option<FetchR
         epoch: LeaderEpoch(wanted.last_fetched_epoch),
     };
     let source = Arc::clone(&partition);
-    let read = state.workers.run_if_wanted(move |_| {
-        let piece = storage::read_for_repair(source.log(), wanted);
-        // An offline log may still have the records.
-        (!source.log().lock().is_offline()).then_some(piece)
-    });
-    match read.ok()?.await.ok()?? {
+    let read = state
+        .workers
+        .run_if_wanted(move |_| storage::read_for_repair(source.log(), wanted));
+    let piece = read.ok()?.await.ok()?;
+    if !matches!(piece, Some(RepairPiece::Batches { .. })) {
+        partition.on_failed_read();
+    }
+    match piece? {
         RepairPiece::Batches { bytes, next_offset } => {
             let rest = bytes.slice(skipped_bytes.min(bytes.len())..);
             let part = rest.slice(..rest.len().min(PART_BYTES));
@@ -180,7 +182,6 @@ async fn try_serve(state: &BrokerState, request: &FetchRequest) -> Option<FetchR
             data.high_watermark = next_offset;
         }
         RepairPiece::Unavailable { until } => {
-            partition.on_failed_read();
             data.error_code = ErrorCode::OffsetNotAvailable.to_wire();
             data.high_watermark = until;
         }

@@ -105,12 +105,15 @@ impl Log {
         Ok(())
     }
 
-    /// Gives each closed segment the end offset that the list has for it, unless that is the end of a missing segment.
+    /// Gives each closed segment the end offset that the list has for it. The next segment may be a missing one.
     pub(super) fn restore_known_ends(&self, known: &KnownSegments) {
-        let missing = self.ends_of_missing();
+        let files = &self.missing.files;
         for (segment, next) in self.segments.iter().zip(self.segments.iter().skip(1)) {
-            let end = next.base_offset();
-            if known.ends.binary_search(&end).is_ok() && !missing.contains(&end) {
+            let gap = files.get(files.partition_point(|gap| gap.end <= segment.base_offset()));
+            let end = gap
+                .map_or(Offset::MAX, |gap| gap.start)
+                .min(next.base_offset());
+            if known.ends.binary_search(&end).is_ok() {
                 segment.set_known_end(end);
             }
         }

@@ -136,13 +136,13 @@ impl Repair<'_> {
         let request = self
             .log
             .lock()
-            .repair_request(offsets)
+            .repair_request(offsets.clone())
             .ok_or(CleaningAborted::Changed)?;
         let own_until = match read_own(self.log, request) {
             RepairPiece::Unavailable { until } => until,
             batches @ RepairPiece::Batches { .. } => return Ok((batches, false)),
         };
-        let piece = match self.context.fetch(request) {
+        let piece = match self.fetch(request, offsets.end) {
             RepairPiece::Unavailable { until } => RepairPiece::Unavailable {
                 until: until
                     .min(own_until)
@@ -157,6 +157,19 @@ impl Repair<'_> {
             batches @ RepairPiece::Batches { .. } => batches,
         };
         Ok((piece, true))
+    }
+
+    /// A checkpoint that was rebuilt from a truncated segment lacks epochs, so the epoch after the segment is tried first.
+    /// Other replicas may not have that one, because it can be uncommitted.
+    fn fetch(&mut self, request: RepairRequest, segment_end: Offset) -> RepairPiece {
+        let epoch = self.log.lock().epoch_at(segment_end);
+        if epoch > request.epoch
+            && let batches @ RepairPiece::Batches { .. } =
+                self.context.fetch(RepairRequest { epoch, ..request })
+        {
+            return batches;
+        }
+        self.context.fetch(request)
     }
 }
 

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use protocol::records::split_batches;
 use types::{LeaderEpoch, Offset};
 
-use crate::Log;
+use crate::{Error, Log, ReadError};
 
 /// The batches that a repair needs next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,8 +77,10 @@ impl Log {
 
 /// Reads for the repair of another replica, whatever the role of this one. Damage that it finds counts as
 /// [missing](Log::missing). Blocks for the disk, without the log's lock.
-pub fn read_for_repair(log: &Mutex<Log>, request: RepairRequest) -> RepairPiece {
-    read(log, request, false).unwrap_or(RepairPiece::NOTHING)
+///
+/// `None` if the log may have the records, but cannot be read now.
+pub fn read_for_repair(log: &Mutex<Log>, request: RepairRequest) -> Option<RepairPiece> {
+    read(log, request, false).filter(|_| !log.lock().is_offline())
 }
 
 /// Reads what the log under repair still has. Unlike another replica, it may pass on a gap that it cannot explain.
@@ -88,9 +90,9 @@ pub(super) fn read_own(log: &Mutex<Log>, request: RepairRequest) -> RepairPiece 
 
 fn read(log: &Mutex<Log>, request: RepairRequest, is_own: bool) -> Option<RepairPiece> {
     let (log, offset) = (log.lock(), request.offset);
-    let end = log.end_of_epoch(request.epoch)?.min(request.end_offset);
+    let end = (log.end_of_epoch(request.epoch)).map_or(offset, |end| end.min(request.end_offset));
     if log.is_offline() || offset >= end {
-        return None;
+        return Some(RepairPiece::NOTHING);
     }
     let start = log
         .first_base_offset()
@@ -104,8 +106,20 @@ fn read(log: &Mutex<Log>, request: RepairRequest, is_own: bool) -> Option<Repair
     let (lost, is_compacted) = (log.lost(), log.may_be_compacted());
     drop(log);
 
-    let Ok((_, bytes)) = reader.read_verified(offset, &epochs) else {
-        return Some(RepairPiece::Unavailable { until: segment_end });
+    let was_damaged = segment.damage.is_found();
+    let bytes = match reader.read_verified(offset, &epochs) {
+        Ok((_, bytes)) => bytes,
+        Err(error) => {
+            let is_damaged = match error {
+                ReadError::Storage(Error::Corrupt { .. } | Error::Invalid(_)) => true,
+                // A disk may fail only once.
+                ReadError::Storage(cause) => was_damaged && cause.is_media_error(),
+                _ => false,
+            };
+            let is_certain = is_damaged || lost.iter().any(|gap| gap.contains(&offset));
+            return (is_certain || is_own)
+                .then_some(RepairPiece::Unavailable { until: segment_end });
+        }
     };
     // A damaged length makes a search skip batches. So a gap counts only if the batch before it is intact.
     let follows_intact_batch = || {

@@ -373,7 +373,42 @@ fn read_for_repair_passes_on_no_unexplained_gap() {
         epoch: EPOCH,
     };
     let piece = read_for_repair(&parking_lot::Mutex::new(log), request);
-    assert_eq!(piece, RepairPiece::Unavailable { until: bases[3] });
+    assert_eq!(piece, Some(RepairPiece::Unavailable { until: bases[3] }));
+}
+
+#[test]
+fn a_segment_before_a_missing_one_keeps_its_known_end() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    let bases = bases(&log);
+    log.close().unwrap();
+    lose(&bench, bases[2]);
+    // The first opening rewrites the list.
+    for _ in 0..2 {
+        log = bench.create_again(&log);
+        assert_eq!(log.segments[1].known_end(), Some(bases[2]));
+        log.close().unwrap();
+    }
+}
+
+#[test]
+fn a_transient_read_error_does_not_mean_that_a_source_lacks_the_records() {
+    let bench = Bench::new();
+    let log = filled(&bench);
+    let request = RepairRequest {
+        offset: 0,
+        end_offset: bases(&log)[1],
+        epoch: EPOCH,
+    };
+    let log = parking_lot::Mutex::new(log);
+    let no_memory = DiskFault::Errno(rustix::io::Errno::NOMEM.raw_os_error());
+    bench
+        .disk
+        .plan(Some(DiskOperation::Read), 0, u64::MAX, no_memory);
+    assert_eq!(read_for_repair(&log, request), None);
+    bench.disk.heal();
+    let piece = read_for_repair(&log, request);
+    assert!(matches!(piece, Some(RepairPiece::Batches { .. })));
 }
 
 impl Bench {

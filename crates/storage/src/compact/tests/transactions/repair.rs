@@ -46,7 +46,7 @@ impl Bench {
     fn repair_from(&self, source: &Self) -> Result<(), CleaningAborted> {
         crate::repair(
             &self.log,
-            &mut Source(|request| crate::read_for_repair(&source.log, request)),
+            &mut Source(|request| crate::read_for_repair(&source.log, request).unwrap()),
         )
     }
 
@@ -102,6 +102,24 @@ fn repair_undoes_any_flipped_bit_and_any_truncation() {
                 assert_eq!([bench.gaps(), bench.committed()], ["[]", COMMITTED]);
             }
         }
+    }
+}
+
+#[test]
+fn repair_restores_the_epochs_that_a_rebuilt_checkpoint_lacks() {
+    for index in 0..2 {
+        let [mut bench, source] = [(); 2].map(|()| replica(false, "a1 | ^ b1 ^ c1 | d1 | e1"));
+        bench.disk.overwrite(&bench.paths(".log")[index], &[]);
+        bench
+            .disk
+            .remove(&bench.paths("epoch-checkpoint")[0])
+            .unwrap();
+        bench.reopen(LastShutdown::Clean);
+        bench.scrub();
+        assert_ne!(bench.gaps(), "[]");
+        bench.repair_from(&source).unwrap();
+        assert_eq!(bench.gaps(), "[]");
+        assert_eq!(bench.log.lock().epochs(), source.log.lock().epochs());
     }
 }
 
@@ -234,7 +252,7 @@ fn truncation_and_deletion_cancel_a_repair() {
             } else {
                 bench.log.lock().increment_log_start(5).unwrap();
             }
-            crate::read_for_repair(&source.log, request)
+            crate::read_for_repair(&source.log, request).unwrap()
         });
         crate::repair(&bench.log, &mut source).unwrap_err();
         assert_eq!(bench.committed(), expected);
