@@ -52,7 +52,7 @@ pub use client::{
 pub use cluster::refuse_other_clusters;
 pub use controller_view::ControllerView;
 pub use error::Error;
-pub use health_reports::BrokerHealthReport;
+pub use health_reports::{BrokerHealthReport, ReplicaDamage};
 pub use remote_storage::{
     RemoteStorageChange, RemoteStorageRequest, RemoteStorageResponse, TieredStateError,
     TieredStateProposal, TopicRestoration,

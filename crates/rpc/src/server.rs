@@ -35,6 +35,7 @@ pub fn registration(request: wire::RegisterRequest) -> Result<RegistrationParams
         rack: request.rack,
         features: features.collect::<Result<_, _>>()?,
         log_dirs: directory_ids(&request.log_dirs)?,
+        has_offline_log_dir: request.has_offline_log_dir,
         previous_broker_epoch: BrokerEpoch(request.previous_broker_epoch),
         restart,
     })
@@ -222,6 +223,7 @@ mod tests {
             rack: Some("a".to_owned()),
             features: BTreeMap::from([("f".into(), SupportedLevels { min: 1, max: 30 })]),
             log_dirs: vec![DirectoryId(Uuid::from_bytes([7; 16]))],
+            has_offline_log_dir: true,
             previous_broker_epoch: BrokerEpoch(17),
             restart: Restart::ProcessCrash,
         }

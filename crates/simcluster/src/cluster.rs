@@ -117,7 +117,7 @@ impl SimCluster {
         }
     }
 
-    /// Waits until all controllers vote, and all brokers see three in-sync replicas in each partition that has as many.
+    /// Waits until all controllers vote, and all brokers see up to three in-sync replicas in each replicated partition.
     pub(crate) async fn wait_for_recovery(&self) {
         let admin = within("recovery", RECOVERY_SECONDS_MAX, async || {
             self.admin().await
@@ -137,10 +137,10 @@ impl SimCluster {
                     for partition in topic
                         .partitions
                         .iter()
-                        .filter(|partition| partition.replicas.len() >= 3)
+                        .filter(|partition| partition.replicas.len() >= 2)
                     {
                         ensure!(
-                            partition.isr.len() >= 3,
+                            partition.isr.len() >= partition.replicas.len().min(3),
                             "{} on broker {id}: {partition:?}",
                             topic.name
                         );

@@ -11,7 +11,7 @@ use testlab::load::{LoadSpec, RunningLoad, scan};
 use crate::cluster::SimCluster;
 use crate::violation::{check, report, within};
 
-/// Allows for the backoff between two repairs of a damaged replica.
+/// Allows for the backoff after repairs that a fault has interrupted.
 const REPAIR_SECONDS_MAX: u64 = 150;
 
 /// Idempotent producers and readers of a topic that neither expires nor compacts records.

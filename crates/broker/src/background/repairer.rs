@@ -115,9 +115,13 @@ pub(crate) fn repair_partition(
     };
     let mut others = OtherReplicas { fetcher, sources };
     let result = storage::repair(partition.log(), &mut others);
-    let has_responded = |node: &NodeId| *node == state.node_id() || others.sources.contains(node);
+    let image = state.image();
+    // By unregistering a broker, the operator has given up its records.
+    let has_responded = |node: &NodeId| {
+        *node == state.node_id() || others.sources.contains(node) || image.broker(*node).is_none()
+    };
     if result.is_ok()
-        && let Some(known) = state.image().partition(topic_id, index)
+        && let Some(known) = image.partition(topic_id, index)
         && known.leader.as_ref().is_some_and(has_responded)
     {
         partition.on_repair_ended(&missing, known.replicas.iter().all(has_responded));

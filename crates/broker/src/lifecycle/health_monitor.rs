@@ -94,6 +94,7 @@ impl HealthMonitor {
             disk_latency: state.disk_latency(),
             is_disk_full: state.log_dirs.are_all_full(),
             wall_ms: state.clock.wall_ms(),
+            damaged_replicas: state.failed_partitions.damaged(),
         }
     }
 

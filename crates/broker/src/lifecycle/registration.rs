@@ -35,10 +35,10 @@ pub(crate) fn registration(
         RestartKind::ProcessCrash => (v1::Restart::ProcessCrash, BrokerEpoch::NONE),
         RestartKind::MachineCrash => (v1::Restart::Lossy, BrokerEpoch::NONE),
     };
-    let online = log_dirs
+    let (online, offline): (Vec<_>, Vec<_>) = log_dirs
         .status()
         .into_iter()
-        .filter(|dir| dir.offline.is_none());
+        .partition(|dir| dir.offline.is_none());
     RegistrationParams {
         broker_id: config.node_id,
         incarnation_id: random_uuid(),
@@ -55,7 +55,8 @@ pub(crate) fn registration(
                 (Arc::from(feature.name), levels)
             })
             .collect(),
-        log_dirs: online.map(|dir| dir.directory_id).collect(),
+        log_dirs: online.iter().map(|dir| dir.directory_id).collect(),
+        has_offline_log_dir: !offline.is_empty(),
         previous_broker_epoch,
         restart,
     }

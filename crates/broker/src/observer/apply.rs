@@ -319,6 +319,10 @@ impl BrokerState {
             }
             created => created,
         };
+        let is_corrupt = matches!(created, Err(storage::Error::Corrupt { .. }));
+        let damage = is_corrupt.then_some(rpc::ReplicaDamage::Unopenable);
+        self.failed_partitions
+            .set_damage((topic.id(), index), damage);
         let log = created
             .inspect_err(|error| {
                 error!(partition = %topic_partition, %error, "cannot open the log");

@@ -4,7 +4,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use events::EventCode;
+use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, PartitionRegistration};
+use rpc::ReplicaDamage;
 use tracing::{error, warn};
 use types::{ErrorCode, Offset};
 
@@ -35,6 +37,8 @@ impl BrokerState {
         let name = partition.topic_partition();
         error!(partition = %name, ?missing, event = %EventCode::RecordsMissing, "{message}");
         self.events.record(local_events::missing(name, missing));
+        self.failed_partitions
+            .set_damage(partition.key(), Some(ReplicaDamage::MissingRecords));
         self.failed_partitions.add(partition.key());
     }
 
@@ -75,9 +79,14 @@ impl BrokerState {
         let is_dispensable = || {
             let topic = &partition.topic_partition().topic;
             let min_isr = image.min_insync_replicas(topic, known.replication_factor());
-            self.other_in_sync_count(&image, known) >= min_isr.max(1)
+            // A member stays, because the others that it would rely on may be about to leave for the same reason. An older
+            // controller ignores reports of damage, though.
+            let stays =
+                known.isr.contains(&self.node_id()) && RaudalVersion::of(&image).guards_leases();
+            !stays && self.other_in_sync_count(&image, known) >= min_isr.max(1)
         };
-        partition.may_be_repairable(is_shrinking) && (is_shrinking || is_dispensable())
+        partition.may_be_repairable(is_shrinking) == Some(true)
+            && (is_shrinking || is_dispensable())
     }
 
     /// Whether this replica may start again with an empty log: another broker leads, and it cannot be elected. Metadata

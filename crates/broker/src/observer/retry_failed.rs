@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use metadata::{MetadataImage, PartitionRegistration, TopicImage};
 use replication::PartitionKey;
+use rpc::ReplicaDamage;
 use types::PartitionIndex;
 
 use super::apply::ReplicaOpenContext;
@@ -24,7 +25,8 @@ impl BrokerState {
         let image = self.image();
         let now = self.clock.monotonic();
         let mut touched = ChangedPartitions::default();
-        for (partition, mut retry) in self.failed_partitions.take() {
+        let failed = self.failed_partitions.take();
+        for (&partition, &(mut retry)) in &failed {
             let (topic_id, index) = partition;
             let Some(topic) = image.topic_by_id(topic_id) else {
                 continue;
@@ -39,8 +41,9 @@ impl BrokerState {
             }
             let replica = self.partitions.get(topic_id, index);
             let leads = known.leader == Some(self.node_id());
-            // The replicas that a reassignment adds get their records from this one.
-            let is_only_replica = known.replicas.len() == known.adding_replicas.len() + 1;
+            // The replicas that a reassignment adds get their records from this one, unless one of them has caught up.
+            let is_only_replica = known.replicas.len() == known.adding_replicas.len() + 1
+                && known.isr.len() + known.elr.len() == 1;
             if let Some(replica) = replica.as_deref().filter(|_| leads && is_only_replica) {
                 replica.accept_gaps();
             }
@@ -72,6 +75,15 @@ impl BrokerState {
                 self.failed_partitions.request_repair(partition);
             }
             self.failed_partitions.put_back(partition, retry);
+        }
+        for key @ (topic_id, index) in failed.into_keys() {
+            let replica = self.partitions.get(topic_id, index);
+            if !self.failed_partitions.has(key) {
+                self.failed_partitions.set_damage(key, None);
+            } else if let Some(is_damaged) = replica.and_then(|it| it.may_be_repairable(true)) {
+                let damage = is_damaged.then_some(ReplicaDamage::MissingRecords);
+                self.failed_partitions.set_damage(key, damage);
+            }
         }
         touched.notify_senders(&self.replication.peers);
     }

@@ -7,13 +7,14 @@
 //!                        └──────────────────────────── it asks the controller for another one
 //! ```
 //!
-//! The controller cannot see such a failure, because the broker is alive and its heartbeats report only whole disks.
+//! The controller elects no other leader by itself, because the broker and its disks are alive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use replication::PartitionKey;
+use rpc::ReplicaDamage;
 use types::ExponentialBackoff;
 
 /// How long a partition may go without service here before another replica is asked to lead it, and between two such
@@ -50,6 +51,8 @@ pub(crate) struct FailedPartitions {
     partitions: Mutex<BTreeMap<PartitionKey, RetryState>>,
     /// Those that the repair thread has to take up.
     repairs: Mutex<BTreeSet<PartitionKey>>,
+    /// Those that lack records which another replica may have. Heartbeats must not wait for a log to find that out.
+    damaged: Mutex<BTreeMap<PartitionKey, ReplicaDamage>>,
 }
 
 /// The retry state of one failed partition. Times are on the monotonic clock.
@@ -88,6 +91,18 @@ impl FailedPartitions {
 
     pub(crate) fn take_repairs(&self) -> BTreeSet<PartitionKey> {
         std::mem::take(&mut *self.repairs.lock())
+    }
+
+    pub(crate) fn set_damage(&self, partition: PartitionKey, damage: Option<ReplicaDamage>) {
+        let mut damaged = self.damaged.lock();
+        match damage {
+            Some(damage) => damaged.insert(partition, damage),
+            None => damaged.remove(&partition),
+        };
+    }
+
+    pub(crate) fn damaged(&self) -> BTreeMap<PartitionKey, ReplicaDamage> {
+        self.damaged.lock().clone()
     }
 
     pub(crate) fn put_back(&self, partition: PartitionKey, retry: RetryState) {

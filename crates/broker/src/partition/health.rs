@@ -9,7 +9,7 @@
 //!
 //!  lacks records:
 //!  leader    ─► asks another replica to lead, as soon as one is in sync
-//!  follower  ─► stays out of an ISR that can spare it, unless no replica can supply the records
+//!  follower  ─► does not join an ISR that can spare it, unless no replica can supply the records
 //!  any role  ─► keeps what it has, while `background::repairer` copies the rest from other replicas
 //! ```
 //!
@@ -182,16 +182,16 @@ impl Partition {
             .compaction_progress(&unrecoverable)
     }
 
-    /// Whether another replica may have records that are missing here.
-    pub(crate) fn may_be_repairable(&self, includes_unreachable: bool) -> bool {
-        let missing = self.missing();
+    /// Whether another replica may have records that are missing here. `None` during a truncation.
+    pub(crate) fn may_be_repairable(&self, includes_unreachable: bool) -> Option<bool> {
+        let missing = self.ask_log(|log| log.missing())?;
         let health = &self.state.lock().health;
         let excluded = if includes_unreachable {
             &health.unrecoverable
         } else {
             &health.unavailable
         };
-        missing.iter().any(|range| !is_within(range, excluded))
+        Some(missing.iter().any(|range| !is_within(range, excluded)))
     }
 
     /// The missing offsets, if reads have found another damaged segment since the last call.

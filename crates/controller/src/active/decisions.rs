@@ -314,6 +314,7 @@ impl ControllerEngine {
             controller: self.node_id,
             quorum,
             reports: self.recovery.reports(),
+            damaged: self.demotions.detector.damaged_replicas(),
             via: None,
             seed: self.random.random(),
             principal: &principal,

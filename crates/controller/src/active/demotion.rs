@@ -9,6 +9,7 @@ use types::{BrokerEpoch, NodeId};
 
 use super::batch::DecisionBatch;
 use super::engine::{ControllerEngine, record};
+use crate::decide::damage::disqualify_unopenable;
 use crate::decide::demotion::{self, SuccessorHealth};
 use crate::session::FaultDetector;
 
@@ -36,7 +37,7 @@ impl DemotionProgress {
 }
 
 impl ControllerEngine {
-    /// Demotes or reinstates the sender of a heartbeat, and moves its leaderships while it is demoted.
+    /// Acts on a heartbeat's report: demotes or reinstates the sender, and moves its leaderships while it is demoted.
     pub(super) fn check_health(
         &mut self,
         batch: &mut DecisionBatch,
@@ -47,6 +48,12 @@ impl ControllerEngine {
         let Some(report) = &state.health else {
             return;
         };
+        let disqualified = disqualify_unopenable(batch.image(), sender, report);
+        record(
+            batch,
+            disqualified,
+            "removing unopenable replicas from ELRs",
+        );
         let (image, detector) = (batch.image(), &mut self.demotions.detector);
         detector.on_report((sender, epoch), report, now);
         let verdicts = if demotion::is_enabled(image, &self.config.settings) {

@@ -8,7 +8,9 @@ use security::Principal;
 use types::{ErrorCode, NodeId, TimestampMs};
 
 use super::mutation_quota::ControllerMutationQuota;
-use crate::decide::{ControllerResult, ControllerSettings, LogReports, QuorumMember};
+use crate::decide::{
+    ControllerResult, ControllerSettings, DamagedReplicas, LogReports, QuorumMember,
+};
 
 /// What the evaluation of a request needs besides the image.
 #[derive(Clone, Debug)]
@@ -21,6 +23,8 @@ pub struct AdminRequestContext<'a> {
     pub quorum: &'a [QuorumMember],
     /// The brokers' reports about their logs. Only `ElectLeaders` needs them.
     pub reports: &'a LogReports,
+    /// The replicas that wait for a repair. Only `AlterPartitionReassignments` needs them.
+    pub damaged: DamagedReplicas<'a>,
     /// The broker that forwarded the request, if any.
     pub via: Option<NodeId>,
     /// The client's user.

@@ -25,13 +25,13 @@ impl AdminApi for AlterReassignmentsApi {
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &AdminRequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
     ) -> ControllerResult<Self::Response> {
         let may_change = request.allow_replication_factor_change || version < FACTOR_CHANGE_FROM;
         let ControllerResult { records, response } =
-            alter_partition_reassignments(image, &request.topics, may_change);
+            alter_partition_reassignments(image, &request.topics, may_change, &context.damaged);
         let responses = response
             .into_iter()
             .map(|(name, answers)| ReassignableTopicResponse {
@@ -105,9 +105,9 @@ const fn code(error: &ReassignmentError) -> ErrorCode {
             ErrorCode::UnknownTopicOrPartition
         }
         ReassignmentError::NotInProgress { .. } => ErrorCode::NoReassignmentInProgress,
-        ReassignmentError::Assignment(_) | ReassignmentError::Unclean { .. } => {
-            ErrorCode::InvalidReplicaAssignment
-        }
+        ReassignmentError::Assignment(_)
+        | ReassignmentError::Unclean { .. }
+        | ReassignmentError::NeededForRepair(_) => ErrorCode::InvalidReplicaAssignment,
         ReassignmentError::Policy(_) => ErrorCode::PolicyViolation,
         ReassignmentError::FactorChange { .. } => ErrorCode::InvalidReplicationFactor,
     }

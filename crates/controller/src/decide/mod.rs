@@ -26,6 +26,7 @@ mod bucket_ownership;
 mod config_owner;
 mod create_partitions;
 mod create_topics;
+pub(crate) mod damage;
 mod delete_topics;
 pub(crate) mod demotion;
 mod effective;
@@ -66,6 +67,7 @@ pub use bootstrap::{ActivationError, ControllerActivation, activate};
 pub use bucket_ownership::{announce_bucket, claim_bucket, renew_generation};
 pub use create_partitions::{CreatePartitionsError, create_partitions};
 pub use create_topics::{CreateTopicError, TopicCreation, create_topics};
+pub use damage::DamagedReplicas;
 pub use delete_topics::{DeleteTopicError, TopicDeletion, TopicToDelete, delete_topics};
 pub use elect_leaders::{ElectLeaderError, LeaderElectionType, elect_leaders};
 pub use features::{

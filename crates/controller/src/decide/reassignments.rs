@@ -18,6 +18,7 @@ use protocol::messages::alter_partition_reassignments::ReassignableTopic;
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsTopics;
 use types::{DirectoryId, NodeId, PartitionIndex};
 
+use super::damage::{DamagedReplicas, endangered_repair_source};
 use super::elect_leaders::preferred;
 use super::partition_change::change;
 use super::placement::{self, ReplicaAssignmentError};
@@ -70,6 +71,12 @@ pub enum ReassignmentError {
         /// The partition.
         index: PartitionIndex,
     },
+    /// The request would delete a replica from which the others may still be repaired.
+    #[error(
+        "The replica on broker {0} may have records that the remaining replicas lack. Wait for \
+         their repair, which needs a response from every replica on a registered broker."
+    )]
+    NeededForRepair(NodeId),
 }
 
 /// The result for one partition.
@@ -82,6 +89,7 @@ pub fn alter_partition_reassignments(
     image: &MetadataImage,
     topics: &[ReassignableTopic],
     allow_replication_factor_change: bool,
+    damaged: &DamagedReplicas<'_>,
 ) -> ControllerResult<Vec<(Str, Vec<ReassignmentResult>)>> {
     let mut decision = ControllerResult::only(Vec::with_capacity(topics.len().min(1024)));
     // A second entry for the same partition would be decided on the same image, and its record would not fit.
@@ -92,7 +100,14 @@ pub fn alter_partition_reassignments(
             let index = asked.partition_index;
             let targets = asked.replicas.as_deref();
             let factor_may_change = allow_replication_factor_change;
-            let result = reassign(image, &topic.name, index, targets, factor_may_change);
+            let result = reassign(
+                image,
+                &topic.name,
+                index,
+                targets,
+                factor_may_change,
+                damaged,
+            );
             let result = result.map(|record| {
                 let record = record.filter(|_| decided.insert((&*topic.name, index)));
                 decision.records.extend(record);
@@ -110,6 +125,7 @@ fn reassign(
     index: PartitionIndex,
     targets: Option<&[i32]>,
     factor_may_change: bool,
+    damaged: &DamagedReplicas<'_>,
 ) -> Result<Option<MetadataRecord>, ReassignmentError> {
     let topic = image.topic(name);
     let topic = topic.ok_or_else(|| ReassignmentError::UnknownTopic(name.clone()))?;
@@ -144,6 +160,14 @@ fn reassign(
         let topic = name.clone();
         return Err(ReassignmentError::Unclean { topic, index });
     }
+    let is_damaged = |node| {
+        damaged
+            .get(&node)
+            .is_some_and(|all| all.contains_key(&(topic.id(), index)))
+    };
+    if let Some(source) = endangered_repair_source(image, partition, &next, is_damaged) {
+        return Err(ReassignmentError::NeededForRepair(source));
+    }
     let [before, after] =
         [partition, &next].map(|state| (topic.partition_count(), state.replication_factor()));
     topic_policy::check_counts(image, name, before, after)?;
@@ -155,7 +179,7 @@ pub(super) fn original_replicas(partition: &PartitionRegistration) -> Vec<NodeId
     without(&partition.replicas, &partition.adding_replicas)
 }
 
-fn without(nodes: &[NodeId], dropped: &[NodeId]) -> Vec<NodeId> {
+pub(super) fn without(nodes: &[NodeId], dropped: &[NodeId]) -> Vec<NodeId> {
     let kept = nodes.iter().filter(|node| !dropped.contains(node));
     kept.copied().collect()
 }

@@ -100,6 +100,7 @@ pub fn register_broker(
         // Replay handles a lossy restart. After a clean shutdown all disks were in order.
         v1::Restart::Clean | v1::Restart::Lossy => Vec::new(),
     };
+    records.extend(addition_of_disks(known, broker));
     records.push(record(broker, true, restart).into());
     Ok(ControllerResult {
         records,
@@ -215,6 +216,30 @@ fn losses_on_returned_disks(
         }
     }
     records
+}
+
+/// Replay takes a registration with only new disks for the loss of the former ones. If the broker has an offline
+/// directory, they may return, so the new disks are first added to the former registration.
+fn addition_of_disks(
+    known: &BrokerRegistration,
+    broker: &RegistrationParams,
+) -> Option<MetadataRecord> {
+    let keeps_a_disk = (known.log_dirs.iter()).any(|dir| broker.log_dirs.contains(dir));
+    if keeps_a_disk || !broker.has_offline_log_dir {
+        return None;
+    }
+    let all = known.log_dirs.iter().chain(&broker.log_dirs);
+    let change = v1::BrokerChange {
+        broker_id: known.id.0,
+        broker_epoch: known.epoch.0,
+        // The former process must not be elected for a replica on one of these disks.
+        fenced: Some(true),
+        log_dirs: Some(v1::DirectoryList {
+            directories: all.map(|dir| id_bytes(dir.0)).collect(),
+        }),
+        ..v1::BrokerChange::default()
+    };
+    Some(change.into())
 }
 
 /// The same process registers again, because the first response was lost or its address has changed.

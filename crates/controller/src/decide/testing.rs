@@ -179,7 +179,7 @@ impl Cluster {
                 replicas: replicas.map(<[i32]>::to_vec),
             }],
         };
-        let decision = alter_partition_reassignments(&self.image, &[topic], true);
+        let decision = alter_partition_reassignments(&self.image, &[topic], true, &[].into());
         self.commit(&decision.records);
         decision.response[0].1[0].1.clone()
     }
@@ -329,6 +329,7 @@ pub(crate) fn registration(id: i32) -> RegistrationParams {
         rack: None,
         features: features.collect::<BTreeMap<_, _>>(),
         log_dirs: vec![DirectoryId(Uuid::from_bytes([byte | 0x80; 16]))],
+        has_offline_log_dir: false,
         previous_broker_epoch: BrokerEpoch::NONE,
         restart: Restart::Clean,
     }

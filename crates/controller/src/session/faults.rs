@@ -8,6 +8,7 @@ use rpc::BrokerHealthReport;
 use types::{BrokerEpoch, ExponentialBackoff, NodeId, TimestampMs};
 
 use super::stalled_links::{self, StalledLinks};
+use crate::decide::DamagedReplicas;
 use crate::decide::demotion::{FaultSeverity, SuccessorHealth};
 
 /// A link that has stalled for this long is faulty.
@@ -134,6 +135,13 @@ impl FaultDetector {
         history.report.clone_from(report);
         history.reported_at = now;
         self.brokers.insert(broker, history);
+    }
+
+    /// The replicas that lack records, according to the last report of each broker.
+    pub(crate) fn damaged_replicas(&self) -> DamagedReplicas<'_> {
+        (self.brokers.iter())
+            .map(|(id, history)| (*id, &history.report.damaged_replicas))
+            .collect()
     }
 
     /// The brokers that are to blame for stalled links, however short the stalls are.

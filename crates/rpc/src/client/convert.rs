@@ -31,6 +31,7 @@ pub(crate) fn registration_to_wire(registration: &RegistrationParams) -> wire::R
             .iter()
             .map(|d| uuid_to_wire(d.0))
             .collect(),
+        has_offline_log_dir: registration.has_offline_log_dir,
         previous_broker_epoch: registration.previous_broker_epoch.0,
         restart: registration.restart.into(),
     }

@@ -26,6 +26,8 @@ pub struct RegistrationParams {
     pub features: BTreeMap<Arc<str>, SupportedLevels>,
     /// Log directories that are online.
     pub log_dirs: Vec<DirectoryId>,
+    /// Whether another log directory is configured, and could not be opened.
+    pub has_offline_log_dir: bool,
     /// The broker epoch of the last run if that ended cleanly, else [`BrokerEpoch::NONE`].
     pub previous_broker_epoch: BrokerEpoch,
     /// Whether data that was not synced may have been lost since the last run.

@@ -25,6 +25,9 @@ pub struct RegisterRequest {
     /// What happened to unflushed data since the former run.
     #[prost(enumeration = "::metadata::v1::Restart", tag = "9")]
     pub restart: i32,
+    /// A configured log directory is missing from `log_dirs`, because it could not be opened.
+    #[prost(bool, tag = "10")]
+    pub has_offline_log_dir: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RegisterResponse {
@@ -73,6 +76,20 @@ pub struct HealthReport {
     pub disk_full: bool,
     #[prost(int64, tag = "4")]
     pub wall_ms: i64,
+    #[prost(message, repeated, tag = "5")]
+    pub damaged_replicas: ::prost::alloc::vec::Vec<health_report::Replica>,
+}
+/// Nested message and enum types in `HealthReport`.
+pub mod health_report {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Replica {
+        #[prost(bytes = "bytes", tag = "1")]
+        pub topic_id: ::prost::bytes::Bytes,
+        #[prost(int32, tag = "2")]
+        pub partition: i32,
+        #[prost(bool, tag = "3")]
+        pub unopenable: bool,
+    }
 }
 /// What a broker's metadata image amounts to.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -62,6 +62,7 @@ impl SimWorld {
             rack: self.plan.rack(id).map(Into::into),
             features: features(),
             log_dirs: vec![directory],
+            has_offline_log_dir: false,
             previous_broker_epoch,
             restart,
         };

@@ -16,6 +16,8 @@ scenarios![
     replicas_that_are_damaged_in_different_segments_repair_each_other,
     replicas_that_are_damaged_in_the_same_active_segment_repair_each_other,
     a_follower_that_the_isr_cannot_spare_is_repaired,
+    damaged_followers_stay_in_the_isr,
+    an_eligible_replica_that_does_not_open_is_replicated_again,
 ];
 
 const BATCHES_PER_SEGMENT: usize = 3;
@@ -30,6 +32,43 @@ async fn replicas_that_are_damaged_in_the_same_active_segment_repair_each_other(
 
 async fn a_follower_that_the_isr_cannot_spare_is_repaired() -> Result<()> {
     repair("min.insync.replicas=3", &[(2, 1)]).await
+}
+
+/// If each one relied on the other, both would leave.
+async fn damaged_followers_stay_in_the_isr() -> Result<()> {
+    let cluster = SimCluster::start("").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
+    orders.produce(1).await?;
+    sleep(Duration::from_secs(2)).await;
+    for broker in [2, 3] {
+        flip_bit(&cluster, broker, 0).context("no such batch")?;
+        let fetched = orders.fetch_from(broker).await;
+        check!("R13", fetched.is_err(), "a damaged batch was served");
+    }
+    for _ in 0..50 {
+        orders.produce(1).await?;
+        let isr = orders.describe().await?.isr;
+        check!("R12", isr.len() == 3, "the ISR has shrunk to {isr:?}");
+        sleep(Duration::from_millis(100)).await;
+    }
+    identical_log(&cluster, "orders", 0).await.map(drop)
+}
+
+async fn an_eligible_replica_that_does_not_open_is_replicated_again() -> Result<()> {
+    let cluster = SimCluster::start("").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "min.insync.replicas=2").await?;
+    orders.produce(2).await?;
+    let node = cluster.node(rand::random_range(1..=2));
+    node.stop().await;
+    let disk = node.disk();
+    disk.files
+        .overwrite(&disk.segment_paths("orders", 0)[0], b"garbage");
+    node.start();
+    orders.wait_for_full_isr("R13").await;
+    orders.produce(1).await?;
+    identical_log(&cluster, "orders", 0).await?;
+    orders.check_records("R13").await;
+    Ok(())
 }
 
 /// Writes four segments, and flips a bit in the batch at each of these offsets, on the broker that is given with it.

@@ -16,17 +16,15 @@ use crate::workloads::records::{PARTITION_COUNT, TOPIC};
 /// The leader epoch of a batch is outside its checksum. Only the scrubber verifies it, an hour after startup.
 const LEADER_EPOCH_BYTES: Range<usize> = 12..16;
 
-/// Damages one closed segment of each replica, and returns whether there was any.
-pub(super) fn damage_closed_segments(disk: &SimulatedDisk, kind: FaultKind) -> bool {
-    let mut has_damaged = false;
+/// Damages one closed segment of each replica.
+pub(super) fn damage_closed_segments(disk: &SimulatedDisk, kind: FaultKind) {
     for index in 0..PARTITION_COUNT {
         let mut segments = disk.segment_paths(TOPIC, index);
         segments.pop();
         if let Some(path) = segments.choose(&mut rand::rng()) {
-            has_damaged |= try_damage(&disk.files, path, kind).is_some();
+            try_damage(&disk.files, path, kind);
         }
     }
-    has_damaged
 }
 
 fn try_damage(files: &FaultDisk, path: &Path, kind: FaultKind) -> Option<()> {

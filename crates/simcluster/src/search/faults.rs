@@ -1,6 +1,5 @@
 //! The kinds of faults, and the limits that keep their combinations within `docs/promises.md`.
 
-use std::cell::Cell;
 use std::fmt;
 use std::time::Duration;
 
@@ -134,7 +133,6 @@ pub(super) struct RandomFaultInjector<'a> {
     has_racks: bool,
     /// The node that gets all destructive faults of the run.
     fragile_node: &'a SimulatedNode,
-    has_damaged_segments: Cell<bool>,
 }
 
 impl<'a> RandomFaultInjector<'a> {
@@ -149,7 +147,6 @@ impl<'a> RandomFaultInjector<'a> {
             kinds: &plan.faults,
             has_racks: plan.has_racks,
             fragile_node: random_node(cluster),
-            has_damaged_segments: Cell::new(false),
         }
     }
 
@@ -341,18 +338,13 @@ impl<'a> RandomFaultInjector<'a> {
 
     /// Bits flip while the server runs. Files shrink or vanish while it is down, as in the repair of a file system.
     async fn damage(&self, kind: FaultKind, node: &SimulatedNode, duration: Duration) {
-        // A second repair of the same replica would wait for a backoff.
-        if self.has_damaged_segments.replace(true) {
-            return;
-        }
         let outage = async {
             match kind {
                 FaultKind::FlippedBit => {}
                 _ if rand::random() => node.kill(),
                 _ => node.stop().await,
             }
-            self.has_damaged_segments
-                .set(damage_closed_segments(&node.disk(), kind));
+            damage_closed_segments(&node.disk(), kind);
             sleep(duration).await;
         };
         self.supervisor.keep_down(node, outage).await;

@@ -1,6 +1,6 @@
 //! The applications that run during a random search, and check the guarantees from the clients' side.
 //!
-//! The cluster has three to five brokers, and a default replication factor of 3. Its faults stay within `docs/promises.md`,
+//! The cluster has three to nine brokers, and a default replication factor of 3. Its faults stay within `docs/promises.md`,
 //! so a topic with three replicas never loses an acknowledged record. Any request can fail or time out, though.
 
 mod balancer;

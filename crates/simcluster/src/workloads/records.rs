@@ -1,16 +1,18 @@
-//! Idempotent producers and readers of a topic with three replicas, which is durable in half of the runs.
+//! Idempotent producers and readers of a topic with two or three replicas, which is durable in half of the runs.
 
 use std::time::Duration;
 
 use anyhow::Result;
+use client::admin::NewTopic;
 use testlab::load::{LoadSpec, RunningLoad};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{SearchWorkload, TolerableFault};
-use crate::cluster::SimCluster;
+use crate::cluster::{SimCluster, pairs};
 use crate::load::{CheckedLoad, light_load};
-use crate::topic::create_topic;
+use crate::search::choose;
+use crate::topic::only_result;
 
 pub(crate) const TOPIC: &str = "records";
 pub(crate) const PARTITION_COUNT: i32 = 3;
@@ -18,7 +20,10 @@ const REREAD_INTERVAL: Duration = Duration::from_secs(10);
 const REREAD_DURATION: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
-pub(super) struct RecordsWorkload(CheckedLoad);
+pub(super) struct RecordsWorkload {
+    load: CheckedLoad,
+    replication_factor: i16,
+}
 
 impl SearchWorkload for RecordsWorkload {
     async fn set_up(cluster: &SimCluster) -> Result<Self> {
@@ -27,12 +32,22 @@ impl SearchWorkload for RecordsWorkload {
         } else {
             ""
         };
-        let configs = format!("segment.ms=4000 {durability}");
-        create_topic(&cluster.admin().await?, TOPIC, PARTITION_COUNT, &configs).await?;
-        Ok(Self(CheckedLoad::start(
-            cluster,
-            light_load(TOPIC, PARTITION_COUNT),
-        )))
+        let configs = format!("segment.ms=4000 min.insync.replicas=2 {durability}");
+        let replication_factor = choose(&[2, 3, 3]);
+        let topic = NewTopic {
+            name: TOPIC.to_owned(),
+            partition_count: Some(PARTITION_COUNT),
+            replication_factor: Some(replication_factor),
+            configs: pairs(&configs).collect(),
+            ..NewTopic::default()
+        };
+        tracing::info!("creating {topic:?}");
+        let admin = cluster.admin().await?;
+        only_result(admin.create_topics(&[topic], false).await?)?;
+        Ok(Self {
+            load: CheckedLoad::start(cluster, light_load(TOPIC, PARTITION_COUNT)),
+            replication_factor,
+        })
     }
 
     /// Further readers start from offset 0 now and then, and so meet damaged segments.
@@ -44,25 +59,29 @@ impl SearchWorkload for RecordsWorkload {
         {
             let spec = LoadSpec {
                 producer_count: 0,
-                ..self.0.spec.clone()
+                ..self.load.spec.clone()
             };
-            let _reader = RunningLoad::start(spec, &cluster.bootstrap(), &self.0.recorder);
+            let _reader = RunningLoad::start(spec, &cluster.bootstrap(), &self.load.recorder);
             sleep(REREAD_DURATION).await;
         }
-        self.0.stop().await
+        self.load.stop().await
     }
 
-    fn progress(&self, _fault: TolerableFault) -> Vec<(String, u64)> {
+    fn progress(&self, fault: TolerableFault) -> Vec<(String, u64)> {
+        // Each write then needs both replicas.
+        if self.replication_factor == 2 && fault == TolerableFault::SickBroker {
+            return Vec::new();
+        }
         let writes = |partition| {
             (
                 format!("producing to {partition}"),
-                self.0.recorder.last_acked_ns(&partition).unwrap_or(0),
+                self.load.recorder.last_acked_ns(&partition).unwrap_or(0),
             )
         };
-        self.0.spec.tps().into_iter().map(writes).collect()
+        self.load.spec.tps().into_iter().map(writes).collect()
     }
 
     async fn verify(&self, cluster: &SimCluster) -> Result<()> {
-        self.0.finish(cluster).await
+        self.load.finish(cluster).await
     }
 }

@@ -156,6 +156,7 @@ fn registration(shared: &Shared, number: u8) -> RegistrationParams {
         rack: None,
         features: features.collect(),
         log_dirs: vec![DirectoryId(Uuid::from_bytes([number; 16]))],
+        has_offline_log_dir: false,
         previous_broker_epoch: BrokerEpoch::NONE,
         restart: v1::Restart::ProcessCrash,
     }

@@ -341,6 +341,27 @@ fn a_replaced_disk_is_not_taken_for_the_one_that_was_in_sync() {
 }
 
 #[test]
+fn a_disk_that_is_offline_beside_a_new_one_may_return() {
+    let original = registration(1).log_dirs[0];
+    for log_dirs in [vec![original], vec![disk(9), original]] {
+        let mut cluster = Cluster::of(1);
+        cluster.create("only", &[&[1]]);
+        cluster.join(&RegistrationParams {
+            log_dirs: vec![disk(9)],
+            has_offline_log_dir: true,
+            ..restarted(1, BrokerEpoch::NONE, Restart::Clean)
+        });
+        assert_eq!(leader(&cluster, "only"), None);
+        cluster.join(&RegistrationParams {
+            log_dirs,
+            ..registration(1)
+        });
+        assert_eq!(leader(&cluster, "only"), Some(ONE));
+        assert_eq!(cluster.partition("only", 0).directories, [original]);
+    }
+}
+
+#[test]
 fn registrations_that_do_not_belong_here_are_refused() {
     let cluster = Cluster::empty();
     let refused = |edit: &dyn Fn(&mut RegistrationParams)| {

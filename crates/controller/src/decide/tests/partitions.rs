@@ -355,8 +355,38 @@ fn reassign(cluster: &mut Cluster, replicas: Option<Vec<i32>>) {
             replicas,
         }],
     };
-    let decision = alter_partition_reassignments(&cluster.image, &[topic], true);
+    let decision = alter_partition_reassignments(&cluster.image, &[topic], true, &[].into());
     cluster.commit(&decision.records);
+}
+
+#[test]
+fn a_reassignment_keeps_the_replicas_that_a_repair_may_need() {
+    let mut cluster = cluster();
+    let keys = [(
+        (cluster.image.topic("t").unwrap().id(), 0),
+        rpc::ReplicaDamage::MissingRecords,
+    )]
+    .into();
+    let is_accepted = |cluster: &Cluster, replicas: &[i32]| {
+        let topic = ReassignableTopic {
+            name: Str::from("t"),
+            partitions: vec![ReassignablePartition {
+                partition_index: 0,
+                replicas: Some(replicas.to_vec()),
+            }],
+        };
+        let damaged = [(NodeId(1), &keys), (NodeId(2), &keys)].into();
+        let decision = alter_partition_reassignments(&cluster.image, &[topic], true, &damaged);
+        decision.response[0].1[0].1.is_ok()
+    };
+    assert!(!is_accepted(&cluster, &[1, 2]));
+    assert!(is_accepted(&cluster, &[1, 3]));
+    cluster.fence(3);
+    assert!(!is_accepted(&cluster, &[1, 2]));
+    assert!(is_accepted(&cluster, &[1, 2, 4]));
+    let unregistered = crate::decide::unregister_broker(&cluster.image, NodeId(3));
+    cluster.commit(&unregistered.unwrap().records);
+    assert!(is_accepted(&cluster, &[1, 2]));
 }
 
 #[test]

@@ -250,7 +250,7 @@ impl Cluster {
                         replicas: targets.clone(),
                     }],
                 };
-                alter_partition_reassignments(image, &[topic], true).records
+                alter_partition_reassignments(image, &[topic], true, &[].into()).records
             }
             AnyRequest::Disk { broker } => {
                 let (id, epoch) = epoch(*broker);
