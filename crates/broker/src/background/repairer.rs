@@ -103,8 +103,7 @@ pub(crate) fn repair_partition(
             .collect()
     };
     let missing = partition.missing();
-    // The correction of producer state needs no other replica.
-    if (sources.is_empty() && !missing.is_empty()) || state.is_on_failed_disk(partition) {
+    if state.is_on_failed_disk(partition) {
         return None;
     }
     let fetcher = RepairFetcher {
@@ -113,8 +112,14 @@ pub(crate) fn repair_partition(
         runtime,
         signal,
     };
+    // The correction of producer state needs no other replica.
+    let can_repair = !sources.is_empty() || missing.is_empty();
     let mut others = OtherReplicas { fetcher, sources };
-    let result = storage::repair(partition.log(), &mut others);
+    let result = if can_repair {
+        storage::repair(partition.log(), &mut others)
+    } else {
+        Ok(())
+    };
     let image = state.image();
     // By unregistering a broker, the operator has given up its records.
     let has_responded = |node: &NodeId| {
@@ -124,13 +129,16 @@ pub(crate) fn repair_partition(
         && let Some(known) = image.partition(topic_id, index)
         && known.leader.as_ref().is_some_and(has_responded)
     {
-        partition.on_repair_ended(&missing, known.replicas.iter().all(has_responded));
+        let have_all_responded = known.replicas.iter().all(has_responded);
+        if can_repair || have_all_responded {
+            partition.on_repair_ended(&missing, have_all_responded);
+        }
     }
     if let Err(CleaningAborted::Storage(error)) = result {
         warn!(partition = %partition.topic_partition(), %error, "cannot repair a segment");
         return Some(ERROR_BACKOFF);
     }
-    let wants_repair = partition.log().lock().wants_repair();
+    let wants_repair = can_repair && partition.log().lock().wants_repair();
     wants_repair.then_some(UNAVAILABLE_BACKOFF)
 }
 

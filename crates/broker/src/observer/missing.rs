@@ -73,16 +73,16 @@ impl BrokerState {
         let Some(known) = image.partition(topic_id, index) else {
             return false;
         };
-        // Such a reassignment deletes replicas as soon as the remaining ones are in sync.
-        let is_shrinking = known.adding_replicas.len() < known.removing_replicas.len()
+        // Such a controller ignores reports of damage, and deletes replicas as soon as the remaining ones are in sync.
+        let may_have_older_controller = !RaudalVersion::of(&image).guards_leases();
+        let is_shrinking = may_have_older_controller
+            && known.adding_replicas.len() < known.removing_replicas.len()
             && !known.removing_replicas.contains(&self.node_id());
         let is_dispensable = || {
             let topic = &partition.topic_partition().topic;
             let min_isr = image.min_insync_replicas(topic, known.replication_factor());
-            // A member stays, because the others that it would rely on may be about to leave for the same reason. An older
-            // controller ignores reports of damage, though.
-            let stays =
-                known.isr.contains(&self.node_id()) && RaudalVersion::of(&image).guards_leases();
+            // A member stays, because the others that it would rely on may be about to leave for the same reason.
+            let stays = known.isr.contains(&self.node_id()) && !may_have_older_controller;
             !stays && self.other_in_sync_count(&image, known) >= min_isr.max(1)
         };
         partition.may_be_repairable(is_shrinking) == Some(true)

@@ -43,7 +43,8 @@ impl BrokerState {
             let leads = known.leader == Some(self.node_id());
             // The replicas that a reassignment adds get their records from this one, unless one of them has caught up.
             let is_only_replica = known.replicas.len() == known.adding_replicas.len() + 1
-                && known.isr.len() + known.elr.len() == 1;
+                && !(known.adding_replicas.iter())
+                    .any(|node| known.isr.contains(node) || known.elr.contains(node));
             if let Some(replica) = replica.as_deref().filter(|_| leads && is_only_replica) {
                 replica.accept_gaps();
             }
@@ -80,7 +81,7 @@ impl BrokerState {
             let replica = self.partitions.get(topic_id, index);
             if !self.failed_partitions.has(key) {
                 self.failed_partitions.set_damage(key, None);
-            } else if let Some(is_damaged) = replica.and_then(|it| it.may_be_repairable(true)) {
+            } else if let Some(is_damaged) = replica.and_then(|it| it.depends_on_other_replicas()) {
                 let damage = is_damaged.then_some(ReplicaDamage::MissingRecords);
                 self.failed_partitions.set_damage(key, damage);
             }

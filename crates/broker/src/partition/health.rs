@@ -194,6 +194,12 @@ impl Partition {
         Some(missing.iter().any(|range| !is_within(range, excluded)))
     }
 
+    /// Whether deleting the other replicas could lose records. They may have most of a damaged segment even if they cannot
+    /// complete it. `None` during a truncation.
+    pub(crate) fn depends_on_other_replicas(&self) -> Option<bool> {
+        Some(self.ask_log(|log| log.is_damaged())? || self.may_be_repairable(true)?)
+    }
+
     /// The missing offsets, if reads have found another damaged segment since the last call.
     pub(crate) fn take_unreported_damage(&self) -> Option<Vec<Range<Offset>>> {
         self.ask_log(|log| log.take_unreported_damage().then(|| log.missing()))?

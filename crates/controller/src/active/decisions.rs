@@ -96,7 +96,11 @@ impl ControllerEngine {
                 let settings = &self.config.settings;
                 remote_storage::on_request(batch, settings, &mut self.random, *request, reply);
             }
-            ControllerEvent::Balance { proposals, reply } => on_proposals(batch, &proposals, reply),
+            ControllerEvent::Balance { proposals, reply } => {
+                let damaged =
+                    (self.demotions.detector).damaged_replicas(batch.image(), &self.sessions);
+                on_proposals(batch, &damaged, &proposals, reply);
+            }
             ControllerEvent::Unpin {
                 request,
                 cause,
@@ -155,7 +159,8 @@ impl ControllerEngine {
             self.leased_images
                 .may_still_lead(applied, (update.topic_id, update.index), now)
         };
-        on_alter_partitions(batch, proposals, &may_still_lead, reply);
+        let damaged = (self.demotions.detector).damaged_replicas(batch.image(), &self.sessions);
+        on_alter_partitions(batch, proposals, &may_still_lead, &damaged, reply);
     }
 
     fn on_register(
@@ -314,7 +319,7 @@ impl ControllerEngine {
             controller: self.node_id,
             quorum,
             reports: self.recovery.reports(),
-            damaged: self.demotions.detector.damaged_replicas(),
+            damaged: (self.demotions.detector).damaged_replicas(batch.image(), &self.sessions),
             via: None,
             seed: self.random.random(),
             principal: &principal,
@@ -408,17 +413,23 @@ fn on_alter_partitions(
     batch: &mut DecisionBatch,
     proposals: &IsrProposals,
     may_still_lead: &dyn Fn(NodeId, &PartitionUpdate) -> bool,
+    damaged: &decide::DamagedReplicas<'_>,
     reply: ControllerReplySender<Vec<AlterPartitionOutcome>>,
 ) {
     let sender = ProposingBroker {
         broker: proposals.broker,
         epoch: proposals.broker_epoch,
     };
-    let decision =
-        match decide::alter_partition(batch.image(), sender, &proposals.updates, may_still_lead) {
-            Ok(decision) => decision,
-            Err(refusal) => return batch.refuse_at_commit(reply, heartbeat_refused(&refusal)),
-        };
+    let decision = match decide::alter_partition(
+        batch.image(),
+        sender,
+        &proposals.updates,
+        may_still_lead,
+        damaged,
+    ) {
+        Ok(decision) => decision,
+        Err(refusal) => return batch.refuse_at_commit(reply, heartbeat_refused(&refusal)),
+    };
     if let Err(error) = batch.record(decision.records) {
         return answer(reply, Err(not_recorded(&error)));
     }
@@ -544,7 +555,8 @@ mod tests {
             updates: Vec::new(),
         };
         let (reply, mut answered) = reply();
-        on_alter_partitions(&mut batch, &proposals, &|_, _| false, reply);
+        let damaged = decide::DamagedReplicas::default();
+        on_alter_partitions(&mut batch, &proposals, &|_, _| false, &damaged, reply);
         assert_eq!(batch.close(), BatchRequirement::Confirmation);
         assert!(
             answered.try_recv().is_err(),

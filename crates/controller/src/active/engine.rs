@@ -266,7 +266,14 @@ impl ControllerEngine {
             self.upkeep.report_offline(batch.image());
             let relieved = decide::relieve_draining(batch.image());
             record(batch, relieved, "relieving a draining broker");
-            let completed = decide::complete_reassignments(batch.image());
+            let damaged = (self.demotions.detector).damaged_replicas(batch.image(), &self.sessions);
+            let completed = decide::complete_reassignments(batch.image(), &damaged);
+            // The end of a repair changes no metadata.
+            if (batch.image().reassigning_partitions()).any(|(topic, index, partition)| {
+                damaged.delay_completion(batch.image(), (topic.id(), index), partition)
+            }) {
+                self.upkeep.follow_up_soon(now);
+            }
             record(batch, completed, "completing a reassignment");
             let grown = decide::grow_internal_topics(batch.image(), &mut self.random);
             record(batch, grown, "growing an internal topic");

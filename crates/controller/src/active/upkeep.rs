@@ -89,6 +89,11 @@ impl UpkeepSchedule {
         DueUpkeep { follow_up, balance }
     }
 
+    /// Schedules a check although the metadata may not change.
+    pub(super) fn follow_up_soon(&mut self, now: Duration) {
+        self.next_check = now.saturating_add(FOLLOW_UP);
+    }
+
     /// Schedules balancing soon, because one round did not finish it.
     pub(super) fn balance_soon(&mut self, now: Duration) {
         self.next_balance = now.saturating_add(FOLLOW_UP);

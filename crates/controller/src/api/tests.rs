@@ -25,6 +25,7 @@ use types::ErrorCode;
 use super::{
     AdminRequestContext, ControllerMutationQuota, Error, EvaluatedRequest, evaluate, refuse,
 };
+use crate::decide::DamagedReplicas;
 use crate::decide::testing::{CONTROLLER, Cluster};
 
 /// The error code and message of one result.
@@ -61,7 +62,7 @@ impl Cluster {
             controller: CONTROLLER,
             quorum: &self.quorum,
             reports: &self.reports,
-            damaged: [].into(),
+            damaged: DamagedReplicas::default(),
             via: self.via,
             seed,
             principal: &Principal::user("alice"),
@@ -96,7 +97,7 @@ fn malformed_bodies_and_other_apis_are_errors() {
         controller: CONTROLLER,
         quorum: &[],
         reports: &cluster.reports,
-        damaged: [].into(),
+        damaged: DamagedReplicas::default(),
         via: None,
         seed: [3; 32],
         principal: &Principal::user("alice"),

@@ -12,10 +12,10 @@ use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive};
 use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
 use types::{BrokerEpoch, NodeId};
 
-use super::ControllerResult;
 use super::liveness::{BrokerHeartbeatError, registered_as};
 use super::partition_change::{change_by, ends_leader_epoch};
 use super::reassignments::completed;
+use super::{ControllerResult, DamagedReplicas};
 
 /// The broker that sent a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,14 +39,16 @@ pub fn alter_partition(
     sender: ProposingBroker,
     updates: &[PartitionUpdate],
     may_still_lead: &dyn Fn(NodeId, &PartitionUpdate) -> bool,
+    damaged: &DamagedReplicas<'_>,
 ) -> Result<ControllerResult<Vec<IsrChangeResult>>, BrokerHeartbeatError> {
     registered_as(image, sender.broker, sender.epoch)?;
     let mut decision = ControllerResult::only(Vec::with_capacity(updates.len()));
     for update in updates {
-        let answer = alter(image, sender.broker, update, may_still_lead).map(|(next, record)| {
-            decision.records.extend(record);
-            next
-        });
+        let answer =
+            alter(image, sender.broker, update, may_still_lead, damaged).map(|(next, record)| {
+                decision.records.extend(record);
+                next
+            });
         decision.response.push(answer);
     }
     Ok(decision)
@@ -57,6 +59,7 @@ fn alter(
     sender: NodeId,
     update: &PartitionUpdate,
     may_still_lead: &dyn Fn(NodeId, &PartitionUpdate) -> bool,
+    damaged: &DamagedReplicas<'_>,
 ) -> Result<(PartitionRegistration, Option<MetadataRecord>), AlterPartitionError> {
     let topic = image.topic_by_id(update.topic_id);
     let topic = topic.ok_or(AlterPartitionError::UnknownTopicId)?;
@@ -85,7 +88,7 @@ fn alter(
         };
         accepted = given_up;
     }
-    let mut next = completed(image, topic.name(), accepted.clone());
+    let mut next = completed(image, (topic, update.index), accepted.clone(), damaged);
     let record = change_by(update.topic_id, update.index, partition, &accepted, &next);
     if record.is_some() {
         next.partition_epoch = partition.partition_epoch.next();

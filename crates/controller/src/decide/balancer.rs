@@ -9,6 +9,7 @@ use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration};
 use types::{DirectoryId, NodeId};
 
+use super::DamagedReplicas;
 use super::elect_leaders::preferred;
 use super::partition_change::change;
 use super::reassignments::{completed, original_replicas, start, with_replicas};
@@ -43,6 +44,7 @@ pub enum BalanceProposalError {
 pub fn balance_partition(
     image: &MetadataImage,
     proposal: &BalanceProposal,
+    damaged: &DamagedReplicas<'_>,
 ) -> Result<MetadataRecord, BalanceProposalError> {
     if !RaudalVersion::of(image).has_balancer() {
         return Err(BalanceProposalError::Invalid);
@@ -78,10 +80,13 @@ pub fn balance_partition(
     };
     if next.isr.len() < partition.isr.len().min(original.len())
         || next.elr.len() < partition.elr.len()
+        || damaged
+            .dropped_source(proposal.partition, partition, &next)
+            .is_some()
     {
         return Err(BalanceProposalError::RemovesCompleteReplica);
     }
-    next = completed(image, topic.name(), next);
+    next = completed(image, (topic, index), next, damaged);
     if proposal.replicas.is_some() {
         next = with_staying_leader(image, next);
     }

@@ -8,12 +8,51 @@ use rpc::{BrokerHealthReport, ReplicaDamage};
 use types::{NodeId, PartitionIndex, TopicId};
 
 use super::partition_change::change;
-use super::reassignments::without;
 use super::upkeep::ROUND_MAX;
 
-/// The replicas on each broker that lack records which another replica may have.
-pub type DamagedReplicas<'a> =
-    BTreeMap<NodeId, &'a BTreeMap<(TopicId, PartitionIndex), ReplicaDamage>>;
+pub(crate) type PartitionKey = (TopicId, PartitionIndex);
+
+/// The replicas that lack records which another replica may have.
+#[derive(Clone, Debug, Default)]
+pub struct DamagedReplicas<'a> {
+    /// The last report of each broker.
+    pub(crate) reported: BTreeMap<NodeId, &'a BTreeMap<PartitionKey, ReplicaDamage>>,
+    /// The live brokers whose first heartbeat to this controller is still due.
+    pub(crate) unheard: Vec<NodeId>,
+}
+
+impl DamagedReplicas<'_> {
+    /// Whether the completion of the reassignment could delete the last intact replica.
+    pub(crate) fn delay_completion(
+        &self,
+        image: &MetadataImage,
+        key: PartitionKey,
+        partition: &PartitionRegistration,
+    ) -> bool {
+        let removing = &partition.removing_replicas;
+        let mut targets = (partition.replicas.iter()).filter(|node| !removing.contains(node));
+        removing.iter().any(|node| image.broker(*node).is_some())
+            && targets.all(|node| self.contains(*node, key) || self.unheard.contains(node))
+    }
+
+    /// An added replica that has caught up, and that `next` drops although it keeps only damaged ones.
+    pub(super) fn dropped_source(
+        &self,
+        key: PartitionKey,
+        before: &PartitionRegistration,
+        next: &PartitionRegistration,
+    ) -> Option<NodeId> {
+        let mut dropped =
+            (before.isr.iter().chain(&before.elr)).filter(|node| !next.replicas.contains(node));
+        let source = *dropped.find(|node| !self.contains(**node, key))?;
+        let mut kept = next.isr.iter().chain(&next.elr);
+        kept.all(|node| self.contains(*node, key)).then_some(source)
+    }
+
+    fn contains(&self, broker: NodeId, key: PartitionKey) -> bool {
+        (self.reported.get(&broker)).is_some_and(|replicas| replicas.contains_key(&key))
+    }
+}
 
 /// Removes the broker's unopenable replicas from the ELRs of partitions that have a leader. Only then may the broker
 /// replicate them again, without which the ISR may never regain its minimum size.
@@ -32,25 +71,4 @@ pub(crate) fn disqualify_unopenable(
         })
         .take(ROUND_MAX)
         .collect()
-}
-
-/// A replica that `next` deletes, now or at its completion, although it keeps only damaged copies.
-pub(super) fn endangered_repair_source(
-    image: &MetadataImage,
-    partition: &PartitionRegistration,
-    next: &PartitionRegistration,
-    is_damaged: impl Fn(NodeId) -> bool,
-) -> Option<NodeId> {
-    let are_damaged =
-        |nodes: &[NodeId]| !nodes.is_empty() && nodes.iter().copied().all(&is_damaged);
-    let targets = without(&next.replicas, &next.removing_replicas);
-    let kept = if are_damaged(&targets) {
-        &targets
-    } else if are_damaged(&[&next.isr[..], &next.elr].concat()) {
-        &next.replicas
-    } else {
-        return None;
-    };
-    let mut deleted = without(&partition.replicas, kept).into_iter();
-    deleted.find(|node| image.broker(*node).is_some())
 }

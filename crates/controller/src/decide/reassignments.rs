@@ -12,13 +12,13 @@ use std::collections::BTreeSet;
 
 use config::topic_policy::TopicPolicyViolation;
 use metadata::feature::RaudalVersion;
-use metadata::{MetadataImage, MetadataRecord, PartitionRegistration};
+use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, TopicImage};
 use protocol::Str;
 use protocol::messages::alter_partition_reassignments::ReassignableTopic;
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsTopics;
 use types::{DirectoryId, NodeId, PartitionIndex};
 
-use super::damage::{DamagedReplicas, endangered_repair_source};
+use super::damage::DamagedReplicas;
 use super::elect_leaders::preferred;
 use super::partition_change::change;
 use super::placement::{self, ReplicaAssignmentError};
@@ -73,8 +73,7 @@ pub enum ReassignmentError {
     },
     /// The request would delete a replica from which the others may still be repaired.
     #[error(
-        "The replica on broker {0} may have records that the remaining replicas lack. Wait for \
-         their repair, which needs a response from every replica on a registered broker."
+        "The replica on broker {0} may have records that the remaining replicas lack. Wait for their repair."
     )]
     NeededForRepair(NodeId),
 }
@@ -151,7 +150,7 @@ fn reassign(
         }
         with_replicas(image, partition, &original)
     };
-    let mut next = completed(image, name, next);
+    let mut next = completed(image, (topic, index), next, damaged);
     next.is_pinned = RaudalVersion::of(image).has_balancer();
     let had_any = !partition.isr.is_empty() || !partition.elr.is_empty();
     let loses_isr = next.isr.is_empty() && !partition.isr.is_empty();
@@ -160,12 +159,7 @@ fn reassign(
         let topic = name.clone();
         return Err(ReassignmentError::Unclean { topic, index });
     }
-    let is_damaged = |node| {
-        damaged
-            .get(&node)
-            .is_some_and(|all| all.contains_key(&(topic.id(), index)))
-    };
-    if let Some(source) = endangered_repair_source(image, partition, &next, is_damaged) {
+    if let Some(source) = damaged.dropped_source((topic.id(), index), partition, &next) {
         return Err(ReassignmentError::NeededForRepair(source));
     }
     let [before, after] =
@@ -179,7 +173,7 @@ pub(super) fn original_replicas(partition: &PartitionRegistration) -> Vec<NodeId
     without(&partition.replicas, &partition.adding_replicas)
 }
 
-pub(super) fn without(nodes: &[NodeId], dropped: &[NodeId]) -> Vec<NodeId> {
+fn without(nodes: &[NodeId], dropped: &[NodeId]) -> Vec<NodeId> {
     let kept = nodes.iter().filter(|node| !dropped.contains(node));
     kept.copied().collect()
 }
@@ -256,13 +250,18 @@ pub(super) fn with_replicas(
 /// The partition with a settled ELR, and without its reassignment if that can complete.
 pub(super) fn completed(
     image: &MetadataImage,
-    topic: &str,
+    (topic, index): (&TopicImage, PartitionIndex),
     mut partition: PartitionRegistration,
+    damaged: &DamagedReplicas<'_>,
 ) -> PartitionRegistration {
+    let (key, topic) = ((topic.id(), index), topic.name());
     settle_elr(image, topic, &mut partition);
     let targets = without(&partition.replicas, &partition.removing_replicas);
     let min_isr = || image.min_insync_replicas(topic, targets.len());
-    if !partition.is_reassigning() || !can_complete(&partition, &targets, min_isr()) {
+    if !partition.is_reassigning()
+        || !can_complete(&partition, &targets, min_isr())
+        || damaged.delay_completion(image, key, &partition)
+    {
         return partition;
     }
     let next = with_replicas(image, &partition, &targets);

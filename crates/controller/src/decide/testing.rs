@@ -28,6 +28,7 @@ use super::{
     alter_partition, alter_partition_reassignments, create_partitions, create_topics, fence,
     heartbeat, incremental_alter_configs, register_broker,
 };
+use crate::decide::DamagedReplicas;
 
 /// The active controller's node id.
 pub(crate) const CONTROLLER: NodeId = NodeId(100);
@@ -179,7 +180,8 @@ impl Cluster {
                 replicas: replicas.map(<[i32]>::to_vec),
             }],
         };
-        let decision = alter_partition_reassignments(&self.image, &[topic], true, &[].into());
+        let decision =
+            alter_partition_reassignments(&self.image, &[topic], true, &DamagedReplicas::default());
         self.commit(&decision.records);
         decision.response[0].1[0].1.clone()
     }
@@ -245,7 +247,13 @@ impl Cluster {
         let broker = partition.leader.expect("a leader");
         let epoch = self.epoch(broker);
         let sender = ProposingBroker { broker, epoch };
-        let decision = alter_partition(&self.image, sender, &[update], &|_, _| false);
+        let decision = alter_partition(
+            &self.image,
+            sender,
+            &[update],
+            &|_, _| false,
+            &DamagedReplicas::default(),
+        );
         let decision = decision.expect("a registered leader");
         assert!(decision.response.iter().all(Result::is_ok));
         self.commit(&decision.records);

@@ -17,7 +17,7 @@ use super::partition_change::{change, unclean_change};
 use super::placement;
 use super::reassignments::{completed, grown, settle_elr, with_replicas};
 use super::topic_name::INTERNAL_REPLICATION_FACTOR;
-use super::{ControllerSettings, LogReports};
+use super::{ControllerSettings, DamagedReplicas, LogReports};
 
 /// How many partitions one round changes at most. The next round continues.
 pub(super) const ROUND_MAX: usize = 10_000;
@@ -73,12 +73,20 @@ pub fn balance_leaders(image: &MetadataImage) -> (Vec<MetadataRecord>, bool) {
 
 /// Completes the reassignments that became ready without a change of their ISR, such as by a lower `min.insync.replicas`.
 #[must_use]
-pub fn complete_reassignments(image: &MetadataImage) -> Vec<MetadataRecord> {
+pub fn complete_reassignments(
+    image: &MetadataImage,
+    damaged: &DamagedReplicas<'_>,
+) -> Vec<MetadataRecord> {
     image
         .reassigning_partitions()
         .filter(|(_, _, partition)| partition.is_online())
         .filter_map(|(topic, index, partition)| {
-            let next = completed(image, topic.name(), PartitionRegistration::clone(partition));
+            let next = completed(
+                image,
+                (topic, index),
+                PartitionRegistration::clone(partition),
+                damaged,
+            );
             change(topic.id(), index, partition, &next)
         })
         .take(ROUND_MAX)

@@ -7,6 +7,7 @@ use metadata::{DemotionCause, MetadataImage};
 use rpc::BrokerHealthReport;
 use types::{BrokerEpoch, ExponentialBackoff, NodeId, TimestampMs};
 
+use super::BrokerSessionTable;
 use super::stalled_links::{self, StalledLinks};
 use crate::decide::DamagedReplicas;
 use crate::decide::demotion::{FaultSeverity, SuccessorHealth};
@@ -138,10 +139,20 @@ impl FaultDetector {
     }
 
     /// The replicas that lack records, according to the last report of each broker.
-    pub(crate) fn damaged_replicas(&self) -> DamagedReplicas<'_> {
-        (self.brokers.iter())
-            .map(|(id, history)| (*id, &history.report.damaged_replicas))
-            .collect()
+    pub(crate) fn damaged_replicas(
+        &self,
+        image: &MetadataImage,
+        sessions: &BrokerSessionTable,
+    ) -> DamagedReplicas<'_> {
+        let unheard = image
+            .brokers()
+            .filter(|broker| broker.is_live() && sessions.heard_at(broker.id).is_none());
+        DamagedReplicas {
+            reported: (self.brokers.iter())
+                .map(|(id, history)| (*id, &history.report.damaged_replicas))
+                .collect(),
+            unheard: unheard.map(|broker| broker.id).collect(),
+        }
     }
 
     /// The brokers that are to blame for stalled links, however short the stalls are.

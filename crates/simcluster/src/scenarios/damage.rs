@@ -33,8 +33,8 @@ scenarios![
     a_copied_gap_is_repaired_once_the_leader_has_its_files_back,
     a_reassignment_waits_for_the_repair_of_the_remaining_replica,
     a_reassignment_waits_for_a_repair_although_the_isr_is_too_small,
-    a_reassignment_that_keeps_only_a_damaged_replica_is_rejected,
-    a_reassignment_can_remove_an_unregistered_source_of_a_repair,
+    a_reassignment_waits_for_the_repair_of_an_in_sync_replica,
+    a_reassignment_waits_for_the_intact_replica_until_that_is_unregistered,
     a_reassignment_copies_no_gap_that_only_the_live_replicas_share,
 ];
 
@@ -345,30 +345,29 @@ async fn shrink_during_repair(configs: &str) -> Result<()> {
     Ok(())
 }
 
-async fn a_reassignment_that_keeps_only_a_damaged_replica_is_rejected() -> Result<()> {
+async fn a_reassignment_waits_for_the_repair_of_an_in_sync_replica() -> Result<()> {
     let (_cluster, orders) = rejoin_isr_without_first_segment().await?;
-    let started = orders.start_reassignment(&[2]).await;
-    check!("R13", started.is_err(), "the intact replicas were removed");
+    orders.start_reassignment(&[2]).await?;
+    sleep(REPLICATION_TIME).await;
     set_repair_rate(&orders, 1_000_000).await?;
-    within("R13", 20, async || orders.reassign(&[2]).await).await;
+    wait_for_reassignments(&orders.admin, &[orders.partition()]).await;
     orders.check_records("R13").await;
     Ok(())
 }
 
-async fn a_reassignment_can_remove_an_unregistered_source_of_a_repair() -> Result<()> {
-    let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
-    for id in [3, 2, 1] {
+async fn a_reassignment_waits_for_the_intact_replica_until_that_is_unregistered() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2]).await?;
+    for id in [2, 1] {
         cluster.node(id).stop().await;
     }
-    for id in [1, 2] {
-        remove_segment(cluster.node(id), 1)?;
-        cluster.node(id).start();
-    }
+    remove_segment(cluster.node(1), 1)?;
+    orders.start_reassignment(&[1]).await?;
+    cluster.node(1).start();
     sleep(REPLICATION_TIME).await;
-    let started = orders.start_reassignment(&[1, 2]).await;
-    check!("R13", started.is_err(), "the intact replica was removed");
-    orders.admin.unregister_broker(3).await?;
-    within("R13", 20, async || orders.reassign(&[1]).await).await;
+    let replicas = orders.describe().await?.replicas;
+    check!("R13", replicas == [1, 2], "the intact replica was removed");
+    orders.admin.unregister_broker(2).await?;
+    wait_for_reassignments(&orders.admin, &[orders.partition()]).await;
     Ok(())
 }
 

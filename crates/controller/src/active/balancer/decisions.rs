@@ -13,12 +13,13 @@ use crate::decide;
 /// Records each proposal as a decision of its own, so that each has its `Cause`.
 pub(in crate::active) fn on_proposals(
     batch: &mut DecisionBatch,
+    damaged: &decide::DamagedReplicas<'_>,
     proposals: &[BalanceProposal],
     reply: ControllerReplySender<Vec<bool>>,
 ) {
     let mut accepted = Vec::with_capacity(proposals.len());
     for proposal in proposals {
-        let decision = decide::balance_partition(batch.image(), proposal);
+        let decision = decide::balance_partition(batch.image(), proposal, damaged);
         accepted.push(decision.is_ok());
         match decision {
             Ok(record) => {

@@ -82,7 +82,7 @@ fn the_preferred_replica_leads_again_once_it_is_in_sync() {
 
 /// The ISR that a leader proposes when all replicas are in sync.
 fn grown_isr(cluster: &Cluster, index: i32) -> Vec<metadata::MetadataRecord> {
-    use crate::decide::{ProposingBroker, alter_partition};
+    use crate::decide::{DamagedReplicas, ProposingBroker, alter_partition};
     use rpc::{IsrMember, PartitionUpdate};
     let topic = cluster.image.topic("t").expect("it exists");
     let partition = topic.partition(index).expect("it exists");
@@ -107,6 +107,7 @@ fn grown_isr(cluster: &Cluster, index: i32) -> Vec<metadata::MetadataRecord> {
         ProposingBroker { broker, epoch },
         &[update],
         &|_, _| false,
+        &DamagedReplicas::default(),
     );
     decision.expect("a registered leader").records
 }

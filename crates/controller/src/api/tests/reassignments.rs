@@ -13,7 +13,7 @@ use types::NodeId;
 
 use super::{Answer, OK, answer};
 use crate::decide::testing::{Cluster, min_isr};
-use crate::decide::{ProposingBroker, alter_partition, complete_reassignments};
+use crate::decide::{DamagedReplicas, ProposingBroker, alter_partition, complete_reassignments};
 use rpc::{IsrMember, PartitionUpdate};
 
 /// Five brokers; partition 0 of topic `t` is on 1, 2 and 3.
@@ -100,6 +100,7 @@ fn alter_isr(cluster: &mut Cluster, isr: &[i32]) {
         ProposingBroker { broker, epoch },
         &[update],
         &|_, _| false,
+        &DamagedReplicas::default(),
     );
     let decision = decision.expect("a registered leader");
     assert!(decision.response[0].is_ok(), "{:?}", decision.response);
@@ -169,9 +170,12 @@ fn a_move_keeps_a_complete_replica_for_as_long_as_min_isr_needs_it() {
     assert_eq!(partition(&cluster).isr, nodes(&[4, 1]));
     cluster.fence(1);
     assert_eq!(partition(&cluster).elr, nodes(&[1]));
-    assert_eq!(complete_reassignments(&cluster.image), []);
+    assert_eq!(
+        complete_reassignments(&cluster.image, &DamagedReplicas::default()),
+        []
+    );
     cluster.commit(&[min_isr("t", "1")]);
-    let records = complete_reassignments(&cluster.image);
+    let records = complete_reassignments(&cluster.image, &DamagedReplicas::default());
     cluster.commit(&records);
     assert_eq!(partition(&cluster).replicas, nodes(&[4, 2, 3]));
 }

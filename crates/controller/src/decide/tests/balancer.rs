@@ -9,7 +9,8 @@ use types::{DirectoryId, NodeId, Uuid};
 
 use crate::decide::testing::{Cluster, nodes, registration};
 use crate::decide::{
-    BalanceProposalError as Dropped, ProposingBroker, assign_directories, balance_partition, unpin,
+    BalanceProposalError as Dropped, DamagedReplicas, ProposingBroker, assign_directories,
+    balance_partition, unpin,
 };
 
 /// Five brokers. The only partition of `t` is on 1, 2 and 3, and is not pinned.
@@ -44,7 +45,7 @@ fn proposal(cluster: &Cluster, replicas: Option<&[i32]>) -> BalanceProposal {
 }
 
 fn commit(cluster: &mut Cluster, proposal: &BalanceProposal) -> Result<(), Dropped> {
-    let record = balance_partition(&cluster.image, proposal)?;
+    let record = balance_partition(&cluster.image, proposal, &DamagedReplicas::default())?;
     cluster.commit(&[record]);
     cluster.check_snapshot();
     Ok(())

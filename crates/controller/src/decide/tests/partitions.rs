@@ -9,8 +9,8 @@ use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, TopicId, Uuid};
 
 use crate::decide::testing::{Cluster, restarted};
 use crate::decide::{
-    BrokerHeartbeatError, ProposingBroker, alter_partition, alter_partition_reassignments,
-    create_topics,
+    BrokerHeartbeatError, DamagedReplicas, ProposingBroker, alter_partition,
+    alter_partition_reassignments, create_topics,
 };
 use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
 
@@ -82,6 +82,7 @@ fn propose(
         ProposingBroker { broker, epoch },
         &[update],
         &|_, _| false,
+        &DamagedReplicas::default(),
     );
     let mut decision = decision.expect("a registered sender");
     cluster.commit(&decision.records);
@@ -293,7 +294,13 @@ fn only_the_leader_of_this_epoch_proposes() {
         broker: NodeId(1),
         epoch: BrokerEpoch(0),
     };
-    let stale = alter_partition(&cluster.image, sender, &[], &|_, _| false);
+    let stale = alter_partition(
+        &cluster.image,
+        sender,
+        &[],
+        &|_, _| false,
+        &DamagedReplicas::default(),
+    );
     assert!(matches!(
         stale,
         Err(BrokerHeartbeatError::StaleEpoch { .. })
@@ -355,38 +362,46 @@ fn reassign(cluster: &mut Cluster, replicas: Option<Vec<i32>>) {
             replicas,
         }],
     };
-    let decision = alter_partition_reassignments(&cluster.image, &[topic], true, &[].into());
+    let decision =
+        alter_partition_reassignments(&cluster.image, &[topic], true, &DamagedReplicas::default());
     cluster.commit(&decision.records);
 }
 
 #[test]
 fn a_reassignment_keeps_the_replicas_that_a_repair_may_need() {
-    let mut cluster = cluster();
-    let keys = [(
-        (cluster.image.topic("t").unwrap().id(), 0),
-        rpc::ReplicaDamage::MissingRecords,
-    )]
-    .into();
-    let is_accepted = |cluster: &Cluster, replicas: &[i32]| {
+    let mut cluster = Cluster::of(5);
+    cluster.create("t", &[&[1, 2, 3]]);
+    let key = (cluster.image.topic("t").unwrap().id(), 0);
+    let report = [(key, rpc::ReplicaDamage::MissingRecords)].into();
+    let damaged = DamagedReplicas {
+        reported: [(NodeId(1), &report)].into(),
+        unheard: vec![NodeId(2)],
+    };
+    let request = |cluster: &mut Cluster, replicas| {
         let topic = ReassignableTopic {
             name: Str::from("t"),
             partitions: vec![ReassignablePartition {
                 partition_index: 0,
-                replicas: Some(replicas.to_vec()),
+                replicas,
             }],
         };
-        let damaged = [(NodeId(1), &keys), (NodeId(2), &keys)].into();
         let decision = alter_partition_reassignments(&cluster.image, &[topic], true, &damaged);
-        decision.response[0].1[0].1.is_ok()
+        cluster.commit(&decision.records);
+        partition(cluster).replicas.len()
     };
-    assert!(!is_accepted(&cluster, &[1, 2]));
-    assert!(is_accepted(&cluster, &[1, 3]));
-    cluster.fence(3);
-    assert!(!is_accepted(&cluster, &[1, 2]));
-    assert!(is_accepted(&cluster, &[1, 2, 4]));
-    let unregistered = crate::decide::unregister_broker(&cluster.image, NodeId(3));
-    cluster.commit(&unregistered.unwrap().records);
-    assert!(is_accepted(&cluster, &[1, 2]));
+    assert_eq!(request(&mut cluster, Some(vec![1, 2])), 3);
+    assert_eq!(
+        crate::decide::complete_reassignments(&cluster.image, &damaged),
+        []
+    );
+    assert_eq!(request(&mut cluster, Some(vec![1, 3])), 2);
+    reassign(&mut cluster, Some(vec![1]));
+    for (isr, replica_count) in [(&[1][..], 1), (&[1, 4], 3)] {
+        reassign(&mut cluster, Some(vec![1, 4, 5]));
+        let caught_up = update(&cluster, isr);
+        propose(&mut cluster, 1, caught_up).unwrap();
+        assert_eq!(request(&mut cluster, None), replica_count);
+    }
 }
 
 #[test]

@@ -13,8 +13,8 @@ use types::{BrokerEpoch, DirectoryId, NodeId, TopicId};
 
 use crate::decide::testing::{CONTROLLER, Cluster, registration};
 use crate::decide::{
-    ConfigEdit, ConfigEditKind, ConfigResourceEdits, LeaderElectionType, LogReports,
-    ProposingBroker, TopicToDelete, activate, allocate_producer_ids, alter_configs,
+    ConfigEdit, ConfigEditKind, ConfigResourceEdits, DamagedReplicas, LeaderElectionType,
+    LogReports, ProposingBroker, TopicToDelete, activate, allocate_producer_ids, alter_configs,
     alter_partition, alter_partition_reassignments, assign_directories, balance_leaders,
     create_partitions, create_topics, delete_topics, elect_leaders, elect_unclean, fence,
     grow_internal_topics, heartbeat, incremental_alter_configs, register_broker, relieve_draining,
@@ -250,7 +250,8 @@ impl Cluster {
                         replicas: targets.clone(),
                     }],
                 };
-                alter_partition_reassignments(image, &[topic], true, &[].into()).records
+                alter_partition_reassignments(image, &[topic], true, &DamagedReplicas::default())
+                    .records
             }
             AnyRequest::Disk { broker } => {
                 let (id, epoch) = epoch(*broker);
@@ -432,6 +433,12 @@ fn propose(
         broker,
         epoch: epoch(broker),
     };
-    alter_partition(image, sender, &[update], &|_, _| false)
-        .map_or(vec![], |decision| decision.records)
+    alter_partition(
+        image,
+        sender,
+        &[update],
+        &|_, _| false,
+        &DamagedReplicas::default(),
+    )
+    .map_or(vec![], |decision| decision.records)
 }
