@@ -29,6 +29,8 @@ const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// How long a controller whose node is sick waits for its last commit.
 const LAST_COMMIT_TIMEOUT: Duration = Duration::from_millis(300);
+/// How long it then waits to learn of its successor, which its fault may prevent. The brokers' requests wait as well.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A batch takes no further request after this time. On two processors the same thread gives the quorum's signs of life,
 /// and the registration of one broker may change 30,000 partitions.
@@ -354,7 +356,7 @@ async fn resign_after(
 ) -> Result<(), End> {
     let mut commit = std::pin::pin!(commit);
     let in_time = tokio::time::timeout(LAST_COMMIT_TIMEOUT, &mut commit).await;
-    let has_resigned = quorum.hand_over().await;
+    let has_resigned = quorum.resign(SUCCESSOR_TIMEOUT).await;
     match in_time {
         Ok(done) => done,
         Err(_) if has_resigned => Err(End::Retry),

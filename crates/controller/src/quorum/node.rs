@@ -440,6 +440,11 @@ impl QuorumNode {
     /// Lets another voter lead, if this node does, and waits a moment until one is known. Does nothing
     /// while the others could not elect one. Returns whether this node has resigned.
     pub(crate) async fn hand_over(&self) -> bool {
+        self.resign(HAND_OVER_MAX).await
+    }
+
+    /// As [`hand_over`](Self::hand_over), but waits for the successor at most this long.
+    pub(crate) async fn resign(&self, successor_timeout: Duration) -> bool {
         let LocalQuorumNode { followers, .. } = &self.local;
         let within = self.local.timing.election_timeout_max;
         let can_go_on = followers.has_majority(&self.local.membership(), NOBODY, within);
@@ -453,7 +458,7 @@ impl QuorumNode {
             let fitness = |id| (!image.is_in_maintenance(id), !image.avoids_leadership(id));
             change::step_down(&self.local, fitness).await;
             let other = metrics.wait_for(|m| m.current_leader.is_some_and(|id| id != own));
-            other.await.is_ok()
+            timeout(successor_timeout, other).await.is_ok()
         };
         // No other node has to take over, and openraft may wait for the disk: the shutdown goes on all the same.
         let _in_time = timeout(HAND_OVER_MAX, taken_over).await;
