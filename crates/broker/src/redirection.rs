@@ -71,8 +71,10 @@ impl ClientRedirection {
         match handle() {
             ServiceReply::Now(frame) if api_key == ApiKey::ApiVersions => {
                 // librdkafka looks for its coordinator on any open connection, and waits for half a second after each failure.
+                // Java's producer doubles its backoff with each attempt that it makes here. Both retry a refused connection.
                 let is_refused = is_early
-                    && (connection.entry.as_ref()).is_some_and(|entry| entry.is_librdkafka());
+                    && (connection.entry.as_ref())
+                        .is_some_and(|entry| entry.is_librdkafka() || entry.is_java_client());
                 ServiceReply::Later(Box::pin(async move {
                     sleep(HANDSHAKE_DELAY).await;
                     (!is_refused).then_some(frame)

@@ -143,6 +143,12 @@ impl ConnectionEntry {
             .any(|name| name.contains("rdkafka"))
     }
 
+    /// Whether the client has named Kafka's Java client as its software.
+    #[must_use]
+    pub fn is_java_client(&self) -> bool {
+        self.activity.lock().software_name.text().as_deref() == Some("apache-kafka-java")
+    }
+
     /// Counts a request, and records the principal that the connection has after it.
     pub(super) fn count_request(&self, bytes: usize, principal: Option<&Arc<Principal>>) {
         let mut activity = self.activity.lock();
@@ -273,6 +279,7 @@ mod tests {
         ] {
             entry.set_software(name, version);
             assert_eq!(entry.is_librdkafka(), expected, "{name}");
+            assert_eq!(entry.is_java_client(), !expected, "{name}");
         }
     }
 
