@@ -72,10 +72,11 @@ public class Answers {
         String answer = until(() -> ask(scene, step), said -> step.has("until-ok") ? said.startsWith("ok") : !PASSING.matcher(said).find());
         if (List.of("init", "commit", "abort", "await-timeout").contains(step.verb)) {
             String id = scene.name + "." + step.text("as", "a");
-            // The state is empty in an error response, which does not show that the transaction has timed out.
+            // The state is empty in an error response, which shows neither that the markers are written nor a timeout.
             List<String> notTimedOut = List.of("Ongoing", "");
-            until(() -> CoordinatorSteps.state(scene, id).transactionState(),
-                state -> !state.startsWith("Prepare") && !(step.verb.equals("await-timeout") && notTimedOut.contains(state)));
+            until(() -> CoordinatorSteps.state(scene, id), described -> !PASSING.matcher(Wire.error(described.errorCode())).find()
+                && !described.transactionState().startsWith("Prepare")
+                && !(step.verb.equals("await-timeout") && notTimedOut.contains(described.transactionState())));
         }
         return answer;
     }
