@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::admin::NewTopic;
+use rand::seq::IndexedRandom as _;
 use testlab::load::{LoadSpec, RunningLoad};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -11,7 +12,6 @@ use tokio_util::sync::CancellationToken;
 use super::{SearchWorkload, TolerableFault};
 use crate::cluster::{SimCluster, pairs};
 use crate::load::{CheckedLoad, light_load};
-use crate::search::choose;
 use crate::topic::only_result;
 
 pub(crate) const TOPIC: &str = "records";
@@ -33,7 +33,7 @@ impl SearchWorkload for RecordsWorkload {
             ""
         };
         let configs = format!("segment.ms=4000 min.insync.replicas=2 {durability}");
-        let replication_factor = choose(&[2, 3, 3]);
+        let replication_factor = *[2, 3, 3].choose(&mut rand::rng()).expect("not empty");
         let topic = NewTopic {
             name: TOPIC.to_owned(),
             partition_count: Some(PARTITION_COUNT),
