@@ -40,7 +40,7 @@ impl From<&BrokerHealthReport> for wire::HealthReport {
             .damaged_replicas
             .iter()
             .map(
-                |(&(topic_id, partition), damage)| wire::health_report::Replica {
+                |(&(topic_id, partition), damage)| wire::health_report::DamagedReplica {
                     topic_id: uuid_to_wire(topic_id.0),
                     partition,
                     unopenable: *damage == ReplicaDamage::Unopenable,

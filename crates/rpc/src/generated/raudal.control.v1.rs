@@ -77,12 +77,12 @@ pub struct HealthReport {
     #[prost(int64, tag = "4")]
     pub wall_ms: i64,
     #[prost(message, repeated, tag = "5")]
-    pub damaged_replicas: ::prost::alloc::vec::Vec<health_report::Replica>,
+    pub damaged_replicas: ::prost::alloc::vec::Vec<health_report::DamagedReplica>,
 }
 /// Nested message and enum types in `HealthReport`.
 pub mod health_report {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-    pub struct Replica {
+    pub struct DamagedReplica {
         #[prost(bytes = "bytes", tag = "1")]
         pub topic_id: ::prost::bytes::Bytes,
         #[prost(int32, tag = "2")]
