@@ -1,7 +1,7 @@
 //! An operator who reassigns the partitions of all workloads, throttles and cancels the moves, and elects leaders.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -36,6 +36,8 @@ pub(super) struct MovesWorkload {
     topics: Vec<TrackedTopic>,
     /// Whether the throttles cover a topic. It is drawn before the topic's first move.
     is_throttled: RefCell<BTreeMap<String, bool>>,
+    /// The topics with a lower replication factor. A move by the balancer hides that while it adds a replica.
+    skipped_topics: RefCell<BTreeSet<String>>,
 }
 
 impl SearchWorkload for MovesWorkload {
@@ -54,6 +56,7 @@ impl SearchWorkload for MovesWorkload {
             admin: cluster.admin().await?,
             topics,
             is_throttled: RefCell::default(),
+            skipped_topics: RefCell::default(),
         })
     }
 
@@ -166,13 +169,16 @@ impl MovesWorkload {
     async fn start_a_move(&self, replicas: Vec<i32>) -> Result<()> {
         let mut candidates = Vec::new();
         for topic in self.admin.client().all_topics().await?.topics.values() {
-            let replicated = topic
-                .partitions
-                .iter()
-                .filter(|partition| partition.replicas.len() >= REPLICATION_FACTOR);
-            candidates.extend(
-                replicated.map(|partition| TopicPartition::new(&*topic.name, partition.index)),
-            );
+            let (name, mut skipped) = (&*topic.name, self.skipped_topics.borrow_mut());
+            let partitions = || topic.partitions.iter();
+            if partitions().any(|partition| partition.replicas.len() < REPLICATION_FACTOR) {
+                skipped.insert(name.to_owned());
+            }
+            if !skipped.contains(name) {
+                candidates.extend(
+                    partitions().map(|partition| TopicPartition::new(name, partition.index)),
+                );
+            }
         }
         let Some(partition) = candidates.choose(&mut rand::rng()) else {
             return Ok(());
