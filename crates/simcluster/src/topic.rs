@@ -251,9 +251,20 @@ pub(crate) async fn create_topic(
     partition_count: i32,
     configs: &str,
 ) -> Result<()> {
+    create_replicated_topic(admin, name, partition_count, None, configs).await
+}
+
+pub(crate) async fn create_replicated_topic(
+    admin: &Admin,
+    name: &str,
+    partition_count: i32,
+    replication_factor: Option<i16>,
+    configs: &str,
+) -> Result<()> {
     let topic = NewTopic {
         name: name.to_owned(),
         partition_count: Some(partition_count),
+        replication_factor,
         configs: pairs(configs).collect(),
         ..NewTopic::default()
     };

@@ -3,16 +3,15 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use client::admin::NewTopic;
 use rand::seq::IndexedRandom as _;
 use testlab::load::{LoadSpec, RunningLoad};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{SearchWorkload, TolerableFault};
-use crate::cluster::{SimCluster, pairs};
+use crate::cluster::SimCluster;
 use crate::load::{CheckedLoad, light_load};
-use crate::topic::only_result;
+use crate::topic::create_replicated_topic;
 
 pub(crate) const TOPIC: &str = "records";
 pub(crate) const PARTITION_COUNT: i32 = 3;
@@ -34,16 +33,8 @@ impl SearchWorkload for RecordsWorkload {
         };
         let configs = format!("segment.ms=4000 min.insync.replicas=2 {durability}");
         let replication_factor = *[2, 3, 3].choose(&mut rand::rng()).expect("not empty");
-        let topic = NewTopic {
-            name: TOPIC.to_owned(),
-            partition_count: Some(PARTITION_COUNT),
-            replication_factor: Some(replication_factor),
-            configs: pairs(&configs).collect(),
-            ..NewTopic::default()
-        };
-        tracing::info!("creating {topic:?}");
-        let admin = cluster.admin().await?;
-        only_result(admin.create_topics(&[topic], false).await?)?;
+        let (admin, factor) = (cluster.admin().await?, Some(replication_factor));
+        create_replicated_topic(&admin, TOPIC, PARTITION_COUNT, factor, &configs).await?;
         Ok(Self {
             load: CheckedLoad::start(cluster, light_load(TOPIC, PARTITION_COUNT)),
             replication_factor,
