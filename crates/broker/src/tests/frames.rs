@@ -91,6 +91,28 @@ async fn api_versions_tells_of_every_api_in_the_table_and_of_finalized_features(
 }
 
 #[tokio::test]
+async fn a_cut_off_broker_refuses_handshakes_only_at_first_and_only_of_clients_that_retry() {
+    let broker = TestBroker::start().await;
+    let refuses = async |software: &'static str| {
+        let request = ApiVersionsRequest {
+            client_software_name: software.into(),
+            client_software_version: "1.0".into(),
+            ..ApiVersionsRequest::default()
+        };
+        broker.client().await.is_closed_by(&request, 3).await
+    };
+    for (round_count, is_early) in [(5, true), (1, false)] {
+        (0..round_count).for_each(|_| broker.state.redirection.begin_round());
+        let refused = tokio::join!(
+            refuses("librdkafka"),
+            refuses("apache-kafka-java"),
+            refuses("kcli")
+        );
+        assert_eq!(refused, (is_early, is_early, false));
+    }
+}
+
+#[tokio::test]
 async fn replies_of_one_connection_keep_the_order_of_its_requests() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;

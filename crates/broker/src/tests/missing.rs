@@ -12,6 +12,7 @@ use types::{LeaderEpoch, Offset, TopicPartition};
 
 use super::offline_log::led_by_two;
 use super::pair::{Node, Pair, change};
+use super::share_state::level;
 use super::*;
 use crate::background::repairer::repair_partition;
 use crate::background::scrubber::scrub_if_due;
@@ -275,6 +276,40 @@ async fn replicas_that_are_damaged_in_different_places_repair_each_other_whichev
         pair.ends_at(END + 1).await;
         repair(&pair.leader).await;
         pair.agrees_at(END + 1).await;
+    }
+}
+
+/// A controller of 0.4.0 would delete replica 2 as soon as replica 1 is in sync.
+#[tokio::test]
+async fn below_level_14_a_follower_with_a_gap_stays_out_of_the_isr_while_other_replicas_are_removed()
+ {
+    for (version, removing, stays_out) in [
+        (13, vec![2], true),
+        (13, vec![1], false),
+        (13, vec![], false),
+        (14, vec![2], false),
+    ] {
+        let (broker, id) = (TestBroker::start().await, topic_id("t"));
+        leave_log(&broker.disk, &[2]);
+        let record = v1::Partition {
+            topic_id: id.0.as_bytes().to_vec().into(),
+            replicas: vec![2, 1, 3],
+            removing_replicas: removing,
+            isr: vec![2],
+            leader: Some(2),
+            ..v1::Partition::default()
+        };
+        broker
+            .apply(vec![level(version), topic("t", id), record.into()])
+            .await;
+        broker
+            .set_topic_config("t", "min.insync.replicas", "2")
+            .await;
+        let partition = broker.state.partitions.get(id, 0).expect("a replica");
+        assert_eq!(
+            broker.state.must_repair_before_following(&partition),
+            stays_out
+        );
     }
 }
 

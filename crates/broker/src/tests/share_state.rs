@@ -12,7 +12,7 @@ use super::replicas::elect;
 use super::*;
 use crate::coordinators::share_state::{KEY_TYPE, persister};
 
-fn level(level: i32) -> MetadataRecord {
+pub(super) fn level(level: i32) -> MetadataRecord {
     let name = RAUDAL_VERSION.to_owned();
     v1::FeatureLevel { name, level }.into()
 }

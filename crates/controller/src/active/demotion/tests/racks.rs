@@ -86,3 +86,16 @@ fn a_controller_resigns_once_before_it_fences_most_brokers_that_their_peers_reac
         );
     }
 }
+
+#[test]
+fn a_cut_off_controller_resigns_again_once_it_has_a_successor() {
+    let mut scene = Scene::new(100);
+    (scene.silent, scene.engine.has_successor) = (vec![2, 3], true);
+    scene.run(4, healthy);
+    scene.engine.demotions.wants_resignation = false;
+    for (has_successor, seconds) in [(false, 60), (true, 2)] {
+        scene.engine.has_successor = has_successor;
+        scene.run(seconds, healthy);
+        assert_eq!(scene.engine.demotions.wants_resignation, has_successor);
+    }
+}
