@@ -1,6 +1,6 @@
 //! Makes clients reconnect, so that they ask another broker for metadata. `lifecycle::isolation` decides when.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use net::server::{ConnectionContext, ServiceReply, next_connection_id};
@@ -11,9 +11,6 @@ use tokio::time::sleep;
 /// A client that connects to several brokers asks the one that is ready first.
 const HANDSHAKE_DELAY: Duration = Duration::from_millis(300);
 
-/// For this many rounds, the broker also avoids naming leaders and coordinators. A client that it sends back here loses a round.
-const EARLY_ROUND_COUNT: u64 = 5;
-
 const CLOSE_REASON: &str = "this broker may have been replaced";
 
 /// The rounds of reconnections.
@@ -21,13 +18,17 @@ const CLOSE_REASON: &str = "this broker may have been replaced";
 pub(crate) struct ClientRedirection {
     /// The first connection ID of the current round, or 0 if there is none.
     first_id: AtomicU64,
-    round_count: AtomicU64,
+    is_early: AtomicBool,
     round_began: Notify,
 }
 
 impl ClientRedirection {
+    /// In early rounds, the broker also avoids naming leaders and coordinators. A client that it sends back here loses a round.
+    pub(crate) fn set_early(&self, is_early: bool) {
+        self.is_early.store(is_early, Relaxed);
+    }
+
     pub(crate) fn begin_round(&self) {
-        self.round_count.fetch_add(1, Relaxed);
         self.first_id.store(next_connection_id(), Relaxed);
         self.round_began.notify_waiters();
     }
@@ -40,7 +41,6 @@ impl ClientRedirection {
 
     pub(crate) fn end(&self) {
         self.first_id.store(0, Relaxed);
-        self.round_count.store(0, Relaxed);
     }
 
     /// Calls `handle`, unless the request is from a producer or consumer that connected before this round. Admin
@@ -55,10 +55,7 @@ impl ClientRedirection {
         if first_id == 0 {
             return handle();
         }
-        let (is_early, is_old) = (
-            self.round_count.load(Relaxed) <= EARLY_ROUND_COUNT,
-            connection.id < first_id,
-        );
+        let (is_early, is_old) = (self.is_early.load(Relaxed), connection.id < first_id);
         let closes = match api_key {
             ApiKey::FindCoordinator => is_early || is_old,
             // The client may have come from another broker of the same cut-off rack.
@@ -135,11 +132,12 @@ mod tests {
         assert!(closes(earlier, ApiKey::FindCoordinator));
         assert!(!closes(earlier, ApiKey::DescribeCluster));
         assert!(!closes(next_connection_id(), ApiKey::Produce));
-        for round in 1..=6 {
-            assert_eq!(closes(earlier, ApiKey::Metadata), round < 6);
+        for is_early in [true, false] {
+            redirection.set_early(is_early);
+            assert_eq!(closes(earlier, ApiKey::Metadata), is_early);
             assert_eq!(
                 closes(next_connection_id(), ApiKey::FindCoordinator),
-                round < 6
+                is_early
             );
             assert!(!closes(next_connection_id(), ApiKey::Metadata));
             redirection.begin_round();

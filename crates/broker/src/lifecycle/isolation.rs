@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -20,6 +20,8 @@ const FIRST_ROUND_DELAY: Duration = Duration::from_millis(250);
 /// clients that have no other broker are rarely disturbed.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// The five rounds in this time lock some clients out. Later ones must not, because the quorum may simply be down.
+const EARLY_PERIOD: Duration = Duration::from_millis(2500);
 
 /// Redirects clients whenever the session has ended, until `stop`. It never fails.
 pub(crate) async fn run(
@@ -40,10 +42,11 @@ async fn watch_session(state: &Arc<BrokerState>) {
     sleep(end.saturating_sub(state.clock.uptime())).await;
     // With a separate wait, a process that was suspended has time for a heartbeat.
     sleep(FIRST_ROUND_DELAY).await;
-    let mut rounds = schedule();
+    let (mut rounds, began) = (schedule(), Instant::now());
     while !state.lease.is_valid(&*state.clock, &state.metadata_cache)
         && state.lease.session_end() == end
     {
+        state.redirection.set_early(began.elapsed() < EARLY_PERIOD);
         if rounds.next() == Some(true) {
             let own = Arc::clone(state);
             drop(state.workers.run(move || redirect_clients(&own)));

@@ -101,8 +101,9 @@ async fn a_cut_off_broker_refuses_handshakes_only_at_first_and_only_of_clients_t
         };
         broker.client().await.is_closed_by(&request, 3).await
     };
-    for (round_count, is_early) in [(5, true), (1, false)] {
-        (0..round_count).for_each(|_| broker.state.redirection.begin_round());
+    broker.state.redirection.begin_round();
+    for is_early in [true, false] {
+        broker.state.redirection.set_early(is_early);
         let refused = tokio::join!(
             refuses("librdkafka"),
             refuses("apache-kafka-java"),

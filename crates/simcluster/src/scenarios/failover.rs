@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use protocol::messages::api_versions::ApiVersionsRequest;
 use simos::LinkFault;
 use tokio::time::sleep;
 
 use crate::cluster::{BROKER_PORT, SimCluster, heal_links};
 use crate::disk::DiskLatency;
 use crate::node::SimulatedNode;
+use crate::raw_requests::request_once;
 use crate::topic::{TrackedTopic, create_topic, only_result};
 use crate::violation::{check, within};
 
@@ -16,6 +18,7 @@ scenarios![
     records_survive_each_kind_of_restart,
     durable_records_survive_a_power_loss_of_all_nodes,
     a_leader_that_cannot_reach_its_followers_is_replaced,
+    a_leader_accepts_clients_if_its_follower_dies_long_after_the_quorum,
     a_leader_whose_syncs_hang_is_replaced,
     a_controller_whose_syncs_hang_during_a_commit_is_replaced,
     a_controller_stays_active_while_all_disks_stall,
@@ -316,6 +319,26 @@ async fn change_while_syncs_hang(
     for topic in changed.iter().chain([&orders]) {
         topic.transfer_leadership(1).await?;
         topic.check_records("R1").await;
+    }
+    Ok(())
+}
+
+async fn a_leader_accepts_clients_if_its_follower_dies_long_after_the_quorum() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2], &[3], "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "").await?;
+    orders.produce(1).await?;
+    cluster.node(3).kill();
+    sleep(Duration::from_secs(10)).await;
+    cluster.node(2).kill();
+    let handshake = ApiVersionsRequest {
+        client_software_name: "librdkafka".into(),
+        client_software_version: "2.0".into(),
+        ..ApiVersionsRequest::default()
+    };
+    for _ in 0..10 {
+        sleep(Duration::from_secs(1)).await;
+        let response = request_once(&orders.admin, 1, &handshake, 3).await;
+        check!("M6", response.is_ok(), "the handshake failed: {response:?}");
     }
     Ok(())
 }
