@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use config::{ConfigLayers, ConfigValue};
 use metadata::{ChangeKind, ConfigResourceType, MetadataDelta, MetadataImage, TopicImage};
+use rpc::ReplicaDamage;
 use tracing::{error, info, warn};
 use types::{DirectoryId, NodeId, PartitionIndex, TopicId, TopicPartition};
 
@@ -286,6 +287,8 @@ impl BrokerState {
                  another one to lead; if none does, restore the directory, or stop this \
                  broker and elect another replica with `kcli partition elect-unclean`"
             );
+            self.failed_partitions
+                .set_damage((topic.id(), index), Some(ReplicaDamage::MissingRecords));
             self.failed_partitions.add((topic.id(), index));
             return None;
         }
@@ -319,8 +322,11 @@ impl BrokerState {
             }
             created => created,
         };
-        let is_corrupt = matches!(created, Err(storage::Error::Corrupt { .. }));
-        let damage = is_corrupt.then_some(rpc::ReplicaDamage::Unopenable);
+        let damage = match &created {
+            Err(storage::Error::Corrupt { .. }) => Some(ReplicaDamage::Unopenable),
+            Err(error) if !error.is_offline() => Some(ReplicaDamage::MissingRecords),
+            _ => None,
+        };
         self.failed_partitions
             .set_damage((topic.id(), index), damage);
         let log = created

@@ -197,7 +197,8 @@ impl Partition {
     /// Whether deleting the other replicas could lose records. They may have most of a damaged segment even if they cannot
     /// complete it. `None` during a truncation.
     pub(crate) fn depends_on_other_replicas(&self) -> Option<bool> {
-        Some(self.ask_log(|log| log.is_damaged())? || self.may_be_repairable(true)?)
+        let is_unreadable = self.ask_log(|log| log.is_damaged() || log.is_offline())?;
+        Some(is_unreadable || self.may_be_repairable(true)?)
     }
 
     /// The missing offsets, if reads have found another damaged segment since the last call.

@@ -30,9 +30,16 @@ impl DamagedReplicas<'_> {
         partition: &PartitionRegistration,
     ) -> bool {
         let removing = &partition.removing_replicas;
-        let mut targets = (partition.replicas.iter()).filter(|node| !removing.contains(node));
+        let remains = |node: &&NodeId| !removing.contains(node);
+        let may_be_damaged =
+            |node: &NodeId| self.contains(*node, key) || self.unheard.contains(node);
         removing.iter().any(|node| image.broker(*node).is_some())
-            && targets.all(|node| self.contains(*node, key) || self.unheard.contains(node))
+            && partition
+                .replicas
+                .iter()
+                .filter(remains)
+                .any(may_be_damaged)
+            && partition.isr.iter().filter(remains).all(may_be_damaged)
     }
 
     /// An added replica that has caught up, and that `next` drops although it keeps only damaged ones.

@@ -35,6 +35,7 @@ scenarios![
     a_reassignment_waits_for_a_repair_although_the_isr_is_too_small,
     a_reassignment_waits_for_the_repair_of_an_in_sync_replica,
     a_reassignment_waits_for_the_intact_replica_until_that_is_unregistered,
+    a_reassignment_waits_for_a_replica_whose_directory_is_gone,
     a_reassignment_copies_no_gap_that_only_the_live_replicas_share,
 ];
 
@@ -368,6 +369,29 @@ async fn a_reassignment_waits_for_the_intact_replica_until_that_is_unregistered(
     check!("R13", replicas == [1, 2], "the intact replica was removed");
     orders.admin.unregister_broker(2).await?;
     wait_for_reassignments(&orders.admin, &[orders.partition()]).await;
+    Ok(())
+}
+
+async fn a_reassignment_waits_for_a_replica_whose_directory_is_gone() -> Result<()> {
+    for is_running in [false, true] {
+        let (cluster, orders) = write_segments(&[1, 2]).await?;
+        cluster.node(2).stop().await;
+        if !is_running {
+            cluster.node(1).stop().await;
+        }
+        let disk = cluster.node(1).disk();
+        let segment = disk.segment_paths("orders", 0).remove(0);
+        disk.files
+            .remove_dir(segment.parent().context("no directory")?)?;
+        cluster.node(1).start();
+        // Housekeeping checks the directories of open logs.
+        sleep(Duration::from_secs(if is_running { 70 } else { 5 })).await;
+        orders.start_reassignment(&[1]).await?;
+        sleep(Duration::from_secs(3)).await;
+        let replicas = orders.describe().await?.replicas;
+        check!("R13", replicas == [1, 2], "the intact replica was removed");
+        cluster.nodes.iter().for_each(SimulatedNode::kill);
+    }
     Ok(())
 }
 

@@ -405,6 +405,24 @@ fn a_reassignment_keeps_the_replicas_that_a_repair_may_need() {
 }
 
 #[test]
+fn a_replica_outside_the_isr_is_no_substitute_for_a_damaged_one() {
+    let mut cluster = cluster();
+    reassign(&mut cluster, Some(vec![4, 3]));
+    let key = (cluster.image.topic("t").unwrap().id(), 0);
+    let report = [(key, rpc::ReplicaDamage::MissingRecords)].into();
+    let mut damaged = DamagedReplicas::default();
+    damaged.reported.insert(NodeId(4), &report);
+    let mut moving = partition(&cluster);
+    for (isr, waits) in [([1, 2, 4], true), ([1, 3, 4], false)] {
+        moving.isr = nodes(&isr);
+        assert_eq!(
+            damaged.delay_completion(&cluster.image, key, &moving),
+            waits
+        );
+    }
+}
+
+#[test]
 fn a_replica_that_leaves_ends_the_leader_epoch() {
     let mut cluster = cluster();
     let epoch = |cluster: &Cluster| {
