@@ -2,20 +2,22 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::records::split_batches;
+use storage::disk::Disk as _;
 use tokio::time::sleep;
 
 use crate::cluster::SimCluster;
 use crate::load::identical_log;
 use crate::topic::TrackedTopic;
-use crate::violation::check;
+use crate::violation::{check, within};
 
 scenarios![
     replicas_that_are_damaged_in_different_segments_repair_each_other,
     replicas_that_are_damaged_in_the_same_active_segment_repair_each_other,
     a_follower_that_the_isr_cannot_spare_is_repaired,
+    a_lost_segment_gets_the_batches_after_a_corrupt_one,
     damaged_followers_stay_in_the_isr,
     an_eligible_replica_that_does_not_open_is_replicated_again,
 ];
@@ -32,6 +34,33 @@ async fn replicas_that_are_damaged_in_the_same_active_segment_repair_each_other(
 
 async fn a_follower_that_the_isr_cannot_spare_is_repaired() -> Result<()> {
     repair("min.insync.replicas=3", &[(2, 1)]).await
+}
+
+async fn a_lost_segment_gets_the_batches_after_a_corrupt_one() -> Result<()> {
+    let cluster = SimCluster::start("").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "segment.ms=1000").await?;
+    for batch_count in [10, 1] {
+        orders.produce(batch_count).await?;
+        sleep(Duration::from_secs(2)).await;
+    }
+    cluster.node(1).stop().await;
+    let disk = cluster.node(1).disk();
+    disk.files.remove(&disk.segment_paths("orders", 0)[0])?;
+    for offset in [1, 2, 3, 8] {
+        flip_bit(&cluster, 2, offset).context("no such batch")?;
+    }
+    cluster.node(1).start();
+    within("R13", 60, async || {
+        let offsets: Vec<_> = (disk.segment_paths("orders", 0).iter())
+            .filter_map(|path| disk.files.contents(path))
+            .flat_map(|contents| split_batches(contents.into()).flatten())
+            .map(|batch| batch.header.base_offset)
+            .collect();
+        ensure!(offsets == [0, 4, 5, 6, 7, 9, 10], "it has {offsets:?}");
+        Ok(())
+    })
+    .await;
+    Ok(())
 }
 
 /// If each one relied on the other, both would leave.

@@ -65,12 +65,16 @@ impl<'a> RebuiltSegment<'a> {
     /// Appends the piece that covers `offsets`.
     pub(super) fn append(
         &mut self,
-        offsets: Range<Offset>,
+        mut offsets: Range<Offset>,
         bytes: Bytes,
         is_fetched: bool,
     ) -> Result<(), CleaningAborted> {
+        // A log can start within a batch, and so can the readable offsets after damage.
+        if let Some(Ok(first)) = split_batches(bytes.clone()).next() {
+            offsets.start = offsets.start.min(first.header.base_offset);
+        }
         if self.writer.is_none() {
-            self.create_files(&bytes)?;
+            self.create_files(offsets.start)?;
         }
         self.write(bytes, offsets.end)?;
         if is_fetched {
@@ -100,12 +104,9 @@ impl<'a> RebuiltSegment<'a> {
         self.write(gap_batch(end, epoch, self.last_timestamp)?, end)
     }
 
-    fn create_files(&mut self, first_piece: &Bytes) -> Result<(), CleaningAborted> {
-        // A log can start within a batch.
-        if self.target.segments.is_empty()
-            && let Some(Ok(first)) = split_batches(first_piece.clone()).next()
-        {
-            self.target.base_offset = self.target.base_offset.min(first.header.base_offset);
+    fn create_files(&mut self, first_offset: Offset) -> Result<(), CleaningAborted> {
+        if self.target.segments.is_empty() {
+            self.target.base_offset = self.target.base_offset.min(first_offset);
         }
         let (mut log, base) = (self.log.lock(), self.target.base_offset);
         let path = beside(&log.dir, base, LogFileKind::Log, names::CLEANED);

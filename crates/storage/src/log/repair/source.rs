@@ -109,15 +109,22 @@ fn read(log: &Mutex<Log>, request: RepairRequest, is_own: bool) -> Option<Repair
     let was_damaged = segment.damage.is_found();
     let bytes = match reader.read_verified(offset, &epochs) {
         Ok((_, bytes)) => bytes,
-        Err(error) => {
-            let is_damaged = match error {
-                ReadError::Storage(Error::Corrupt { .. } | Error::Invalid(_)) => true,
-                // A disk may fail only once.
-                ReadError::Storage(cause) => was_damaged && cause.is_media_error(),
-                _ => false,
+        Err(_) if is_own => return Some(RepairPiece::Unavailable { until: segment_end }),
+        Err(ReadError::Storage(Error::Corrupt { .. } | Error::Invalid(_))) => {
+            // Each read beyond the end of a truncated file would scan all of it.
+            let file_end = match segment.check_end(segment_end) {
+                Err(ReadError::Storage(Error::Corrupt { offset, .. })) => offset,
+                _ => segment_end,
             };
-            let is_certain = is_damaged || lost.iter().any(|gap| gap.contains(&offset));
-            return (is_certain || is_own)
+            let is_readable = |offset| reader.read_verified(offset, &epochs).is_ok();
+            let until = end_of_damage(offset..file_end, is_readable).unwrap_or(segment_end);
+            return Some(RepairPiece::Unavailable { until });
+        }
+        Err(error) => {
+            // A disk may fail only once.
+            let is_damaged =
+                was_damaged && matches!(error, ReadError::Storage(cause) if cause.is_media_error());
+            return (is_damaged || lost.iter().any(|gap| gap.contains(&offset)))
                 .then_some(RepairPiece::Unavailable { until: segment_end });
         }
     };
@@ -163,4 +170,40 @@ fn read(log: &Mutex<Log>, request: RepairRequest, is_own: bool) -> Option<Repair
     } else {
         RepairPiece::Unavailable { until }
     })
+}
+
+/// The offset at which reads succeed again after failing at the first of `offsets`. The search takes
+/// growing steps, because the rest of the segment may be unreadable. So it can miss batches between two damaged ones.
+fn end_of_damage(offsets: Range<Offset>, is_readable: impl Fn(Offset) -> bool) -> Option<Offset> {
+    let (mut damaged, mut readable) = (offsets.start, offsets.end);
+    while damaged + 1 < readable {
+        let probe = damaged + (damaged - offsets.start + 1).min((readable - damaged) / 2);
+        if is_readable(probe) {
+            readable = probe;
+        } else {
+            damaged = probe;
+        }
+    }
+    (readable < offsets.end).then_some(readable)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[test]
+    fn the_end_of_damage_is_found_with_few_reads() {
+        for end in [11, 12, 13, 500, 999_999, 1_000_000] {
+            let read_count = Cell::new(0);
+            let found = end_of_damage(10..1_000_000, |offset| {
+                read_count.set(read_count.get() + 1);
+                offset >= end
+            });
+            assert_eq!(found, (end < 1_000_000).then_some(end));
+            assert!(read_count.get() <= 40);
+        }
+        assert_eq!(end_of_damage(10..10, |_| true), None);
+    }
 }
