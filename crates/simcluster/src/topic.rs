@@ -10,7 +10,7 @@ use client::admin::{
     AlterOp, Election, NewTopic, PartitionDetail, Resource, ResourceKind, TopicDetail,
 };
 use client::producer::Record;
-use client::{Admin, Consumer, ConsumerConfig, Producer, ProducerConfig, Reset};
+use client::{Acks, Admin, Consumer, ConsumerConfig, Producer, ProducerConfig, Reset};
 use types::{Offset, PartitionIndex, TopicPartition};
 
 use crate::cluster::{SimCluster, pairs};
@@ -63,6 +63,17 @@ impl TrackedTopic {
             index: self.index,
             producer: Producer::new(cluster.client().await?, ProducerConfig::default())?,
         })
+    }
+
+    /// Produces with `acks=1` from now on, and still expects every acknowledged record.
+    pub(crate) fn use_acks_one(&mut self) -> Result<()> {
+        let config = ProducerConfig {
+            acks: Acks::Leader,
+            is_idempotent: false,
+            ..ProducerConfig::default()
+        };
+        self.producer = Producer::new(self.admin.client().clone(), config)?;
+        Ok(())
     }
 
     /// Adds the next partition to the topic, and tracks it separately.

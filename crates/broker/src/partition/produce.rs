@@ -216,6 +216,16 @@ impl Partition {
         true
     }
 
+    /// Whether `acks=1` waits for the high watermark. Through the bucket, followers are half a second behind, which every
+    /// leader change would discard. Below `min.insync.replicas`, the high watermark does not move.
+    pub(crate) fn commits_acks_one(&self) -> bool {
+        self.settings.load().config.remote.replication_enable && {
+            let state = self.state.lock();
+            let leading = state.replica.leading();
+            !leading.is_some_and(|leading| leading.leader.is_below_min_isr())
+        }
+    }
+
     /// Waits until what was appended is on every in-sync replica, as one of the request's partitions.
     pub(crate) fn wait_for_commit(
         &self,

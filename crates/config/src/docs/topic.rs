@@ -35,7 +35,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("raudal.balance.enable", "Whether the balancer may reassign the topic's partitions. If false, it moves them only off brokers that are leaving or dead."),
     ("raudal.leader.racks", "The racks in which the balancer keeps the topic's preferred leaders. It takes effect if raudal.balance.mode is heal or auto."),
     ("raudal.remote.download.on.disable", "Whether every replica downloads the records that are only in the bucket before tiered storage is disabled, so that none is lost."),
-    ("raudal.remote.replication.enable", "Whether followers in other racks read new records from the bucket instead of receiving them from the leader. This avoids the price of traffic between zones, and adds raudal.remote.replication.interval.ms, a write and a read of the bucket to acks=all. It does not require remote.storage.enable."),
+    ("raudal.remote.replication.enable", "Whether followers in other racks read new records from the bucket instead of receiving them from the leader. This avoids the price of traffic between zones, and adds raudal.remote.replication.interval.ms, a write and a read of the bucket to acks=all and acks=1. It does not require remote.storage.enable."),
     ("remote.copy.lag.bytes", "A closed segment is uploaded once this many bytes follow it, or once remote.copy.lag.ms is reached. 0 means immediately, and -1 means local.retention.bytes."),
     ("remote.copy.lag.ms", "A closed segment is uploaded once its newest record has this age, or once remote.copy.lag.bytes is reached. 0 means immediately, and -1 means local.retention.ms."),
     ("remote.log.copy.disable", "Whether uploads are stopped. The records that are in the bucket remain readable until retention deletes them."),

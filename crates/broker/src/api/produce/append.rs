@@ -78,8 +78,7 @@ pub(super) fn append(
     if unacknowledged.is_empty() {
         return ctx.respond(&response);
     }
-    let needs_all = acks == -1;
-    wait::respond_when_acknowledged(ctx, response, unacknowledged, needs_all, request.timeout_ms)
+    wait::respond_when_acknowledged(ctx, response, unacknowledged, request.timeout_ms)
 }
 
 /// Appends the batches of one request.
@@ -154,17 +153,19 @@ impl BatchAppender<'_> {
         if appended.is_new_producer {
             self.on_new_producer(false);
         }
-        let is_acknowledged = match self.acks {
-            -1 => appended.is_committed,
+        let needs_commit = needs_all || (self.acks == 1 && partition.commits_acks_one());
+        let is_acknowledged = if needs_commit {
+            appended.is_committed
+        } else {
             // In a durable topic the leader has to sync first.
-            1 => appended.is_counted,
-            _ => true,
+            self.acks == 0 || appended.is_counted
         };
         if !is_acknowledged {
             self.unacknowledged.push(UnacknowledgedBatch {
                 position,
                 partition,
                 appended,
+                needs_commit,
             });
         }
         Ok(appended)

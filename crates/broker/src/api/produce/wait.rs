@@ -26,6 +26,8 @@ pub(super) struct UnacknowledgedBatch {
     pub(super) position: (usize, usize),
     pub(super) partition: Arc<Partition>,
     pub(super) appended: PartitionAppendInfo,
+    /// Whether it waits for the high watermark, and not only for the leader's sync.
+    pub(super) needs_commit: bool,
 }
 
 /// Queues the request at its partitions and responds when the last one has acknowledged.
@@ -33,14 +35,13 @@ pub(super) fn respond_when_acknowledged(
     ctx: &RequestContext<'_>,
     mut response: ProduceResponse,
     unacknowledged: Vec<UnacknowledgedBatch>,
-    needs_all: bool,
     timeout_ms: i32,
 ) -> ServiceReply {
     let (pending, done) = PendingAcks::new(unacknowledged.len());
     let mut waiting = Vec::with_capacity(unacknowledged.len());
     for (index, one) in unacknowledged.into_iter().enumerate() {
         let (partition, appended) = (&one.partition, &one.appended);
-        let commit = if needs_all {
+        let commit = if one.needs_commit {
             partition.wait_for_commit(appended, &pending, index)
         } else {
             partition.wait_for_sync(appended, &pending, index)

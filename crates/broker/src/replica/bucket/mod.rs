@@ -30,10 +30,11 @@ pub(super) fn live_lane(
     state: &BrokerState,
     partition: &Partition,
     follower: NodeId,
+    zone: ZoneRelation,
 ) -> ReplicationLane {
     let uses_bucket = state.replication.objects.is_some()
         && partition.settings().config.remote.replication_enable
-        && zone_of(state, follower) != ZoneRelation::Same
+        && zone != ZoneRelation::Same
         && partition.has_in_isr(follower);
     if uses_bucket {
         ReplicationLane::Bucket

@@ -96,7 +96,7 @@ impl StreamLeaderPartitions {
     /// The lane that should carry the partition instead of this one. The catch-up lane keeps it until its follower is near.
     fn other_live_lane(&self, partition: &Partition) -> Option<ReplicationLane> {
         let (own, follower) = (self.connection.lane, self.connection.follower);
-        Some(live_lane(&self.state, partition, follower))
+        Some(live_lane(&self.state, partition, follower, self.zone))
             .filter(|lane| own.is_live() && *lane != own)
     }
 

@@ -21,6 +21,7 @@ scenarios![
     bucket_replication_is_direct_and_reported_while_the_bucket_fails,
     bucket_replication_is_direct_and_reported_while_its_objects_cannot_be_listed,
     bucket_replication_lets_a_follower_rejoin_the_isr_under_load,
+    bucket_replication_keeps_records_of_acks_one_when_the_leader_changes,
     bucket_replication_does_not_hide_a_leaders_broken_links,
     bucket_replication_leaves_no_object_of_a_leader_that_never_returns,
 ];
@@ -171,6 +172,27 @@ async fn bucket_replication_lets_a_follower_rejoin_the_isr_under_load() -> Resul
         "B6",
         direct_bytes(&topic).await?.other == before.other,
         "the follower is still sent the bytes"
+    );
+    Ok(())
+}
+
+async fn bucket_replication_keeps_records_of_acks_one_when_the_leader_changes() -> Result<()> {
+    let (cluster, _bucket, mut topic) = start(AT_ANY_RATE, &[1, 2, 3]).await?;
+    topic.use_acks_one()?;
+    tokio::try_join!(produce_for(&topic, 5), topic.transfer_leadership(2))?;
+    topic.produce(3).await?;
+    cluster.node(2).cut_power();
+    topic.check_records("R1").await;
+
+    topic.set_configs("min.insync.replicas=2").await?;
+    cluster.node(3).stop().await;
+    topic.wait_for_leader(1).await;
+    topic.produce(1).await?;
+    let longest = produce_for(&topic, 1).await?;
+    check!(
+        "B6",
+        longest < Duration::from_millis(50),
+        "acks=1 took {longest:?} below min.insync.replicas"
     );
     Ok(())
 }
