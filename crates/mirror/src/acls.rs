@@ -1,15 +1,17 @@
 //! The ACLs that the target gets.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use client::admin::{AclFilter, AclListing};
+use inspect::access::user_groups::{claims_of_brokers, why_ignored};
 use security::acl::{Acl, Operation, PatternKind, Permission, ResourceKind};
 use types::ErrorCode;
 
 use crate::{AliasedCluster, ClusterPair, Error, Result, topics};
 
-/// Rules that one request creates.
-const CREATED_AT_ONCE: usize = 1000;
+/// The ACLs that one request creates or deletes.
+const CHANGED_AT_ONCE: usize = 1000;
 
 /// All rules of a cluster; `None` if it has no authorizer.
 pub(crate) async fn list(side: &AliasedCluster) -> Result<Option<AclListing>> {
@@ -20,10 +22,42 @@ pub(crate) async fn list(side: &AliasedCluster) -> Result<Option<AclListing>> {
     }
 }
 
-/// The rules for the copies of a mirror.
-pub(crate) async fn of_copies(pair: &ClusterPair) -> Result<BTreeSet<Acl>> {
+/// The ACLs for the copies of a mirror.
+#[derive(Debug, Default)]
+pub(crate) struct AclPlan {
+    pub(crate) wanted: BTreeSet<Acl>,
+    /// Why some topics get none of their ALLOW ACLs.
+    pub(crate) obstacle: Option<String>,
+    pub(crate) warning: Option<String>,
+    in_source: Vec<Acl>,
+    /// The names of the copies whose originals exist and are selected.
+    copies: BTreeSet<String>,
+}
+
+impl AclPlan {
+    /// Those of the copied ACLs that the source no longer has. A copy that has outlived its original keeps its DENY ACLs.
+    pub(crate) fn revoked(&self, pair: &ClusterPair, mut copied: BTreeSet<Acl>) -> BTreeSet<Acl> {
+        let (naming, alias) = (&pair.rules.naming, &pair.source.alias);
+        let names = copied.iter().map(|acl| &*acl.name);
+        let names = names.filter_map(|copy| Some((naming.original(alias, copy)?, copy)));
+        let names = Vec::from_iter(names.collect::<BTreeSet<_>>());
+        let current = self
+            .in_source
+            .iter()
+            .flat_map(|acl| for_copies(acl, &names));
+        let current: BTreeSet<Acl> = current.collect();
+        copied.retain(|acl| {
+            !current.contains(acl)
+                && (acl.permission == Permission::Allow || self.copies.contains(&*acl.name))
+        });
+        copied
+    }
+}
+
+/// `None` if the source has no authorizer.
+pub(crate) async fn plan(pair: &ClusterPair) -> Result<Option<AclPlan>> {
     let Some(listing) = list(&pair.source).await? else {
-        return Ok(BTreeSet::new());
+        return Ok(None);
     };
     // One of them might deny what another allows.
     if listing.unknown_count > 0 {
@@ -37,11 +71,65 @@ pub(crate) async fn of_copies(pair: &ClusterPair) -> Result<BTreeSet<Acl>> {
         .iter()
         .map(|it| (&*it.source.name, &*it.remote))
         .collect();
-    Ok(listing
-        .acls
-        .iter()
-        .flat_map(|acl| for_copies(acl, &names))
-        .collect())
+    let wanted = listing.acls.iter().flat_map(|acl| for_copies(acl, &names));
+    let mut plan = AclPlan {
+        wanted: wanted.collect(),
+        copies: listed.iter().map(|topic| topic.remote.clone()).collect(),
+        in_source: listing.acls,
+        ..AclPlan::default()
+    };
+    match check_group_denials(&pair.target, &plan.wanted).await {
+        GroupDenialCheck::Enforced => {}
+        GroupDenialCheck::Unknown(why) => plan.warning = Some(why),
+        GroupDenialCheck::Ignored(why) => {
+            let denials = plan.wanted.iter().filter(|acl| denies_group(acl));
+            let closed: BTreeSet<Arc<str>> = denials.map(|acl| Arc::clone(&acl.name)).collect();
+            plan.wanted
+                .retain(|acl| acl.permission == Permission::Deny || !closed.contains(&acl.name));
+            plan.obstacle = Some(format!("{why}; until then, such topics get no ALLOW ACLs"));
+        }
+    }
+    Ok(Some(plan))
+}
+
+/// Whether a cluster would enforce the DENY ACLs for groups of users, and otherwise a sentence about it.
+#[derive(Debug)]
+pub(crate) enum GroupDenialCheck {
+    Enforced,
+    Ignored(String),
+    /// Brokers other than Raudal may have an authorizer that knows groups.
+    Unknown(String),
+}
+
+fn denies_group(acl: &Acl) -> bool {
+    acl.permission == Permission::Deny && acl.principal.group_name().is_some()
+}
+
+pub(crate) async fn check_group_denials(
+    side: &AliasedCluster,
+    acls: &BTreeSet<Acl>,
+) -> GroupDenialCheck {
+    let Some(acl) = acls.iter().find(|acl| denies_group(acl)) else {
+        return GroupDenialCheck::Enforced;
+    };
+    let (alias, brokers) = (&side.alias, claims_of_brokers(&side.admin).await);
+    let reason = brokers.iter().find_map(|(id, claims)| match claims {
+        Some(claims) => {
+            why_ignored(*id, claims).map(|why| format!("{}; {}", why.message, why.hint))
+        }
+        None => Some(format!(
+            "broker {id} does not report whether it reads groups; check it"
+        )),
+    });
+    match reason {
+        Some(why) => {
+            GroupDenialCheck::Ignored(format!("{alias} would ignore the ACL `{acl}`: {why}"))
+        }
+        None if brokers.is_empty() => GroupDenialCheck::Unknown(format!(
+            "{alias} ignores the ACL `{acl}` unless its authorizer knows groups, which Kafka's own does not"
+        )),
+        None => GroupDenialCheck::Enforced,
+    }
 }
 
 /// What one rule becomes for these topics, which are sorted by name and come with the names of their copies.
@@ -79,6 +167,11 @@ pub(crate) async fn create(side: &AliasedCluster, wanted: &BTreeSet<Acl>) -> Res
     if wanted.is_empty() {
         return Ok(0);
     }
+    create_missing(side, wanted, &existing(side).await?).await
+}
+
+/// The ACLs of a target. Fails if it has no authorizer.
+pub(crate) async fn existing(side: &AliasedCluster) -> Result<BTreeSet<Acl>> {
     let Some(existing) = list(side).await? else {
         return Err(Error::State(format!(
             "{} has no authorizer, so every user can read the mirrored topics; set \
@@ -86,8 +179,16 @@ pub(crate) async fn create(side: &AliasedCluster, wanted: &BTreeSet<Acl>) -> Res
             side.alias
         )));
     };
-    let existing: BTreeSet<Acl> = existing.acls.into_iter().collect();
-    let mut missing: Vec<Acl> = wanted.difference(&existing).cloned().collect();
+    Ok(existing.acls.into_iter().collect())
+}
+
+/// As [`create`], for a caller that has listed the existing ACLs.
+pub(crate) async fn create_missing(
+    side: &AliasedCluster,
+    wanted: &BTreeSet<Acl>,
+    existing: &BTreeSet<Acl>,
+) -> Result<usize> {
+    let mut missing: Vec<Acl> = wanted.difference(existing).cloned().collect();
     // An ACL on the cluster may deny this principal the creation of further ones.
     missing.sort_by_key(|acl| {
         (
@@ -95,12 +196,24 @@ pub(crate) async fn create(side: &AliasedCluster, wanted: &BTreeSet<Acl>) -> Res
             acl.permission == Permission::Allow,
         )
     });
-    for some in missing.chunks(CREATED_AT_ONCE) {
+    for some in missing.chunks(CHANGED_AT_ONCE) {
         for created in side.admin.create_acls(some).await.map_err(side.blame())? {
             created.map_err(side.blame())?;
         }
     }
     Ok(missing.len())
+}
+
+/// Deletes ACLs, those that allow first.
+pub(crate) async fn delete(side: &AliasedCluster, acls: &BTreeSet<Acl>) -> Result<()> {
+    let mut acls = Vec::from_iter(acls.iter().cloned());
+    acls.sort_by_key(|acl| acl.permission == Permission::Deny);
+    for some in acls.chunks(CHANGED_AT_ONCE) {
+        for deleted in side.admin.delete_acls(some).await.map_err(side.blame())? {
+            deleted.map_err(side.blame())?;
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

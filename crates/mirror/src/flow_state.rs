@@ -1,6 +1,7 @@
 //! What the tasks of a running flow share: the progress of each partition, and the errors of failing tasks.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,12 +11,15 @@ use types::{Offset, TopicPartition};
 
 use crate::Result;
 use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
+use crate::failover::record::FailoverWatch;
 use crate::formats::{CopyPosition, OffsetSync};
 
 /// Elections take less than this. A partition or a task that fails for longer appears in the status and the metrics.
 const FAILURE_GRACE: Duration = Duration::from_secs(10);
 /// A trouble that lasts is told again after this time, if its words have changed.
 const WARNING_INTERVAL: Duration = Duration::from_mins(1);
+/// For this long, an event that cannot be undone counts as a problem.
+const INCIDENT_DURATION: Duration = Duration::from_hours(1);
 /// The subject of the warning about stalled partitions, which are reported one by one and not as a failing task.
 const COPYING: &str = "copying";
 /// The subject under which the journal reports the outcome of writing offset syncs.
@@ -35,10 +39,13 @@ pub type FlowNoticeListener = Arc<dyn Fn(FlowNotice) + Send + Sync>;
 
 /// The state of one flow. The locks are held for map operations only.
 pub(crate) struct FlowState {
+    pub(crate) failover: FailoverWatch,
     listener: FlowNoticeListener,
     copy_states: Mutex<BTreeMap<TopicPartition, PartitionCopyState>>,
     /// The tasks whose last attempt failed, by subject.
     failures: Mutex<HashMap<String, TaskFailure>>,
+    /// The time and the text of each incident, by subject.
+    incidents: Mutex<BTreeMap<String, (Instant, String)>>,
     /// The offset syncs that were last handed to the journal.
     last_syncs: Mutex<Vec<OffsetSync>>,
 }
@@ -58,6 +65,8 @@ pub(crate) struct PartitionCopyState {
     pub(crate) anchors: OffsetAnchors,
     /// Whether this process has compared the logs, so that the position is about the topics that exist.
     pub(crate) is_resumed: bool,
+    /// The last offsets of the copy, all of which this process has written.
+    own_offsets: Range<Offset>,
     /// When the position last moved back, or to a recreated source topic.
     rewound_at: Option<Instant>,
     /// Whether the position has yet to be written to the journal.
@@ -100,6 +109,11 @@ impl PartitionCopyState {
         {
             self.rewound_at = Some(Instant::now());
         }
+        let (end, old) = (position.target_end.unwrap_or(0), self.position.as_ref());
+        if end != self.own_offsets.end || old.is_none_or(|old| old.target_id != position.target_id)
+        {
+            self.own_offsets = end..end;
+        }
         let trouble = self.position.take().and_then(|it| it.trouble);
         self.position = Some(CopyPosition {
             trouble,
@@ -112,6 +126,10 @@ impl PartitionCopyState {
         self.anchors.push(run);
         self.count_copied(run.count.unsigned_abs());
         let end = run.end();
+        if run.start.downstream != self.own_offsets.end {
+            self.own_offsets.start = run.start.downstream;
+        }
+        self.own_offsets.end = end.downstream;
         let last = OffsetAnchor::new(end.upstream - 1, end.downstream - 1);
         self.unsynced = Some((self.unsynced.map_or(run.start, |it| it.0), last));
     }
@@ -141,8 +159,10 @@ impl PartitionCopyState {
 impl FlowState {
     pub(crate) fn new(listener: FlowNoticeListener) -> Self {
         Self {
+            failover: FailoverWatch::default(),
             listener,
             copy_states: Mutex::default(),
+            incidents: Mutex::default(),
             failures: Mutex::default(),
             last_syncs: Mutex::default(),
         }
@@ -173,6 +193,15 @@ impl FlowState {
             .get(partition)
             .filter(|copy_state| copy_state.is_resumed)?;
         Some(look(copy_state.position.as_ref()?, &copy_state.anchors))
+    }
+
+    /// Whether this process has written all these offsets of a partition's copy.
+    pub(crate) fn has_written(&self, partition: &TopicPartition, offsets: &Range<Offset>) -> bool {
+        let copy_states = self.copy_states.lock();
+        let own = copy_states
+            .get(partition)
+            .map(|copy_state| &copy_state.own_offsets);
+        own.is_some_and(|own| own.start <= offsets.start && offsets.end <= own.end)
     }
 
     /// Whether an offset that was fetched at `time` may refer to records that the source has replaced since.
@@ -211,15 +240,28 @@ impl FlowState {
             .count()
     }
 
-    /// The last error of each task that has been failing for [`FAILURE_GRACE`], by subject.
+    /// The last error of each task that has been failing for [`FAILURE_GRACE`], and the recent incidents, by subject.
     pub(crate) fn lasting_problems(&self) -> BTreeMap<String, String> {
         let failures = self.failures.lock();
         let lasting = failures.iter().filter(|(subject, failure)| {
             *subject != COPYING && failure.since.elapsed() >= FAILURE_GRACE
         });
-        lasting
-            .map(|(subject, failure)| (subject.clone(), failure.last_error.clone()))
-            .collect()
+        let lasting =
+            lasting.map(|(subject, failure)| (subject.clone(), failure.last_error.clone()));
+        let mut incidents = self.incidents.lock();
+        incidents.retain(|_, (at, _)| at.elapsed() < INCIDENT_DURATION);
+        let recent = incidents
+            .iter()
+            .map(|(subject, (_, text))| (subject.clone(), text.clone()));
+        lasting.chain(recent).collect()
+    }
+
+    /// Warns of an event that cannot be undone, and reports it as a problem for [`INCIDENT_DURATION`].
+    pub(crate) fn report_incident(&self, subject: String, text: &str) {
+        self.warn(format!("{subject}: {text}"));
+        self.incidents
+            .lock()
+            .insert(subject, (Instant::now(), text.to_owned()));
     }
 
     /// Forgets the failure of a task that will not run again.

@@ -1,4 +1,4 @@
-//! Keeps a share group's start offset in the target from passing an unfinished record that the source lacks.
+//! Keeps a group's offset in the target from passing an unread record that the source lacks.
 //!
 //! A record of a copy is foreign if it lacks the mirror's producer ID: a redrive, an application or MirrorMaker 2 wrote it.
 //! The group may pass it only if it has finished the same record in the source, or if a failback has carried the record back
@@ -17,6 +17,7 @@ use types::{Offset, TopicPartition};
 use crate::anchors::{OffsetAnchor, OffsetAnchors};
 use crate::copy::MirrorProducerIds;
 use crate::failback::is_redriven;
+use crate::flow_state::FlowState;
 use crate::formats::GroupCheckpoint;
 use crate::groups::GroupOffsets;
 use crate::logs::PartitionLogs;
@@ -52,19 +53,21 @@ struct PartitionSearch<'a> {
     end: OffsetAnchor,
 }
 
-/// Checks the checkpoints of share groups, during one failover or one round of the offset sync.
+/// Checks the checkpoints of groups, during one failover or one round of the offset sync.
 pub(crate) struct ForeignRecordCheck<'a> {
     pub(crate) source_alias: &'a str,
     pub(crate) target: &'a AliasedCluster,
     pub(crate) rules: &'a FlowPolicy,
     /// `None` if the source is down.
     pub(crate) pair: Option<&'a ClusterPair>,
+    /// In a running flow, this spares the check for the records that it has written itself.
+    pub(crate) flow_state: Option<&'a FlowState>,
     /// The offset syncs; `None` until they are needed.
     pub(crate) anchors: Option<HashMap<TopicPartition, OffsetAnchors>>,
 }
 
 impl ForeignRecordCheck<'_> {
-    /// Lowers each checkpoint of a share group to the first record that it must not pass. `starts` has its start offsets in
+    /// Lowers each checkpoint of a group to the first record that it must not pass. `starts` has its offsets in
     /// the target. Returns a warning for each record that is new in `blocking`.
     pub(crate) async fn limit(
         &mut self,
@@ -81,7 +84,7 @@ impl ForeignRecordCheck<'_> {
             let Some(record) = first.await? else { continue };
             if earlier.is_none_or(|earlier| earlier.offset != record.offset) {
                 warnings.push(format!(
-                    "share group {} stops at offset {} of {copy} instead of {wanted}, because {} may lack that unfinished \
+                    "group {} stops at offset {} of {copy} instead of {wanted}, because {} may lack that unread \
                      record; the records after it are delivered again, unless you skip them with `kcli group reset`",
                     checkpoint.group, record.offset, self.source_alias
                 ));
@@ -105,14 +108,35 @@ impl ForeignRecordCheck<'_> {
             return Ok(None);
         };
         let original = TopicPartition::new(topic, copy.partition);
+        let is_own = |state: &FlowState| state.has_written(&original, &(start..end.downstream));
+        if self.flow_state.is_some_and(is_own) {
+            return Ok(None);
+        }
         let bounds = target.bounds(copy, ISOLATION_LEVEL).await?;
         let read = |offsets| LogRangeReader::new(target, copy, offsets, ISOLATION_LEVEL);
-        let passed = start.max(bounds.start)..end.downstream.min(bounds.end);
+        let mut passed = start.max(bounds.start)..end.downstream.min(bounds.end);
         if passed.is_empty() {
             return Ok(None);
         }
         let mirror = MirrorProducerIds::of(self.source_alias);
         let last = read(passed.end - 1..passed.end).next_batch().await?;
+        if !checkpoint.is_share {
+            // MirrorMaker 2's copies and duplicates must not stop a consumer group, so the check begins with the mirror's
+            // producer. That has written one of the two records beside the checkpoint.
+            let next = read(passed.end..bounds.end.min(passed.end + 1))
+                .next_batch()
+                .await?;
+            let mut beside = next
+                .iter()
+                .chain(&last)
+                .map(|batch| batch.header.producer_id);
+            let Some(producer_id) = beside.find(|id| mirror.has(*id)) else {
+                return Ok(None);
+            };
+            passed.start = passed
+                .start
+                .max(MirrorProducerIds::first_offset(producer_id));
+        }
         let mut batches = read(passed.clone());
         let searched = OffsetAnchor::new(end.upstream, bounds.end);
         let search = PartitionSearch {
@@ -257,7 +281,9 @@ impl ForeignRecordCheck<'_> {
 /// Whether one producer wrote all offsets from one batch to another, so that they need not be read.
 fn is_uninterrupted(first: &BatchHeader, last: &BatchHeader) -> bool {
     let sequence_count = i64::from(last.base_sequence) - i64::from(first.base_sequence);
-    first.producer_id == last.producer_id && last.base_offset - first.base_offset == sequence_count
+    let foreign_count = last.base_offset - first.base_offset - sequence_count;
+    // Sequences wrap at 2³¹.
+    first.producer_id == last.producer_id && foreign_count % (1 << 31) == 0
 }
 
 /// Advances past the next record with this fingerprint, and returns the number of records before it.

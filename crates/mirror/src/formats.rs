@@ -3,10 +3,14 @@
 use std::collections::BTreeMap;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
+use client::metadata::Cluster;
+use protocol::records::RecordHeader;
+use security::acl::Acl;
 use serde::{Deserialize, Serialize};
 use types::{Offset, TimestampMs, TopicPartition};
 
 use crate::anchors::OffsetAnchor;
+use crate::pair::is_same_topic;
 
 /// The connector under whose name Kafka Connect stores MirrorMaker's positions.
 const CONNECTOR: &str = "MirrorSourceConnector";
@@ -17,6 +21,12 @@ const STATUS_CONNECTOR: &str = "RaudalMirror";
 const SHARE_CONNECTOR: &str = "RaudalShareCheckpoint";
 /// The connector name of the records with a group's configs.
 const GROUP_CONFIGS_CONNECTOR: &str = "RaudalGroupConfigs";
+/// The connector name of the record that keeps a flow stopped after a failover.
+const FAILOVER_CONNECTOR: &str = "RaudalFailover";
+/// The connector name of the records that list the ACLs which a flow has copied.
+const ACL_CONNECTOR: &str = "RaudalAcl";
+/// The header of a checkpoint with the topic ID of its copy. MirrorMaker 2 ignores headers.
+const TARGET_ID_HEADER: &str = "raudal.target.topic.id";
 /// Keeps the status record small when thousands of topics have a problem.
 pub(crate) const STATUS_PROBLEMS_MAX: usize = 100;
 /// The version of heartbeats and checkpoints.
@@ -73,6 +83,8 @@ pub(crate) struct GroupCheckpoint {
     pub(crate) metadata: String,
     /// Whether the offsets are a share group's start offsets. Both are -1 if it has not fetched from the partition yet.
     pub(crate) is_share: bool,
+    /// The ID of the target's topic, if it is known.
+    pub(crate) target_id: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -84,6 +96,28 @@ struct ShareCheckpointKey {
 }
 
 impl GroupCheckpoint {
+    /// Whether the target's topic was recreated after the offset was translated.
+    pub(crate) fn is_outdated(&self, target: &Cluster) -> bool {
+        let topic = target.topics.get(&self.partition.topic);
+        topic.and_then(|topic| is_same_topic(topic, self.target_id.as_ref())) == Some(false)
+    }
+
+    pub(crate) fn headers(&self) -> Vec<RecordHeader> {
+        let id = self.target_id.clone();
+        Vec::from_iter(id.map(|id| RecordHeader::new(TARGET_ID_HEADER, Some(id.into()))))
+    }
+
+    pub(crate) fn with_headers(self, headers: &[RecordHeader]) -> Self {
+        let header = headers
+            .iter()
+            .find(|header| &*header.key == TARGET_ID_HEADER);
+        let id = header.and_then(|header| header.value.as_deref());
+        Self {
+            target_id: id.map(|id| String::from_utf8_lossy(id).into_owned()),
+            ..self
+        }
+    }
+
     pub(crate) fn encode(&self) -> MirrorStateRecord {
         let (mut key, mut value) = (Vec::new(), Vec::new());
         put_text(&mut key, &self.group);
@@ -102,6 +136,7 @@ impl GroupCheckpoint {
             offsets: anchor(&mut value)?,
             metadata: text(&mut value)?,
             is_share: false,
+            target_id: None,
         })
     }
 
@@ -137,6 +172,7 @@ impl GroupCheckpoint {
             offsets: OffsetAnchor::new(offset("upstream")?, offset("downstream")?),
             metadata: String::new(),
             is_share: true,
+            target_id: None,
         })
     }
 }
@@ -187,6 +223,9 @@ pub(crate) struct CopyPosition {
     pub(crate) source_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) target_id: Option<String>,
+    /// While a compacted partition is copied again, the source's offset up to which it was copied before. Exclusive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) recopy_end: Option<Offset>,
     /// Why the partition is not copied now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) trouble: Option<String>,
@@ -218,6 +257,7 @@ impl CopyPosition {
         self.offset = anchor.upstream - 1;
         self.target_end = Some(anchor.downstream);
         self.leader_epoch = Some(leader_epoch);
+        self.recopy_end.take_if(|end| *end <= anchor.upstream);
     }
 
     pub(crate) fn encode(
@@ -276,6 +316,50 @@ pub(crate) fn status_record(
 
 pub(crate) fn decode_status(value: &[u8]) -> Option<BTreeMap<String, String>> {
     serde_json::from_slice(value).ok()
+}
+
+pub(crate) fn failover_key(source_alias: &str) -> Bytes {
+    json(&(
+        FAILOVER_CONNECTOR,
+        BTreeMap::from([("cluster", source_alias)]),
+    ))
+}
+
+pub(crate) fn copied_acl_key(source_alias: &str, acl: &Acl) -> Bytes {
+    let codes = [acl.operation.to_wire(), acl.permission.to_wire()];
+    let kinds = [acl.resource.to_wire(), acl.pattern.to_wire()];
+    let [operation, permission] = codes.map(|code| code.to_string());
+    let [resource, pattern] = kinds.map(|code| code.to_string());
+    let fields = BTreeMap::from([
+        ("cluster", source_alias),
+        ("host", acl.host.as_str()),
+        ("name", &acl.name),
+        ("operation", &operation),
+        ("pattern", &pattern),
+        ("permission", &permission),
+        ("principal", acl.principal.as_str()),
+        ("resource", &resource),
+    ]);
+    json(&(ACL_CONNECTOR, fields))
+}
+
+pub(crate) fn is_copied_acl_key(key: &[u8], source_alias: &str) -> bool {
+    let decoded = serde_json::from_slice::<(String, BTreeMap<String, String>)>(key);
+    decoded.is_ok_and(|(connector, fields)| {
+        connector == ACL_CONNECTOR
+            && fields
+                .get("cluster")
+                .is_some_and(|alias| alias == source_alias)
+    })
+}
+
+/// The value of a record that is only present or withdrawn. Kafka Connect expects a map or null.
+pub(crate) const fn flag(is_set: bool) -> Bytes {
+    Bytes::from_static(if is_set { b"{}" } else { b"null" })
+}
+
+pub(crate) fn is_flag_set(value: &[u8]) -> bool {
+    value.starts_with(b"{")
 }
 
 fn json(value: &impl Serialize) -> Bytes {
@@ -350,6 +434,7 @@ mod tests {
             offsets: OffsetAnchor::new(-1, -1),
             metadata: String::new(),
             is_share: true,
+            target_id: None,
         };
         let (key, value) = checkpoint.encode_share("A");
         assert_eq!(
@@ -373,6 +458,7 @@ mod tests {
             offsets: OffsetAnchor::new(7, 5),
             metadata: "ñ".to_owned(),
             is_share: false,
+            target_id: None,
         };
         let (key, value) = checkpoint.encode();
         assert_eq!(&*key, b"\0\x01g\0\x03A.t\0\0\0\x01");

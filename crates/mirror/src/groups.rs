@@ -1,21 +1,20 @@
-//! The offsets of groups: read in the source, translated, and committed in the target.
+//! The offsets of groups: read in the source, and committed in the target.
 //!
 //! A share group's start offsets take the place of committed offsets. Clients can neither read nor write what it has
 //! finished above them, so those records are delivered again.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{CommittedOffset, GroupFilter, GroupType, ListedGroup, NewOffset, ShareOffset};
 use client::metadata::Cluster;
 use client::{IsolationLevel, OffsetSpec};
 use types::{ErrorCode, OFFSETS_TOPIC, Offset, TopicPartition};
 
-use crate::anchors::{AnchorLookup, OffsetAnchor, OffsetAnchors, OffsetRun};
-use crate::flow_state::FlowState;
-use crate::formats::{CopyPosition, GroupCheckpoint};
+use crate::anchors::OffsetAnchor;
+use crate::formats::GroupCheckpoint;
 use crate::pair::partitions_of;
 use crate::settings::NameFilter;
-use crate::{AliasedCluster, ClusterPair, Error, Result, translate};
+use crate::{AliasedCluster, Error, Result};
 
 /// How often the groups are listed while coordinators move between brokers.
 const LISTINGS_MAX: usize = 3;
@@ -130,7 +129,7 @@ pub(crate) async fn survey(side: &AliasedCluster, choice: &NameFilter) -> Result
 /// Lists the groups, and returns why the list may be incomplete. It is complete if each partition of [`OFFSETS_TOPIC`] had
 /// the same leader before and after the listing.
 async fn list_checked(side: &AliasedCluster) -> Result<(Vec<ListedGroup>, Option<Error>)> {
-    let metadata = async || side.client().all_topics().await.map_err(side.blame());
+    let metadata = async || side.all_topics().await;
     let leaders = |cluster: &Cluster| {
         let topic = cluster.topics.get(OFFSETS_TOPIC).into_iter();
         let partitions = topic.flat_map(|topic| &topic.partitions);
@@ -325,6 +324,7 @@ pub(crate) async fn add_new_partitions(
         checkpoints.extend(new.map(|partition| GroupCheckpoint {
             partition,
             offsets: OffsetAnchor::ORIGIN,
+            target_id: None,
             ..first.clone()
         }));
     }
@@ -402,113 +402,4 @@ pub(crate) async fn commit(
         }
     }
     Ok(offsets)
-}
-
-/// Translates the offsets of groups with what a running flow knows.
-#[derive(Debug, Default)]
-pub(crate) struct OffsetTranslator {
-    /// The last result for each group and partition of the source that needed reading, with the ids of both topics.
-    earlier: HashMap<(String, TopicPartition), (OffsetAnchor, Ids)>,
-}
-
-type Ids = (Option<String>, Option<String>);
-
-/// What the flow state says about an offset.
-enum Known {
-    Downstream(Offset),
-    /// The logs have to be read.
-    Between(OffsetAnchors, Ids),
-}
-
-impl Known {
-    fn of(upstream: Offset, position: &CopyPosition, anchors: &OffsetAnchors) -> Self {
-        let end = position.anchor().unwrap_or(OffsetAnchor::ORIGIN);
-        match anchors.find(upstream) {
-            _ if upstream == NOT_STARTED => Self::Downstream(NOT_STARTED),
-            // A group that is ahead of the mirror goes on with the next record that is copied.
-            _ if upstream >= end.upstream => Self::Downstream(end.downstream),
-            AnchorLookup::Exact(downstream) if anchors.end_by(end.downstream) => {
-                Self::Downstream(downstream)
-            }
-            AnchorLookup::After(anchor) if anchor.downstream == end.downstream => {
-                Self::Downstream(end.downstream)
-            }
-            _ => {
-                let mut anchors = anchors.clone();
-                anchors.push(OffsetRun {
-                    count: 0,
-                    ..OffsetRun::of_record(end)
-                });
-                Self::Between(
-                    anchors,
-                    (position.source_id.clone(), position.target_id.clone()),
-                )
-            }
-        }
-    }
-}
-
-impl OffsetTranslator {
-    /// Forgets all but these groups, which are sorted by name.
-    pub(crate) fn retain(&mut self, groups: &[GroupWithOffsets]) {
-        let exists = |name: &String| {
-            groups
-                .binary_search_by(|group| group.name.cmp(name))
-                .is_ok()
-        };
-        self.earlier.retain(|(name, _), _| exists(name));
-    }
-
-    /// The checkpoints of a group, for the partitions that are being copied.
-    pub(crate) async fn checkpoints(
-        &mut self,
-        pair: &ClusterPair,
-        flow_state: &FlowState,
-        group: &GroupWithOffsets,
-    ) -> Result<Vec<GroupCheckpoint>> {
-        let mut checkpoints = Vec::new();
-        for (partition, committed) in &group.offsets {
-            let upstream = committed.offset;
-            let translated = self.offset(pair, flow_state, &group.name, (partition, upstream));
-            let Some(downstream) = translated.await? else {
-                continue;
-            };
-            checkpoints.push(GroupCheckpoint {
-                group: group.name.clone(),
-                partition: pair.remote(partition),
-                offsets: OffsetAnchor::new(upstream, downstream),
-                metadata: committed.metadata.clone(),
-                is_share: group.is_share,
-            });
-        }
-        Ok(checkpoints)
-    }
-
-    /// Translates one offset of a group; `None` if the partition is not being copied.
-    pub(crate) async fn offset(
-        &mut self,
-        pair: &ClusterPair,
-        flow_state: &FlowState,
-        group: &str,
-        (partition, upstream): (&TopicPartition, Offset),
-    ) -> Result<Option<Offset>> {
-        let known = flow_state.resumed(partition, |at, anchors| Known::of(upstream, at, anchors));
-        let (anchors, ids) = match known {
-            None => return Ok(None),
-            Some(Known::Downstream(downstream)) => return Ok(Some(downstream)),
-            Some(Known::Between(anchors, ids)) => (anchors, ids),
-        };
-        let key = (group.to_owned(), partition.clone());
-        let earlier = self.earlier.get(&key).filter(|(_, of)| *of == ids);
-        let downstream = match earlier.map(|(anchor, _)| *anchor) {
-            Some(same) if same.upstream == upstream => same.downstream,
-            earlier => {
-                let asked = (partition, upstream);
-                Box::pin(translate::downstream(pair, asked, &anchors, earlier)).await?
-            }
-        };
-        self.earlier
-            .insert(key, (OffsetAnchor::new(upstream, downstream), ids));
-        Ok(Some(downstream))
-    }
 }

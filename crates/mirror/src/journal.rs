@@ -161,14 +161,14 @@ pub(crate) async fn checkpoints(
         (rules.naming.checkpoints(source_alias), false),
         (rules.own_topics.positions.clone(), true),
     ] {
-        let see = |item| {
+        let see = |item: PositionedRecord| {
             let (key, value) = parts(&item);
             let decoded = if is_share {
                 GroupCheckpoint::decode_share(key, value, source_alias)
             } else {
                 GroupCheckpoint::decode(key, value)
             };
-            match decoded {
+            match decoded.map(|checkpoint| checkpoint.with_headers(&item.record.headers)) {
                 Some(checkpoint) => newest.insert(key.to_vec(), (checkpoint, item.timestamp_ms)),
                 None => newest.remove(key),
             };
@@ -204,14 +204,19 @@ impl StateTopicWriter {
 
     /// Writes all entries, in order, each to the partition that Java's producer chooses for its key.
     pub(crate) async fn write(&self, entries: Vec<MirrorStateRecord>) -> Result<()> {
+        let records = entries.into_iter().map(|(key, value)| Record {
+            key: Some(key),
+            value: Some(value),
+            ..Record::default()
+        });
+        self.write_records(records.collect()).await
+    }
+
+    /// As [`Self::write`], for records with headers or a partition. Their topic is replaced.
+    pub(crate) async fn write_records(&self, records: Vec<Record>) -> Result<()> {
         let mut deliveries = Vec::new();
-        for (key, value) in entries {
-            let record = Record {
-                topic: Arc::clone(&self.topic),
-                key: Some(key),
-                value: Some(value),
-                ..Record::default()
-            };
+        for mut record in records {
+            record.topic = Arc::clone(&self.topic);
             let sent = self.producer.send(&record).await;
             deliveries.push(sent.map_err(self.side.blame())?);
         }

@@ -7,6 +7,7 @@
 //!                   ├─ copy         copies batches, each record once
 //!                   ├─ journal      stores progress in mm2-offsets and mm2-offset-syncs
 //!                   ├─ schema_sync  copies the schemas that the target's registry lacks
+//!                   ├─ acl_sync     copies ACLs, and deletes those that the source has revoked
 //!                   └─ groups       translates group offsets and writes checkpoints, with the group configs
 //! status, verify, failover          read the same topics, whether or not a flow runs
 //! inbound                           finds the flows into a cluster, without their file or their source
@@ -15,6 +16,7 @@
 //!
 //! Upstream offsets are those of the source, downstream offsets those of the target.
 
+mod acl_sync;
 mod acls;
 mod anchors;
 mod cluster_client;
@@ -34,6 +36,7 @@ pub mod inbound;
 mod journal;
 mod logs;
 pub mod migrate;
+mod offset_translator;
 mod pair;
 mod range_reader;
 mod record_multiset;
@@ -42,6 +45,7 @@ mod schema_sync;
 pub mod settings;
 #[cfg(test)]
 mod simulation;
+mod skipped_records;
 pub mod status;
 #[cfg(test)]
 mod testing;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use client::metadata::Topic;
+use client::metadata::{Cluster, Partition, Topic};
 use client::{IsolationLevel, OffsetSpec};
 use types::{ErrorCode, Offset, TopicPartition};
 
@@ -61,6 +61,32 @@ impl AliasedCluster {
         match self.client().fresh_topic(name).await {
             Ok(topic) => Ok(Some(topic)),
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(None),
+            Err(error) => Err(self.blame()(error)),
+        }
+    }
+
+    /// All topics as a broker describes them now.
+    pub(crate) async fn all_topics(&self) -> Result<Arc<Cluster>> {
+        self.client().all_topics().await.map_err(self.blame())
+    }
+
+    /// Where the records of this leader epoch end, if there has been an election since and `leader` is online.
+    pub(crate) async fn epoch_end(
+        &self,
+        partition: &TopicPartition,
+        leader: &Partition,
+        leader_epoch: i32,
+    ) -> Result<Option<Offset>> {
+        if !(0..leader.leader_epoch).contains(&leader_epoch) || !leader.has_leader() {
+            return Ok(None);
+        }
+        match self
+            .client()
+            .epoch_end(partition, leader, leader_epoch)
+            .await
+        {
+            Ok(end) => Ok((end >= 0).then_some(end)),
+            Err(client::Error::Unsupported { .. }) => Ok(None),
             Err(error) => Err(self.blame()(error)),
         }
     }

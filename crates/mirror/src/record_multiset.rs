@@ -1,4 +1,4 @@
-//! Compares redriven records with another log by number, because several jobs can have the same content and timestamp.
+//! Compares records with another log by number, because several jobs can have the same content and timestamp.
 
 use std::collections::HashMap;
 
@@ -37,6 +37,11 @@ impl RecordMultiset {
         count > 0
     }
 
+    /// Removes all records like this one.
+    pub(crate) fn remove_all(&mut self, record: &PositionedRecord) {
+        self.0.remove(&RecordFingerprint::of(record));
+    }
+
     /// Leaves the records that `log` lacks. Each of its records stands for only one.
     pub(crate) async fn subtract(&mut self, mut log: RecordCursor<impl BatchSource>) -> Result<()> {
         while !self.is_empty()
@@ -58,6 +63,10 @@ impl RecordMultiset {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    pub(crate) fn distinct_count(&self) -> usize {
+        self.0.len()
     }
 
     pub(crate) fn total(&self) -> usize {

@@ -4,17 +4,19 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use client::OffsetSpec;
 use client::admin::{GroupFilter, ListedGroup};
+use client::{IsolationLevel, OffsetSpec};
 use tokio::time::{Instant, sleep};
 use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition};
 
+use crate::failover::record as failover_record;
 use crate::formats::{self, CopyPosition};
 use crate::pair::partitions_of;
 use crate::records::PositionedRecord;
 use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::FlowConfig;
-use crate::{AliasedCluster, ClusterPair, Error, Result, groups, journal, topics};
+use crate::topics::{self, TopicToCopy};
+use crate::{AliasedCluster, ClusterPair, Error, Result, groups, journal, skipped_records};
 
 /// How long [`status`] waits for a running mirror to pick up a new topic or schema before it reports it as not copied.
 const PICKUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -44,7 +46,7 @@ pub struct FlowStatus {
     pub checkpoints: BTreeMap<String, TimestampMs>,
     /// `None` if the flow copies no schemas, or the registries could not be compared.
     pub schemas: Option<SchemaComparison>,
-    /// Every reason why something is not being copied. Empty if the flow is healthy.
+    /// Every reason why something is not being copied, or why a group would skip records. Empty if the flow is healthy.
     pub problems: Vec<String>,
 }
 
@@ -57,7 +59,7 @@ pub struct PartitionStatus {
     pub remote: String,
     /// The offset from which on it is not copied, as last written down.
     pub copied_end: Option<Offset>,
-    /// Where the source ends for the flow.
+    /// The source's high watermark. Records behind an open transaction are not copied yet, and would be lost with it.
     pub source_end: Option<Offset>,
     /// The offsets that are left to copy.
     pub lag: Option<i64>,
@@ -95,22 +97,32 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
     let (mut problems, expiry) = reported_problems(record, runner, SystemClock::new().wall_ms());
     let mut is_final = runner != Some(FlowRunner::Raudal) || !problems.is_empty();
     problems.extend(expiry.map(|reason| ("status".to_owned(), reason)));
+    if failover_record::is_recorded(flow, target).await? {
+        let reason = failover_record::stopped(alias, &target.alias).to_string();
+        problems.insert(crate::flow::SUBJECT.to_owned(), reason);
+        is_final = true;
+    }
 
-    let source = async {
-        let pair = ClusterPair::of(
-            flow,
-            AliasedCluster::connect(&flow.source).await?,
-            target.clone(),
-        );
-        Ok::<_, Error>((source_partitions(&pair).await?, pair))
+    let compared = async {
+        let source = AliasedCluster::connect(&flow.source).await?;
+        let pair = ClusterPair::of(flow, source, target.clone());
+        let listed = topics::list(&pair).await?;
+        let partitions = Box::pin(compare_logs(flow, &pair, &listed, &positions, runner)).await?;
+        let skipped = Box::pin(skipped_records::of_checkpoints(&pair, &listed, &positions)).await;
+        let skipped = skipped.unwrap_or_else(|error| vec![format!("groups: {error}")]);
+        Ok::<_, Error>((partitions, skipped, pair))
     };
-    let (sources, pair, source_error) = match source.await {
-        Ok((sources, pair)) => (sources, Some(pair), None),
+    let (partitions, skipped, pair, source_error) = match compared.await {
+        Ok((partitions, skipped, pair)) => (partitions, skipped, Some(pair), None),
         Err(error) => {
-            let known = positions.keys().cloned().map(SourcePartition::unknown);
-            (known.collect(), None, Some(error))
+            let known = positions.iter().map(|(partition, position)| {
+                let source = SourcePartition::unknown(partition.clone());
+                source.status(flow, Some(position), Ok(0), runner)
+            });
+            (known.collect(), Vec::new(), None, Some(error))
         }
     };
+    is_final |= !skipped.is_empty();
     let mut schemas = None;
     if let Some(pair) = pair.filter(|_| flow.syncs_schemas) {
         let task = schema_sync::TASK.to_owned();
@@ -130,11 +142,6 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
         }
     }
 
-    let partition_status = |source: SourcePartition| {
-        let position = positions.get(&source.partition);
-        source.status(flow, position, runner)
-    };
-    let partitions: Vec<_> = sources.into_iter().map(partition_status).collect();
     let mut stored = partitions
         .iter()
         .filter_map(|status| positions.get(&status.partition));
@@ -147,7 +154,8 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
         .map(|error| format!("source: {error}"));
     let of_tasks = problems.iter().map(|(task, why)| format!("{task}: {why}"));
     let problems = of_runner.into_iter().chain(of_source).chain(of_tasks);
-    let problems: Vec<String> = problems.chain(stalled_summary(&partitions)).collect();
+    let problems = problems.chain(stalled_summary(&partitions));
+    let problems: Vec<String> = problems.chain(skipped).collect();
     is_final |= problems.is_empty();
     let status = FlowStatus {
         runner,
@@ -158,6 +166,35 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
         problems,
     };
     Ok((status, is_final))
+}
+
+/// The status of each partition that the flow has to copy. A stored position counts only as far as the copy confirms it.
+async fn compare_logs(
+    flow: &FlowConfig,
+    pair: &ClusterPair,
+    listed: &[TopicToCopy],
+    positions: &BTreeMap<TopicPartition, CopyPosition>,
+    runner: Option<FlowRunner>,
+) -> Result<Vec<PartitionStatus>> {
+    let sources = source_partitions(pair, listed).await?;
+    let copied = sources.iter().filter(|source| !source.is_copy_missing);
+    let copies = Vec::from_iter(copied.map(|source| pair.remote(&source.partition)));
+    let ends = pair
+        .target
+        .offsets(&copies, OffsetSpec::Latest, IsolationLevel::ReadUncommitted);
+    let mut ends = ends.await?;
+    let topics = listed
+        .iter()
+        .flat_map(|topic| topic.source.partitions.iter().map(move |_| topic));
+    let statuses = sources.into_iter().zip(topics).map(|(source, topic)| {
+        let position = positions.get(&source.partition);
+        let position = position.filter(|stored| topic.has(stored) || stored.trouble.is_some());
+        let expected = position.and_then(|stored| stored.target_end).unwrap_or(0);
+        let end = ends.remove(&pair.remote(&source.partition));
+        let lost_count = end.map_or(Ok(0), |end| Ok((expected - end?).max(0)));
+        source.status(flow, position, lost_count, runner)
+    });
+    Ok(statuses.collect())
 }
 
 /// A broker that does not respond matters only if no other broker has the flow's group.
@@ -237,7 +274,7 @@ fn stalled_summary(partitions: &[PartitionStatus]) -> Option<String> {
 /// A partition that the flow has to copy.
 pub(crate) struct SourcePartition {
     pub(crate) partition: TopicPartition,
-    /// From the log start offset to the end that the flow may read. `None` if the source is down.
+    /// From the log start offset to the high watermark. `None` if the source is down.
     bounds: Option<Result<Range<Offset>>>,
     is_copy_missing: bool,
 }
@@ -262,10 +299,12 @@ impl SourcePartition {
         Some((offsets.end - copied_end.max(offsets.start)).max(0))
     }
 
+    /// `lost_count` is the number of offsets by which the copy ends before the position.
     fn status(
         self,
         flow: &FlowConfig,
         position: Option<&CopyPosition>,
+        lost_count: Result<i64>,
         runner: Option<FlowRunner>,
     ) -> PartitionStatus {
         let naming = &flow.rules.naming;
@@ -277,12 +316,20 @@ impl SourcePartition {
             Some(reason)
         } else if let Some(Err(error)) = &self.bounds {
             Some(error.to_string())
+        } else if let Err(error) = &lost_count {
+            Some(error.to_string())
+        } else if let Ok(count @ 1..) = lost_count {
+            Some(format!(
+                "{} has lost the last {count} records",
+                flow.target.alias
+            ))
         } else {
             // MirrorMaker 2 stores positions only once a minute, and none for an empty partition.
             let is_unstarted = position.is_none() && runner == Some(FlowRunner::Raudal);
             is_unstarted.then(|| "the mirror has not stored a position for it".to_owned())
         };
-        let copied_end = position.map(CopyPosition::copied_end);
+        let copied_end =
+            position.map(|stored| (stored.copied_end() - lost_count.unwrap_or(0)).max(0));
         PartitionStatus {
             remote,
             copied_end,
@@ -295,17 +342,21 @@ impl SourcePartition {
 }
 
 /// The partitions that the flow has to copy, in order.
-pub(crate) async fn source_partitions(pair: &ClusterPair) -> Result<Vec<SourcePartition>> {
+pub(crate) async fn source_partitions(
+    pair: &ClusterPair,
+    listed: &[TopicToCopy],
+) -> Result<Vec<SourcePartition>> {
     let (mut partitions, mut are_missing) = (Vec::new(), Vec::new());
-    for topic in topics::list(pair).await? {
+    for topic in listed {
         for partition in partitions_of(&topic.source) {
-            let copy = topic.target.as_ref();
-            are_missing.push(copy.is_none_or(|copy| copy.partition(partition.partition).is_none()));
+            are_missing.push(!topic.has_partition(partition.partition));
             partitions.push(partition);
         }
     }
-    let (source, isolation_level) = (&pair.source, pair.rules.isolation_level);
-    let offsets = |spec| source.offsets(&partitions, spec, isolation_level);
+    let offsets = |spec| {
+        pair.source
+            .offsets(&partitions, spec, IsolationLevel::ReadUncommitted)
+    };
     let mut starts = offsets(OffsetSpec::Earliest).await?;
     let mut ends = offsets(OffsetSpec::Latest).await?;
     let described = partitions.into_iter().zip(are_missing);

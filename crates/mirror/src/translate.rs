@@ -3,29 +3,18 @@
 //! The answer is exact where the mirror remembers it, or where both logs still have the records before the offset.
 //! Otherwise it is too early: records are read twice, and none is skipped.
 
-use types::{Offset, TopicPartition};
+use types::Offset;
 
+use crate::Result;
 use crate::anchors::{AnchorLookup, OffsetAnchor, OffsetAnchors};
 use crate::compare::{TargetRemainder, compare};
 use crate::dead_letters::REDRIVE_PRODUCER_IDS;
 use crate::logs::PartitionLogs;
 use crate::records::{BatchSource, RecordCursor};
-use crate::{ClusterPair, Result};
 
 /// The offset in the target of a reader that is at `upstream` in the source. `earlier` is a former result for the same
 /// partition, from which less has to be read.
 pub(crate) async fn downstream(
-    pair: &ClusterPair,
-    (partition, upstream): (&TopicPartition, Offset),
-    anchors: &OffsetAnchors,
-    earlier: Option<OffsetAnchor>,
-) -> Result<Offset> {
-    let logs = PartitionLogs::open(pair, partition).await?;
-    downstream_in(&logs, upstream, anchors, earlier).await
-}
-
-/// As [`downstream`], within bounds that are known already.
-pub(crate) async fn downstream_in(
     logs: &PartitionLogs<'_>,
     upstream: Offset,
     anchors: &OffsetAnchors,

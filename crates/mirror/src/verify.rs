@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
+use client::IsolationLevel;
 use client::admin::ConfigEntry;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, TopicPartition};
@@ -15,7 +16,7 @@ use crate::pair::partitions_of;
 use crate::range_reader::LogRangeReader;
 use crate::records::RecordCursor;
 use crate::topics::{self, configs};
-use crate::{ClusterPair, Error, Result, journal};
+use crate::{ClusterPair, Error, Result, journal, skipped_records};
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 4;
@@ -101,6 +102,20 @@ pub async fn verify(
     Ok(verified)
 }
 
+/// A sentence for each group that has yet to read records of the chosen topics whose copies the target has deleted.
+///
+/// # Errors
+/// A cluster cannot be queried.
+pub async fn skipping_groups(
+    pair: &ClusterPair,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<String>> {
+    let mut listed = topics::list(pair).await?;
+    listed.retain(|topic| is_wanted(&topic.source.name) || is_wanted(&topic.remote));
+    let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+    Box::pin(skipped_records::of_checkpoints(pair, &listed, &positions)).await
+}
+
 /// A difference counts only if retention has deleted nothing while the logs were read.
 async fn check_at_rest(
     pair: &ClusterPair,
@@ -136,7 +151,10 @@ async fn check(
         .map_or(0, CopyPosition::copied_end)
         .min(here.end)
         .max(here.start);
-    let lag = here.end - copied_end;
+    let whole = pair
+        .source
+        .bounds(partition, IsolationLevel::ReadUncommitted);
+    let lag = whole.await?.end - copied_end;
     if position.is_none() {
         let findings = VerificationFindings {
             lag,

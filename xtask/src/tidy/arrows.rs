@@ -76,7 +76,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     (
         "mirror",
         &[
-            "types", "protocol", "security", "config", "registry", "client",
+            "types", "protocol", "security", "config", "registry", "client", "inspect",
         ],
     ),
     // the laboratory

@@ -8,7 +8,7 @@ use client::metadata::{Partition, Topic};
 use types::{Offset, TopicPartition};
 
 use super::partition_copy::PartitionCopy;
-use super::resume::{MirrorProducerIds, ResumeInput, resume};
+use super::resume::{MirrorProducerIds, ResumeInput, ResumePoint, resume};
 use crate::anchors::{OffsetAnchor, OffsetAnchors};
 use crate::cluster_client::Appender;
 use crate::flow_state::{FlowState, PartitionCopyState};
@@ -95,33 +95,38 @@ impl CopyStartAttempt {
             there: there.clone(),
         };
         let (resume_input, leader_epoch) = self.known((&source, &target), &logs).await?;
-        let originals = logs.originals(logs.comparison_start(resume_input.anchor).await?..here.end);
-        let downstream = (resume_input.anchor.downstream - 1).max(there.start)..there.end;
-        // A comparison that waits for a copy which retention deletes meanwhile would miss all later ones.
-        let copies = LogRangeReader::of_copy(pair, partition, downstream).without_skipping();
+        let mut resumed = match compare(&logs, resume_input).await {
+            Ok(resumed) => resumed,
+            Err(error) => Box::pin(compare_second_half(&logs, resume_input))
+                .await?
+                .ok_or(error)?,
+        };
+        // The source has responded. If it was lost before, its groups may have failed over meanwhile.
+        self.flow_state.failover.require_none(pair).await?;
         let family = MirrorProducerIds::of(&pair.source.alias);
-        let mut resumed = resume(family, resume_input, originals, copies).await?;
         // The comparison reads by name. Its result must not be stored under the ID of a topic that it did not read.
         if PartitionEndpoint::find(reading, partition).await?.topic.id != source.topic.id {
             let alias = &pair.source.alias;
             let message = format!("{alias}: {partition} was recreated during the comparison");
             return Err(Error::State(message));
         }
+        let mut recopy_end = self.flow_state.track(partition, |copy_state| {
+            let position = copy_state.position.as_ref();
+            position.and_then(|position| position.recopy_end)
+        });
         if self.route.is_compacted
             && let Some(offset) = logs
                 .first_overwritten(resumed.anchor, |id| family.has(id))
                 .await?
         {
+            recopy_end = recopy_end.max(Some(resumed.anchor.upstream));
             (resumed.anchor.upstream, resumed.leader_epoch) = (offset, -1);
         }
         if self.doubts.is_sequence_lost {
             resumed.writer = family.beginning_at(there.end);
         }
-        if resumed.anchor == OffsetAnchor::ORIGIN && !here.is_empty() && !there.is_empty() {
-            self.warn(
-                "the target partition is not empty and does not match the source; all records are \
-                 appended to it",
-            );
+        if resumed.anchor == OffsetAnchor::ORIGIN && !here.is_empty() {
+            self.report_unmatched(&there);
         }
         let has_skipped = resumed.anchor.upstream < here.start;
         if has_skipped && resumed.anchor.upstream > 0 {
@@ -147,6 +152,7 @@ impl CopyStartAttempt {
         let mut position = CopyPosition {
             source_id: topic_id(&source.topic),
             target_id: topic_id(&target.topic),
+            recopy_end: recopy_end.map(|end| end.min(here.end)),
             ..CopyPosition::default()
         };
         position.move_to(resumed.anchor, leader_epoch);
@@ -232,7 +238,11 @@ impl CopyStartAttempt {
             }
         };
         // The epoch is that of the last record. The markers after it may be of a later one, and are read again.
-        if let Some(end) = self.epoch_end(source, leader_epoch).await?
+        let epoch_end =
+            self.pair
+                .source
+                .epoch_end(&self.partition, &source.partition, leader_epoch);
+        if let Some(end) = epoch_end.await?
             && end < resume_input.copied_end
         {
             let downstream = resume_input.anchor.downstream;
@@ -264,26 +274,6 @@ impl CopyStartAttempt {
         Ok((resume_input, leader_epoch))
     }
 
-    /// Where the records of this leader epoch end, if there has been an election since.
-    async fn epoch_end(
-        &self,
-        source: &PartitionEndpoint,
-        leader_epoch: i32,
-    ) -> Result<Option<Offset>> {
-        if leader_epoch < 0 || leader_epoch >= source.partition.leader_epoch {
-            return Ok(None);
-        }
-        let client = self.pair.source.client();
-        match client
-            .epoch_end(&self.partition, &source.partition, leader_epoch)
-            .await
-        {
-            Ok(end) => Ok((end >= 0).then_some(end)),
-            Err(client::Error::Unsupported { .. }) => Ok(None),
-            Err(error) => Err(self.pair.source.blame()(error)),
-        }
-    }
-
     /// Whether the source ends before this offset, open transactions included.
     async fn ends_before(&self, offset: Offset, bounds: &Range<Offset>) -> Result<bool> {
         if offset <= bounds.end {
@@ -296,9 +286,56 @@ impl CopyStartAttempt {
         Ok(whole.await?.end < offset)
     }
 
+    /// The source is copied from its start into a copy with these offsets.
+    fn report_unmatched(&self, copy: &Range<Offset>) {
+        if !copy.is_empty() {
+            self.warn(
+                "the target partition is not empty and does not match the source; all records are \
+                 appended to it",
+            );
+        } else if copy.start > 0 {
+            self.flow_state.report_incident(
+                self.partition.to_string(),
+                "the mirror has no position, and the target has deleted all its records; those of the source \
+                 are copied again, so consumers may receive duplicates",
+            );
+        }
+    }
+
     fn warn(&self, what: &str) {
         self.flow_state.warn(format!("{}: {what}", self.partition));
     }
+}
+
+async fn compare(logs: &PartitionLogs<'_>, input: ResumeInput) -> Result<ResumePoint> {
+    let originals = logs.originals(logs.comparison_start(input.anchor).await?..logs.here.end);
+    let downstream = (input.anchor.downstream - 1).max(logs.there.start)..logs.there.end;
+    // A comparison that waits for a copy which retention deletes meanwhile would miss all later ones.
+    let copies = LogRangeReader::of_copy(logs.pair, logs.partition, downstream).without_skipping();
+    let family = MirrorProducerIds::of(&logs.pair.source.alias);
+    resume(family, input, originals, copies).await
+}
+
+/// Stays ahead of retention, which would overtake every comparison from the start of a large copy. `None` if retention has
+/// not interfered, or if that half has no record of the source.
+async fn compare_second_half(
+    logs: &PartitionLogs<'_>,
+    input: ResumeInput,
+) -> Result<Option<ResumePoint>> {
+    let (start, end) = (
+        logs.pair.copy_bounds(logs.partition).await?.start,
+        logs.there.end,
+    );
+    if start <= logs.there.start.max(input.anchor.downstream) || start >= end {
+        return Ok(None);
+    }
+    let half = PartitionLogs {
+        here: logs.here.clone(),
+        there: start.midpoint(end)..end,
+        ..*logs
+    };
+    let resumed = compare(&half, input).await?;
+    Ok((resumed.found_count > 0).then_some(resumed))
 }
 
 /// The last place within the copy that this process has seen itself, or that the logs confirm.

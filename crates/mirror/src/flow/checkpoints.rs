@@ -4,15 +4,17 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::producer::Record;
 use tokio::time::{Instant, sleep};
 
 use crate::anchors::OffsetAnchor;
 use crate::flow_state::FlowState;
 use crate::foreign_records::{BlockingRecords, ForeignRecordCheck};
-use crate::formats::{self, GroupCheckpoint, GroupConfigValues};
+use crate::formats::{self, GroupCheckpoint, GroupConfigValues, MirrorStateRecord};
 use crate::group_configs::{self, ConfigsByGroup, GroupConfigWriter};
-use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets, NOT_STARTED, OffsetTranslator};
+use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets, NOT_STARTED};
 use crate::journal::{self, HistoryRetention, StateTopicWriter};
+use crate::offset_translator::OffsetTranslator;
 use crate::{ClusterPair, Result};
 
 /// How often group configs are read if topic configs are not synced. Otherwise both have the same interval.
@@ -60,7 +62,7 @@ struct CheckpointWriter {
     configs_read_at: Instant,
     /// What this process has set in the target. It sets only changes, so that two opposite flows do not undo one.
     synced_configs: HashMap<String, SyncedGroupConfigs>,
-    /// Where the last sync of each share group had to stop.
+    /// Where the last sync of each group had to stop.
     blocking: HashMap<String, BlockingRecords>,
 }
 
@@ -97,10 +99,12 @@ impl CheckpointWriter {
                     let changed = (checkpoints.iter().enumerate())
                         .filter(|(index, new)| written.get(*index) != Some(new));
                     if group.is_share {
-                        of_shares
-                            .extend(changed.map(|(_, new)| new.encode_share(&pair.source.alias)));
+                        of_shares.extend(
+                            changed
+                                .map(|(_, new)| record(new, new.encode_share(&pair.source.alias))),
+                        );
                     } else {
-                        of_consumers.extend(changed.map(|(_, new)| new.encode()));
+                        of_consumers.extend(changed.map(|(_, new)| record(new, new.encode())));
                     }
                     newest.insert(group.name.clone(), checkpoints);
                 }
@@ -111,8 +115,8 @@ impl CheckpointWriter {
         outcome = outcome.and(self.store_configs(&topics.positions, &newest).await);
         // Some of them may be written although that fails.
         self.written.clear();
-        topics.checkpoints.write(of_consumers).await?;
-        topics.positions.write(of_shares).await?;
+        topics.checkpoints.write_records(of_consumers).await?;
+        topics.positions.write_records(of_shares).await?;
         self.written = newest;
         let sync_interval = self.pair.rules.sync_group_offsets;
         if sync_interval.is_some_and(|every| self.committed_at.elapsed() >= every) {
@@ -178,13 +182,15 @@ impl CheckpointWriter {
     /// Syncs the groups that have no members in the target. The target's offsets are fetched in each round, because it may
     /// lose them: they expire there, or the group is deleted. `in_source` is sorted by name.
     async fn sync_idle(&mut self, in_source: &[GroupWithOffsets]) -> Result<()> {
-        let pair = &self.pair.clone();
+        let (pair, flow_state) = (&self.pair.clone(), &*Arc::clone(&self.flow_state));
+        flow_state.failover.require_none(pair).await?;
         let target = &pair.target;
         let mut check = ForeignRecordCheck {
             source_alias: &pair.source.alias,
             target,
             rules: &pair.rules,
             pair: Some(pair),
+            flow_state: Some(flow_state),
             anchors: None,
         };
         let listed = groups::list(target).await?;
@@ -195,6 +201,7 @@ impl CheckpointWriter {
             .map(|(name, checkpoints)| (name.clone(), groups::are_share(checkpoints)))
             .collect();
         let mut fetched = groups::fetch_offsets(target, &idle).await?;
+        let copies = target.all_topics().await?;
         self.synced_configs
             .retain(|name, _| self.written.contains_key(name));
         self.blocking
@@ -203,13 +210,12 @@ impl CheckpointWriter {
         for (name, is_share) in &idle {
             self.sync_configs(name, *is_share).await;
             let mut checkpoints = self.written.get(name).cloned().unwrap_or_default();
+            checkpoints.retain(|checkpoint| !checkpoint.is_outdated(&copies));
             let synced = async {
                 let offsets = fetched.remove(name).transpose()?.unwrap_or_default();
-                if *is_share {
-                    let blocking = self.blocking.entry(name.clone()).or_default();
-                    for warning in check.limit(&mut checkpoints, &offsets, blocking).await? {
-                        self.flow_state.warn(warning);
-                    }
+                let blocking = self.blocking.entry(name.clone()).or_default();
+                for warning in check.limit(&mut checkpoints, &offsets, blocking).await? {
+                    flow_state.warn(warning);
                 }
                 let is_reached = |checkpoint: &GroupCheckpoint| {
                     let committed = offsets.get(&checkpoint.partition);
@@ -249,6 +255,15 @@ impl CheckpointWriter {
             synced.values.clear();
         }
         synced.values.extend(values.clone());
+    }
+}
+
+fn record(checkpoint: &GroupCheckpoint, (key, value): MirrorStateRecord) -> Record {
+    Record {
+        key: Some(key),
+        value: Some(value),
+        headers: checkpoint.headers(),
+        ..Record::default()
     }
 }
 

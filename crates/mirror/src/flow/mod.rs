@@ -52,7 +52,7 @@ pub async fn run_monitored(flow: &FlowConfig, monitor: &FlowMonitor, stop: &Canc
     }
 }
 
-const SUBJECT: &str = "flow";
+pub(crate) const SUBJECT: &str = "flow";
 const HEARTBEATS_TASK: &str = "writing heartbeats";
 
 /// What has to be ended in order when a process no longer runs a flow.
@@ -117,6 +117,11 @@ impl Turn {
                 return std::future::pending().await;
             };
             let flow_state = Arc::new(FlowState::new(Arc::clone(&monitor.listener)));
+            // The process keeps its turn after a failover, so that the status tells why nothing is copied.
+            while let Err(error) = flow_state.failover.require_none(&pair).await {
+                log.on_outcome::<()>(SUBJECT, Err(error));
+                sleep(PAUSE).await;
+            }
             let work = self
                 .work
                 .insert(FlowTasks::start(&pair, &flow_state).await?);
@@ -180,8 +185,10 @@ async fn beat(flow: &FlowConfig, target: &AliasedCluster, log: &FlowState) -> Re
 pub struct FlowPlan {
     /// The topics, by name.
     pub topics: Vec<topics::PlannedTopic>,
-    /// Why a topic policy would reject the flow's internal topics.
-    pub policy_violations: Vec<String>,
+    /// Why the flow's internal topics could not be created, or ACLs not copied.
+    pub obstacles: Vec<String>,
+    /// What would be less safe in the target than in the source.
+    pub warnings: Vec<String>,
     /// The groups that would get checkpoints.
     pub groups: Vec<String>,
     /// The number of ACLs that the copies would get.
@@ -206,20 +213,24 @@ pub async fn plan(flow: &FlowConfig) -> Result<FlowPlan> {
             .keys()
             .any(|it| topics::is_chosen(pair, &it.topic))
     });
-    let acl_count = match pair.rules.sync_acls {
-        Some(_every) => acls::of_copies(pair).await?.len(),
-        None => 0,
+    let acls = match pair.rules.sync_acls {
+        Some(_every) => Box::pin(acls::plan(pair)).await?.unwrap_or_default(),
+        None => acls::AclPlan::default(),
     };
+    let mut obstacles = Box::pin(internal_topic_violations(pair)).await?;
+    obstacles.extend(acls.obstacle);
+    let retention = Box::pin(topics::retention::warning(pair)).await?;
     let schemas = if flow.syncs_schemas {
         Box::pin(schema_sync::compare(pair)).await
     } else {
         Ok(None)
     };
     Ok(FlowPlan {
-        policy_violations: Box::pin(internal_topic_violations(pair)).await?,
+        obstacles,
+        warnings: acls.warning.into_iter().chain(retention).collect(),
         topics,
         groups: groups.into_iter().map(|group| group.name).collect(),
-        acl_count,
+        acl_count: acls.wanted.len(),
         schemas,
     })
 }

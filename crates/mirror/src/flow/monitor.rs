@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use crate::flow_state::FlowState;
-use crate::{ClusterPair, FlowNoticeListener, status};
+use crate::{ClusterPair, FlowNoticeListener, status, topics};
 
 const LAG_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -114,7 +114,8 @@ impl fmt::Debug for FlowMonitor {
 }
 
 async fn lag(pair: &ClusterPair, flow_state: &FlowState) -> Option<i64> {
-    let partitions = status::source_partitions(pair).await.ok()?;
+    let listed = topics::list(pair).await.ok()?;
+    let partitions = status::source_partitions(pair, &listed).await.ok()?;
     let lags = partitions
         .iter()
         .map(|source| source.lag(flow_state.known_end(&source.partition)));

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::checkpoints;
@@ -13,12 +13,10 @@ use crate::copy::FlowCopier;
 use crate::flow_state::FlowState;
 use crate::journal::FlowJournal;
 use crate::topics::TopicRoutes;
-use crate::{ClusterPair, Error, Result, acls, topics};
+use crate::{ClusterPair, Error, Result, acl_sync, topics};
 
 /// After a kill, MirrorMaker 2 would copy the records of this long once more.
 const JOURNAL_EVERY: Duration = Duration::from_secs(1);
-/// A failed ACL sync is retried this soon, so that it does not stay in the status for a whole interval.
-const ACL_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a stop waits for the last positions to be written.
 const STOP_WITHIN: Duration = Duration::from_secs(15);
 
@@ -29,12 +27,15 @@ pub(crate) struct FlowTasks {
     chores: JoinSet<()>,
     /// The copier and its journal, which are stopped gracefully.
     copying: JoinSet<()>,
+    /// Ends when a failover is recorded.
+    failover: JoinSet<Error>,
     stop: CancellationToken,
 }
 
 impl FlowTasks {
     /// Reads the state of the flow and starts its tasks. The topic of positions must exist.
     pub(crate) async fn start(pair: &ClusterPair, flow_state: &Arc<FlowState>) -> Result<Self> {
+        flow_state.failover.require_none(pair).await?;
         let journal = FlowJournal::open(pair, flow_state).await?;
         let copier = FlowCopier::connect(pair, flow_state).await?;
         let (routes, watched) = watch::channel(TopicRoutes::new());
@@ -48,7 +49,7 @@ impl FlowTasks {
             ));
         }
         if let Some(every) = pair.rules.sync_acls {
-            chores.spawn(sync_acls(pair.clone(), Arc::clone(flow_state), every));
+            chores.spawn(acl_sync::watch(pair.clone(), Arc::clone(flow_state), every));
         }
         let (stop, copied) = (CancellationToken::new(), CancellationToken::new());
         let (running, when_ended) = (
@@ -60,16 +61,22 @@ impl FlowTasks {
             drop(when_ended);
         });
         copying.spawn(keep_journal(journal, Arc::clone(flow_state), copied));
+        let (mut failover, pair, flow_state) =
+            (JoinSet::new(), pair.clone(), Arc::clone(flow_state));
+        failover.spawn(async move { flow_state.failover.wait(&pair).await });
         Ok(Self {
             chores,
             copying,
+            failover,
             stop,
         })
     }
 
-    /// Waits until a task has ended, which none does by itself. Cancel-safe.
+    /// Waits until a failover is recorded, or until a task has ended, which none does by itself. Cancel-safe.
     pub(crate) async fn failed(&mut self) -> Error {
         let ended = tokio::select! {
+            biased;
+            Some(Ok(stopped)) = self.failover.join_next() => return stopped,
             ended = self.chores.join_next() => ended,
             ended = self.copying.join_next() => ended,
         };
@@ -100,16 +107,5 @@ async fn keep_journal(journal: FlowJournal, flow_state: Arc<FlowState>, copied: 
         if is_last {
             return;
         }
-    }
-}
-
-async fn sync_acls(pair: ClusterPair, flow_state: Arc<FlowState>, every: Duration) {
-    loop {
-        let synced = async { acls::create(&pair.target, &acls::of_copies(&pair).await?).await };
-        let created_count = flow_state.on_outcome("ACLs", synced.await);
-        if let Some(count @ 1..) = created_count {
-            flow_state.notify(format!("ACLs created: {count}"));
-        }
-        sleep(created_count.map_or(every.min(ACL_RETRY_INTERVAL), |_count| every)).await;
     }
 }

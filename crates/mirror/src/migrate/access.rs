@@ -119,8 +119,8 @@ pub(super) async fn widening<'a>(
     all: &'a BTreeSet<Acl>,
 ) -> Result<Option<(&'a Acl, Arc<str>)>> {
     let (source, target) = (&pair.source, &pair.target);
-    let here = source.client().all_topics().await.map_err(source.blame())?;
-    let there = target.client().all_topics().await.map_err(target.blame())?;
+    let here = source.all_topics().await?;
+    let there = target.all_topics().await?;
     let is_of_others = |name: &&Arc<str>| {
         !here.topics.contains_key(*name)
             && !name.starts_with('_')

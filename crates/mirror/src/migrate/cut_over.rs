@@ -13,7 +13,8 @@ use super::{
 };
 use crate::flow::FlowTasks;
 use crate::flow_state::FlowState;
-use crate::groups::{self, GroupWithOffsets, OffsetTranslator};
+use crate::groups::{self, GroupWithOffsets};
+use crate::offset_translator::OffsetTranslator;
 use crate::{Error, Result, acls, topics};
 
 /// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all reject records.

@@ -8,7 +8,8 @@ use super::ledger::{self, MigrationLedger};
 use super::snapshot::SourceSnapshot;
 use crate::flow_state::FlowState;
 use crate::formats::{GroupCheckpoint, MirrorStateRecord};
-use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets, OffsetTranslator};
+use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets};
+use crate::offset_translator::OffsetTranslator;
 use crate::{AliasedCluster, ClusterPair, Error, Result, group_configs};
 
 /// Returns a warning for each config that is not copied, and for each group that keeps a later offset, which it has committed in

@@ -11,6 +11,7 @@ use super::copies::{self, CopyPositions};
 use super::ledger::MigrationLedger;
 use super::snapshot::SourceSnapshot;
 use super::{ClusterMigration, access, plugins, settings, write_block};
+use crate::acls::GroupDenialCheck;
 use crate::groups::{self, GroupWithOffsets, offline_partitions};
 use crate::topics::{self, PlannedTopic, TopicToCopy, configs};
 use crate::{AliasedCluster, Result, acls, group_configs, journal};
@@ -132,8 +133,8 @@ impl ClusterMigration {
         listed: &[TopicToCopy],
     ) -> Result<bool> {
         let (source, target) = (&self.pair.source, &self.pair.target);
-        let here = source.client().all_topics().await.map_err(source.blame())?;
-        let there = target.client().all_topics().await.map_err(target.blame())?;
+        let here = source.all_topics().await?;
+        let there = target.all_topics().await?;
         let names = || listed.iter().map(|topic| topic.remote.as_str());
         let of_topics = offline_partitions(&here, names());
         let is_online = of_topics.is_none();
@@ -189,7 +190,7 @@ impl ClusterMigration {
         // The cut-over deletes records that the source has deleted.
         let missing = access::missing_on_topics(target, &names, &[Delete]).await?;
         plan.cut_over_obstacles.extend(missing);
-        let there = target.client().all_topics().await.map_err(target.blame())?;
+        let there = target.all_topics().await?;
         let absent = own
             .into_iter()
             .filter(|name| !there.topics.contains_key(name.as_str()));
@@ -476,6 +477,11 @@ impl ClusterMigration {
         }
         if all.is_empty() {
             return Ok(());
+        }
+        match acls::check_group_denials(target, &all).await {
+            GroupDenialCheck::Enforced => {}
+            GroupDenialCheck::Ignored(why) => plan.cut_over_obstacles.push(why),
+            GroupDenialCheck::Unknown(why) => plan.remarks.push(why),
         }
         match plan.unless_denied(acls::list(target).await)? {
             Some(None) => plan.obstacles.push(

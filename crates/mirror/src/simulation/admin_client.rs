@@ -161,10 +161,11 @@ impl SimulatedAdmin {
             .0
             .cluster
             .serve(|state| Ok(state.group_offsets.clone()));
+        let leader_epoch = self.0.cluster.state.lock().group_leader_epoch.unwrap_or(-1);
         let offsets = offsets.await?.into_iter().map(|(partition, offset)| {
             let committed = CommittedOffset {
                 offset,
-                leader_epoch: -1,
+                leader_epoch,
                 metadata: String::new(),
             };
             (partition, Ok(committed))

@@ -47,11 +47,15 @@ pub(super) struct ClusterContents {
     pub(super) logs: BTreeMap<String, SimulatedLog>,
     pub(super) group_type: GroupType,
     pub(super) group_offsets: BTreeMap<TopicPartition, Offset>,
+    /// The leader epoch that the group has committed with its offsets.
+    pub(super) group_leader_epoch: Option<i32>,
     /// False for brokers before 2.8.
     pub(super) has_topic_ids: bool,
     /// Whether new topics get `message.timestamp.type=LogAppendTime`.
     pub(super) stamps_records: bool,
     pub(super) is_down: bool,
+    pub(super) rejects_appends_to: Option<&'static str>,
+    held_response: Option<Duration>,
     /// The percentage of requests that are delayed, and half as many fail.
     pub(super) trouble_percent: u32,
     pub(super) request_count: u64,
@@ -68,9 +72,12 @@ impl SimulatedCluster {
                 logs: BTreeMap::new(),
                 group_type: GroupType::Classic,
                 group_offsets: BTreeMap::new(),
+                group_leader_epoch: None,
                 has_topic_ids: true,
                 stamps_records: false,
                 is_down: false,
+                rejects_appends_to: None,
+                held_response: None,
                 trouble_percent: 0,
                 request_count: 0,
                 fetch_count: 0,
@@ -121,6 +128,10 @@ impl SimulatedCluster {
         Ok(())
     }
 
+    pub(super) fn hold_next_response(&self, delay: Duration) {
+        self.state.lock().held_response = Some(delay);
+    }
+
     /// Serves a request at once, and delays the response.
     pub(super) async fn serve<T>(
         &self,
@@ -128,7 +139,8 @@ impl SimulatedCluster {
     ) -> client::Result<T> {
         let connected = self.check_connection();
         let response = connected.and_then(|()| request(&mut self.state.lock()).map_err(error));
-        sleep(self.delay()).await;
+        let held = self.state.lock().held_response.take();
+        sleep(held.unwrap_or_else(|| self.delay())).await;
         response
     }
 }

@@ -14,6 +14,8 @@
 
 mod admin_client;
 mod cluster;
+mod events;
+mod failovers;
 mod invariants;
 mod log;
 mod process;

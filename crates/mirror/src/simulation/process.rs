@@ -74,8 +74,8 @@ impl MirrorProcess {
         let task = tokio::spawn(async move {
             while !stopped.is_cancelled() {
                 match Box::pin(start_work(&flow, &listener)).await {
-                    Ok(work) => {
-                        stopped.cancelled().await;
+                    Ok(mut work) => {
+                        stopped.run_until_cancelled(work.failed()).await;
                         work.stop().await;
                     }
                     Err(_error) => sleep(Duration::from_millis(200)).await,

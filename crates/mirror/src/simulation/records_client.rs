@@ -12,13 +12,13 @@ use client::producer::{Record, SealedBatch};
 use client::{Config, ConsumerConfig, IsolationLevel, ProducerConfig, Result, Security};
 use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
-use protocol::records::Batch;
+use protocol::records::{Batch, BatchBuilder, Compression};
 use rand::RngExt as _;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use types::{ErrorCode, Offset, TopicPartition};
 
 use super::cluster::{NODE_ID, SimulatedCluster, error};
-use super::log::{BatchVisibility, SimulatedLog, batch_of};
+use super::log::{BatchVisibility, SimulatedLog};
 
 /// Stands in for `client::Client`.
 #[derive(Debug)]
@@ -289,6 +289,9 @@ impl SimulatedAppender {
             let replicated_at = Instant::now() + cluster.delay();
             let (base_offset, leader_epoch, replicated_at) = {
                 let mut state = cluster.state.lock();
+                if state.rejects_appends_to == Some(&*topic.name) {
+                    return Err(error(ErrorCode::NotEnoughReplicas));
+                }
                 let log = state.log_of(&topic).map_err(error)?;
                 let appended = log.append(batch, BatchVisibility::Committed, replicated_at);
                 (
@@ -328,8 +331,15 @@ impl SimulatedProducer {
             sleep(self.0.cluster.delay()).await;
             return Err(error(ErrorCode::UnknownTopicOrPartition));
         };
-        let bytes = |part: &Option<bytes::Bytes>| part.as_deref().unwrap_or_default().to_vec();
-        let batch = batch_of(&[(1, bytes(&record.key), bytes(&record.value))]);
+        let mut builder = BatchBuilder::new(Compression::None);
+        let appended = builder.append(
+            1,
+            record.key.as_deref(),
+            record.value.as_deref(),
+            &record.headers,
+        );
+        appended.expect("the record is small");
+        let batch = builder.build().expect("the batch has a record");
         Ok(SimulatedDelivery(Box::pin(self.0.send(topic, batch))))
     }
 }

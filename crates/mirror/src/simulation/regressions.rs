@@ -18,25 +18,26 @@ use super::process::{MirrorProcess, flows};
 use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
 use crate::copy::FlowCopier;
 use crate::flow_state::FlowState;
+use crate::logs::PartitionLogs;
 use crate::settings::FlowConfig;
 use crate::topics::{TopicRoute, TopicRoutes};
 use crate::verify::verify;
 use crate::{AliasedCluster, ClusterPair, translate};
 
-const TOPIC: &str = "t";
-const COPY: &str = "A.t";
+pub(super) const TOPIC: &str = "t";
+pub(super) const COPY: &str = "A.t";
 /// Long enough for a mirror to start, to copy a few records and to store its position.
-const SETTLE: Duration = Duration::from_secs(10);
+pub(super) const SETTLE: Duration = Duration::from_secs(10);
 
 /// Two clusters without faults, and the flow between them.
-struct QuietClusters {
-    source: Arc<SimulatedCluster>,
-    target: Arc<SimulatedCluster>,
-    flow: FlowConfig,
+pub(super) struct QuietClusters {
+    pub(super) source: Arc<SimulatedCluster>,
+    pub(super) target: Arc<SimulatedCluster>,
+    pub(super) flow: FlowConfig,
 }
 
 impl QuietClusters {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let requested = Arc::default();
         let source = SimulatedCluster::register("a", 1, &requested);
         let target = SimulatedCluster::register("b", 2, &requested);
@@ -50,7 +51,7 @@ impl QuietClusters {
     }
 
     /// Appends one batch for each serial, with the serial as the key.
-    fn produce(&self, serials: RangeInclusive<RecordSerial>) {
+    pub(super) fn produce(&self, serials: RangeInclusive<RecordSerial>) {
         for serial in serials {
             let batch = batch_of(&[(serial, serial.to_string().into(), vec![b'v'])]);
             append_committed(&self.source, TOPIC, batch);
@@ -58,14 +59,17 @@ impl QuietClusters {
         self.source.changed.notify_waiters();
     }
 
-    async fn start_mirror(&self) -> MirrorProcess {
+    pub(super) async fn start_mirror(&self) -> MirrorProcess {
         let mirror = MirrorProcess::start(&self.flow, Arc::new(|_note| ()));
         sleep(SETTLE).await;
         mirror
     }
 
     /// Runs a copier that sends each record in a batch of its own, and returns the number of records that it reports.
-    async fn run_copier(&self, meanwhile: impl AsyncFnOnce(&watch::Sender<TopicRoutes>)) -> u64 {
+    pub(super) async fn run_copier(
+        &self,
+        meanwhile: impl AsyncFnOnce(&watch::Sender<TopicRoutes>),
+    ) -> u64 {
         let pair = ClusterPair::connect(&self.flow).await.unwrap();
         let flow_state = Arc::new(FlowState::new(Arc::new(|_note| ())));
         let copier = FlowCopier::connect(&pair, &flow_state).await.unwrap();
@@ -81,7 +85,7 @@ impl QuietClusters {
     }
 
     /// Appends a record with the producer ID and the next sequence of a copy that only mirrors have written to.
-    fn append_as_other_mirror(&self, record: (RecordSerial, Vec<u8>, Vec<u8>)) {
+    pub(super) fn append_as_other_mirror(&self, record: (RecordSerial, Vec<u8>, Vec<u8>)) {
         let mut state = self.target.state.lock();
         let copy = state.log(COPY).unwrap();
         let mut builder = BatchBuilder::new(Compression::None);
@@ -95,14 +99,14 @@ impl QuietClusters {
         append_committed(&self.target, COPY, builder.build().unwrap());
     }
 
-    fn copied(&self) -> Vec<RecordSerial> {
+    pub(super) fn copied(&self) -> Vec<RecordSerial> {
         let mut state = self.target.state.lock();
         let copies = serials(state.log(COPY).unwrap());
         copies.map(|(_offset, serial)| serial).collect()
     }
 }
 
-fn append_committed(cluster: &SimulatedCluster, topic: &str, batch: Batch) {
+pub(super) fn append_committed(cluster: &SimulatedCluster, topic: &str, batch: Batch) {
     let mut state = cluster.state.lock();
     let log = state.log(topic).unwrap();
     log.append(batch, BatchVisibility::Committed, Instant::now())
@@ -280,7 +284,8 @@ async fn a_translation_is_exact_after_retention_has_passed_its_anchor_in_both_lo
         let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
         let (partition, mut anchors) = (TopicPartition::new(TOPIC, 0), OffsetAnchors::default());
         anchors.push(OffsetRun::of_record(OffsetAnchor::ORIGIN));
-        let translated = translate::downstream(&pair, (&partition, 15), &anchors, None);
+        let logs = PartitionLogs::open(&pair, &partition).await.unwrap();
+        let translated = translate::downstream(&logs, 15, &anchors, None);
         assert_eq!(Box::pin(translated).await.unwrap(), 15);
     }
 }
@@ -368,7 +373,8 @@ async fn equal_records_in_a_trimmed_copy_do_not_make_a_translation_too_late() {
     let (partition, mut anchors) = (TopicPartition::new(TOPIC, 0), OffsetAnchors::default());
     // The first translation has no anchor.
     for offset in [5, 5, 15] {
-        let translated = translate::downstream(&pair, (&partition, offset), &anchors, None);
+        let logs = PartitionLogs::open(&pair, &partition).await.unwrap();
+        let translated = translate::downstream(&logs, offset, &anchors, None);
         assert_eq!(Box::pin(translated).await.unwrap(), offset.max(10));
         anchors.push(OffsetRun::of_record(OffsetAnchor::ORIGIN));
     }

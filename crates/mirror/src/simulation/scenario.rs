@@ -13,61 +13,23 @@ use tokio::time::{Instant, sleep, timeout};
 use types::{Offset, TopicPartition};
 
 use super::cluster::{DELAY_MAX, SimulatedCluster};
+use super::events::{SOURCE, ScenarioEvent as Event, TARGET, choose_events};
 use super::invariants::{InvariantResult, RecordHistory, check_complete, check_exact, serials};
 use super::log::{BatchVisibility, FOREIGN, RecordSerial, SimulatedLog, batch_of};
 use super::process::MirrorProcess;
-use crate::failover::{FailoverRequest, fail_over};
+use crate::failover::{FailoverRequest, fail_over, resume};
 use crate::formats::CopyPosition;
 use crate::settings::FlowConfig;
 use crate::verify::verify;
 use crate::{ClusterPair, FlowNotice};
 
-/// Indexes of the clusters, and of the flows that leave them.
-const SOURCE: usize = 0;
-const TARGET: usize = 1;
 const TOPICS: [&str; 2] = ["t", "A.t"];
 const POSITIONS: &str = "mm2-offsets.A.internal";
 const OFFSET_SYNCS: &str = "mm2-offset-syncs.B.internal";
-const CHECKPOINTS: &str = "A.checkpoints.internal";
 /// After this time, the requests of a killed mirror have all arrived.
 const DRAIN: Duration = DELAY_MAX.saturating_mul(2);
 /// Longer than the two minutes after which a mirror gives up a sequence that the target keeps rejecting.
 const CATCH_UP_WITHIN: Duration = Duration::from_mins(5);
-
-/// Something that happens in a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ScenarioEvent {
-    Produce,
-    /// Begins a transaction in the source, or ends the open one.
-    Transaction,
-    Consume,
-    /// Moves the group to the other cluster.
-    FailOver,
-    /// Waits without faults until the journal says that everything is copied.
-    CatchUp,
-    /// Starts the first mirror, or kills it.
-    ToggleMirror,
-    /// Kills the first mirror and starts another at once.
-    RestartMirror,
-    StopMirror,
-    ToggleSecondMirror,
-    ToggleOutage(usize),
-    /// Loses only records that are not replicated yet.
-    Election(usize),
-    /// The source loses its newest records.
-    UncleanElection,
-    Trim(usize),
-    Compact(usize),
-    Recreate(usize),
-    /// Another producer writes to the copy.
-    ForeignRecord,
-    LosePositions,
-    LoseOffsetSyncs,
-    /// Leaves only what MirrorMaker 2 stores of a position.
-    StripPosition,
-}
-
-use ScenarioEvent as Event;
 
 /// The state of one run.
 pub(super) struct MirrorScenario<'f> {
@@ -399,17 +361,55 @@ impl<'f> MirrorScenario<'f> {
         let Ok(outcome) = fail_over(&order).await else {
             return Ok(());
         };
+        if outcome.source_error.is_some() && self.random.random_ratio(3, 4) {
+            drop(resume(&self.flows[SOURCE]).await);
+        }
         let Some(moved) = outcome.groups.values().flatten().flatten().next() else {
             return Ok(());
         };
         self.home = to;
+        if outcome.source_error.is_none() {
+            self.check_reported(from, moved.from, &outcome.problems)?;
+        }
+        let is_stopped = outcome.warnings.concat().contains("stops at offset");
+        let is_exact = outcome.source_error.is_none() && !is_stopped;
         // A group that is ahead of the mirror reads again what is copied later.
         match last_read.zip(self.log(to)) {
-            Some((last_read, log)) if outcome.source_error.is_none() && moved.to < end_before => {
+            Some((last_read, log)) if is_exact && moved.to < end_before => {
                 check_exact(&log, moved.to, last_read)
             }
             _ => Ok(()),
         }
+    }
+
+    /// A failover reports a problem if, and only if, the group leaves unread records that the other cluster will not have.
+    fn check_reported(&self, from: usize, offset: Offset, problems: &[String]) -> InvariantResult {
+        // A position that is not the mirror's own does not tell which records the copy has had.
+        let has_position = self
+            .stored_position()
+            .is_some_and(|stored| stored.target_end.is_some());
+        if self.is_compacted || self.has_equal_records || !has_position {
+            return Ok(());
+        }
+        let Some((left, entered)) = self.log(from).zip(self.log(1 - from)) else {
+            return Ok(());
+        };
+        let unread = left.records().filter(|item| item.offset >= offset);
+        let lacking = unread.map(|item| item.timestamp_ms).filter(|serial| {
+            (from == TARGET || entered.deleted.contains(serial))
+                && !serials(&entered).any(|(_offset, other)| other == *serial)
+        });
+        let lacking = Vec::from_iter(lacking);
+        let is_skipped = lacking
+            .iter()
+            .any(|serial| *serial > self.history.newest_read);
+        if problems.is_empty() && is_skipped && self.is_caught_up {
+            return Err(format!("reported: the group silently skips {lacking:?}"));
+        }
+        if !problems.is_empty() && lacking.is_empty() && !self.has_diverged {
+            return Err(format!("reported: no record is skipped, but {problems:?}"));
+        }
+        Ok(())
     }
 
     /// The last record before the group's offset, if the logs and the journal suffice for an exact translation.
@@ -433,6 +433,8 @@ impl<'f> MirrorScenario<'f> {
             state.is_down = false;
             std::mem::take(&mut state.trouble_percent)
         });
+        // This fails only without a position topic, in which no failover is recorded either.
+        drop(resume(&self.flows[SOURCE]).await);
         if self.mirrors[0].is_none() {
             self.start_mirror(0);
         }
@@ -560,7 +562,8 @@ impl<'f> MirrorScenario<'f> {
         self.clusters[side].changed.notify_waiters();
         self.has_diverged = true;
         if side == TARGET {
-            return self.on_copies_lost();
+            self.history.newest_journaled = FOREIGN;
+            return;
         }
         // Without IDs, a running mirror notices a new topic only by the error of a fetch in between.
         if !has_topic_ids {
@@ -576,13 +579,6 @@ impl<'f> MirrorScenario<'f> {
         for _ in 0..self.random.random_range(0..12) {
             self.produce();
         }
-    }
-
-    /// A checkpoint names no topic ID and no epoch, so it cannot be checked while the source is down.
-    fn on_copies_lost(&mut self) {
-        self.history.newest_journaled = FOREIGN;
-        self.has_diverged = true;
-        self.clusters[TARGET].state.lock().delete_topic(CHECKPOINTS);
     }
 
     /// Not while the mirror's very first batch is in flight: then it would have no producer to continue either.
@@ -636,63 +632,4 @@ fn append(
 ) {
     let appended = log.append(batch_of(records), visibility, Instant::now());
     appended.expect("a batch without a producer is accepted");
-}
-
-/// Each run has about half of the kinds of faults, so that each kind strikes often in some runs.
-fn choose_events(
-    random: &mut StdRng,
-    is_compacted: bool,
-    has_equal_records: bool,
-    has_topic_ids: bool,
-) -> Vec<Event> {
-    let mut events = vec![
-        Event::Transaction,
-        Event::ToggleMirror,
-        Event::RestartMirror,
-        Event::StopMirror,
-    ];
-    events.extend([
-        Event::ToggleSecondMirror,
-        Event::CatchUp,
-        Event::StripPosition,
-    ]);
-    events.extend([Event::LosePositions, Event::LoseOffsetSyncs]);
-    for side in [SOURCE, TARGET] {
-        events.extend([Event::ToggleOutage(side), Event::Election(side)]);
-        if is_compacted {
-            events.extend([Event::Compact(side); 2]);
-        }
-        // Where records are equal, a comparison cannot tell which of them a log has lost.
-        if !has_equal_records {
-            events.push(Event::Recreate(side));
-            if !is_compacted {
-                events.extend([Event::Trim(side); 2]);
-            }
-        }
-    }
-    if !is_compacted {
-        events.push(Event::ForeignRecord);
-        events.extend((!has_equal_records).then_some(Event::UncleanElection));
-    }
-    events.retain(|_event| random.random_ratio(2, 5));
-    // These combinations destroy the evidence that the mirror needs. ADR 22 lists them as limits.
-    let lacks_ids = !has_topic_ids || events.contains(&Event::StripPosition);
-    let trims_copy = events.contains(&Event::Trim(TARGET));
-    events.retain(|event| match event {
-        Event::UncleanElection => !trims_copy,
-        Event::Recreate(SOURCE) => !(trims_copy && lacks_ids),
-        _ => true,
-    });
-    if events.contains(&Event::Recreate(TARGET)) {
-        events.retain(|event| *event != Event::StripPosition);
-    }
-    events.extend([Event::Produce; 4]);
-    events.extend([
-        Event::Consume,
-        Event::Consume,
-        Event::FailOver,
-        Event::FailOver,
-        Event::RestartMirror,
-    ]);
-    events
 }

@@ -15,7 +15,7 @@ pub(crate) const CLOSED: &str = "0";
 pub(crate) const NO_SIZE_LIMIT: &str = "2147483647";
 pub(super) const POLICY: &str = "cleanup.policy";
 const RETENTION_BYTES: &str = "retention.bytes";
-const RETENTION_MS: &str = "retention.ms";
+pub(super) const RETENTION_MS: &str = "retention.ms";
 const UNLIMITED: &str = "-1";
 /// With these, a broker rejects records whose schema is not in the registry of its own cluster.
 pub(crate) const VALIDATION: [&str; 2] = [
@@ -108,6 +108,13 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wis
         _ if is_migration => Wish::Any,
         _ => Wish::Default,
     }
+}
+
+/// Whether the copy gets the source's value for this key.
+pub(super) fn is_copied(source: &[ConfigEntry], key: &str, rules: &FlowPolicy) -> bool {
+    let entry = source.iter().find(|entry| entry.name == key);
+    let wish = entry.map(|entry| wish(entry, rules, CopyStage::Copying));
+    matches!(wish, Some(Wish::Own(_) | Wish::Effective(_)))
 }
 
 /// Whether the key is never copied.

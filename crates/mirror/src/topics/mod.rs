@@ -2,6 +2,7 @@
 
 pub(crate) mod configs;
 mod plan;
+pub(crate) mod retention;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -14,6 +15,8 @@ use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Uuid};
 
 use crate::flow_state::FlowState;
+use crate::formats::CopyPosition;
+use crate::pair::is_same_topic;
 use crate::settings::FlowPurpose;
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 use configs::{CopyStage, SIZE_LIMIT};
@@ -52,6 +55,21 @@ pub(crate) struct TopicToCopy {
 }
 
 impl TopicToCopy {
+    /// Whether both clusters have this partition.
+    pub(crate) fn has_partition(&self, index: i32) -> bool {
+        let copy = self.target.as_ref();
+        self.source.partition(index).is_some()
+            && copy.is_some_and(|copy| copy.partition(index).is_some())
+    }
+
+    /// Whether a position may be about these two topics, and not about deleted ones with the same names.
+    pub(crate) fn has(&self, position: &CopyPosition) -> bool {
+        let copy = self.target.as_ref();
+        is_same_topic(&self.source, position.source_id.as_ref()) != Some(false)
+            && copy
+                .is_some_and(|copy| is_same_topic(copy, position.target_id.as_ref()) != Some(false))
+    }
+
     fn partition_count(&self) -> i32 {
         i32::try_from(self.source.partitions.len()).unwrap_or(i32::MAX)
     }
@@ -104,8 +122,8 @@ pub(crate) fn is_chosen(pair: &ClusterPair, name: &str) -> bool {
 /// The topics that the flow copies, by name.
 pub(crate) async fn list(pair: &ClusterPair) -> Result<Vec<TopicToCopy>> {
     let (source, target) = (&pair.source, &pair.target);
-    let here = source.client().all_topics().await.map_err(source.blame())?;
-    let there = target.client().all_topics().await.map_err(target.blame())?;
+    let here = source.all_topics().await?;
+    let there = target.all_topics().await?;
     if are_one(&here, &there) {
         let (source, target) = (&source.alias, &target.alias);
         return Err(Error::State(format!(

@@ -69,6 +69,7 @@ pub(super) async fn run(arguments: &MirrorFailoverArgs, context: &CommandContext
             Err(error) => failures.push(format!("group {name}: {error}")),
         }
     }
+    failures.extend(outcome.problems);
     context.output.print(&rows(context).report(&moved))?;
     for warning in &outcome.warnings {
         note(&format!("warning: {warning}"));

@@ -3,6 +3,7 @@
 mod failover;
 mod file;
 mod plan;
+mod resume;
 mod run;
 mod status;
 mod verify;
@@ -34,9 +35,15 @@ pub(crate) enum Command {
     /// Fail over consumer groups and share groups: set their translated offsets and their configs in the other cluster
     ///
     /// Stop the groups' consumers first. If the cluster that the groups leave is reachable, they
-    /// resume at exactly the next record. If it is down, they resume at their last checkpoint. To
-    /// fail back to the source topics, give --from and --to in the opposite direction to the flow.
+    /// resume at exactly the next record. If it is down, they resume at their last checkpoint, and the
+    /// flow is stopped until `kcli mirror resume`. To fail back to the source topics, give --from and --to
+    /// in the opposite direction to the flow. The exit code is 1 if a group skips unread records.
     Failover(failover::MirrorFailoverArgs),
+    /// Resume the flows that a failover without the source has stopped
+    ///
+    /// The records that the source had not handed over are appended after those that applications have
+    /// written to the target since. In a compacted topic, they replace the newer values.
+    Resume(file::MirrorFlowArgs),
 }
 
 /// Runs a verb.
@@ -47,5 +54,6 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Status(flows) => status::run(&flows, context).await,
         Command::Verify(verify) => verify::run(&verify, context).await,
         Command::Failover(failover) => failover::run(&failover, context).await,
+        Command::Resume(flows) => resume::run(&flows, context).await,
     }
 }

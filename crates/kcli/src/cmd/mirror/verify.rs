@@ -2,21 +2,21 @@
 
 use clap::Args;
 use mirror::ClusterPair;
-use mirror::verify::{VerificationFindings, VerifiedPartition, verify};
+use mirror::verify::{VerificationFindings, VerifiedPartition, skipping_groups, verify};
 
 use super::file::MirrorFlowArgs;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
-use crate::output::{ColorTone, FieldValue, RowFields, fact};
+use crate::output::{ColorTone, FieldValue, RowFields, fact, note};
 use crate::progress::ProgressLine;
 
 /// Compare mirrored topics with their source topics: the key, value, headers and timestamp of every record mirrored
 /// so far. For a compacted topic, only the latest record of each key is compared.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "The exit code is 11 if a mirrored topic lacks a record. Records found only in the target are counted, \
-                        because MirrorMaker 2 writes duplicates after a crash."
+    after_help = "The exit code is 11 if a mirrored topic lacks a record, or has deleted one that a group has yet to read. \
+                  Records found only in the target are counted, because MirrorMaker 2 writes duplicates after a crash."
 )]
 pub(crate) struct MirrorVerifyArgs {
     #[command(flatten)]
@@ -31,12 +31,16 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
     let settings = arguments.flows.read(context)?;
     let is_wanted =
         |name: &str| arguments.topic.is_empty() || arguments.topic.iter().any(|it| it == name);
-    let (mut all, line) = (Vec::new(), ProgressLine::new(context));
+    let (mut all, mut skipped, line) = (Vec::new(), Vec::new(), ProgressLine::new(context));
     for flow in arguments.flows.enabled(&settings)? {
         let name = flow.name();
         let progress =
             |done, count| line.show(&format!("{name}: {done} of {count} partitions compared"));
-        let verified = verify(&ClusterPair::connect(flow).await?, is_wanted, progress).await?;
+        let pair = ClusterPair::connect(flow).await?;
+        let verified = verify(&pair, is_wanted, progress).await?;
+        let groups = skipping_groups(&pair, is_wanted).await;
+        skipped
+            .push(groups.map_err(|error| format!("{name}: the groups cannot be checked: {error}")));
         all.extend(verified.into_iter().map(|it| (name.clone(), it)));
     }
     drop(line);
@@ -51,12 +55,21 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
     }
     context.output.print(&rows().report(&all))?;
     let findings = || all.iter().map(|(_, it)| it.findings.as_ref());
-    if findings().flatten().any(|it| it.missing.is_some()) {
+    let mut skipping = skipped.iter().flatten().flatten().peekable();
+    let is_broken =
+        skipping.peek().is_some() || findings().flatten().any(|it| it.missing.is_some());
+    for reason in skipping.chain(skipped.iter().filter_map(|groups| groups.as_ref().err())) {
+        note(&format!("error: {reason}"));
+    }
+    if is_broken {
         return Err(CommandFailure::reported(ExitReason::Broken));
     }
-    match findings().all(|it| it.is_ok_and(|it| !is_uncopied(it))) {
-        true => Ok(()),
-        false => Err(CommandFailure::reported(ExitReason::Unhealthy)),
+    if skipped.iter().all(std::result::Result::is_ok)
+        && findings().all(|it| it.is_ok_and(|it| !is_uncopied(it)))
+    {
+        Ok(())
+    } else {
+        Err(CommandFailure::reported(ExitReason::Unhealthy))
     }
 }
 

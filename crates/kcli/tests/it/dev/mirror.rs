@@ -528,6 +528,7 @@ fn assert_failover_stops_at(b: &Cluster, offset: i64) {
         let warning = format!("stops at offset {offset} of A.jobs-2");
         assert!(moved.stderr.contains(&warning), "{}", moved.stderr);
     }
+    b.kcli("mirror resume mm2 --yes").ok();
 }
 
 #[track_caller]

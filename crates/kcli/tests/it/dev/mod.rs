@@ -8,6 +8,7 @@ mod group_types;
 mod load;
 mod migrate;
 mod mirror;
+mod mirror_failover;
 mod mirror_status;
 mod options;
 mod redrive;

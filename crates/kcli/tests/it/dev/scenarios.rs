@@ -9,8 +9,8 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use super::{
-    balance, events, fields, group_types, load, migrate, mirror, mirror_status, options,
-    share_consume, transactions,
+    balance, events, fields, group_types, load, migrate, mirror, mirror_failover, mirror_status,
+    options, share_consume, transactions,
 };
 use crate::Scenario;
 use crate::cluster::Cluster;
@@ -219,6 +219,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     (
         "a_broker_mirrors_topics_that_come_change_and_go",
         mirror::a_broker_mirrors_topics_that_come_change_and_go,
+    ),
+    (
+        "a_standby_reports_skipped_records_and_ignores_a_source_that_returns",
+        mirror_failover::a_standby_reports_skipped_records_and_ignores_a_source_that_returns,
     ),
     (
         "a_migration_moves_everything_once_and_can_be_taken_back",

@@ -1,0 +1,71 @@
+//! The offsets with which groups leave a cluster that is down.
+
+use std::collections::BTreeMap;
+
+use types::TopicPartition;
+
+use super::{GroupMove, TranslatedGroups};
+use crate::settings::{FlowConfig, NameFilter};
+use crate::{AliasedCluster, Error, Result, group_configs, journal};
+
+/// What the last checkpoints say.
+pub(super) async fn read(
+    flow: &FlowConfig,
+    choice: &NameFilter,
+    target: &AliasedCluster,
+) -> Result<TranslatedGroups> {
+    let (source_alias, rules) = (&flow.source.alias, &flow.rules);
+    let mut all = journal::checkpoints(target, source_alias, rules).await?;
+    all.retain(|(checkpoint, _)| choice.has_group(&checkpoint.group));
+    let positions = journal::positions(target, source_alias, rules).await?;
+    let existing = target.all_topics().await?;
+    let mut by_group: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for (mut checkpoint, at_ms) in all {
+        // MirrorMaker 2 and older mirrors name no topic ID. The position has one until a mirror notices the new topic.
+        if checkpoint.target_id.is_none() {
+            let copy = &checkpoint.partition;
+            let original = rules.naming.original(source_alias, &copy.topic);
+            let original = original.map(|topic| TopicPartition::new(topic, copy.partition));
+            let position = original.and_then(|original| positions.get(&original));
+            checkpoint.target_id = position.and_then(|stored| stored.target_id.clone());
+        }
+        let of_group = by_group.entry(checkpoint.group.clone()).or_default();
+        of_group.push((checkpoint, at_ms));
+    }
+    let (mut moves, mut configs) = (BTreeMap::new(), group_configs::stored(flow, target).await?);
+    for (name, mut checkpoints) in by_group {
+        // The group may have been deleted, and recreated with another type.
+        let newest = checkpoints.iter().max_by_key(|(_, at_ms)| *at_ms);
+        let is_share = newest.is_some_and(|(checkpoint, _)| checkpoint.is_share);
+        checkpoints.retain(|(checkpoint, _)| checkpoint.is_share == is_share);
+        let mut moving = GroupMove::default();
+        for (mut checkpoint, at_ms) in checkpoints {
+            let copy = &checkpoint.partition;
+            if !existing.topics.contains_key(&copy.topic) {
+                let warning = format!("group {name} gets no offset for {copy}, which was deleted");
+                moving.warnings.push(warning);
+                continue;
+            }
+            if checkpoint.is_outdated(&existing) && checkpoint.offsets.downstream > 0 {
+                moving.warnings.push(format!(
+                    "group {name} reads {copy} from its start, because it was recreated after the last checkpoint"
+                ));
+                checkpoint.offsets.downstream = 0;
+            }
+            moving.checkpoints.push((checkpoint, Some(at_ms)));
+        }
+        if moving.checkpoints.is_empty() {
+            continue;
+        }
+        if is_share && !configs.contains_key(&name) {
+            let error = Error::State(format!("the mirror has stored none for share group {name}"));
+            configs.insert(name.clone(), Err(error));
+        }
+        moves.insert(name, Ok(moving));
+    }
+    Ok(TranslatedGroups {
+        pair: None,
+        moves,
+        configs,
+    })
+}
