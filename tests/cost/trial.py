@@ -25,6 +25,8 @@ BOOTSTRAP = ",".join(f"{address(zone)}:9092" for zone in ZONES)
 RECORD_BYTES = 32_000
 WARM_UP_S = 20
 FAULT_S = 5
+# The clients' JIT compilers work in bursts for minutes. On two cores, those would make the bucket's writes time out.
+IDLE_COMPILER = ["-XX:ThreadPriorityPolicy=1", "-XX:CompilerThreadPriority=19"]
 
 Report = Callable[[], dict[str, float]]
 
@@ -175,8 +177,8 @@ def main() -> None:
     create_network()
     bucket = SlowBucket(ZONES)
     brokers = start_brokers(Kafka(Path(libs)) if setup.is_kafka else Raudal(Path(binary)), setup)
-    java = ["java", "-Xmx400m", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp", f"{libs}/*", f"{HERE}/ZoneClient.java"]
-    java += [BOOTSTRAP, str(RECORD_BYTES), str(float(mb_per_s) * 1e6 / RECORD_BYTES / len(ZONES))]
+    java = ["java", "-Xmx400m", "-XX:+UseSerialGC", "-XX:-UsePerfData", *IDLE_COMPILER, "-cp", f"{libs}/*"]
+    java += [f"{HERE}/ZoneClient.java", BOOTSTRAP, str(RECORD_BYTES), str(float(mb_per_s) * 1e6 / RECORD_BYTES / len(ZONES))]
     clients = []
     for zone in ZONES:
         rack = f"zone-{zone}"
