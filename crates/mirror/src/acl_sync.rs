@@ -18,12 +18,18 @@ use crate::{ClusterPair, Error, Result, formats};
 /// A failed round is retried this soon, so that it does not stay in the status for a whole interval.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Syncs the ACLs for as long as it is polled.
-pub(crate) async fn watch(pair: ClusterPair, flow_state: Arc<FlowState>, every: Duration) {
+/// Syncs the ACLs for as long as it is polled. `has_run_before` tells whether the flow started with stored positions.
+pub(crate) async fn watch(
+    pair: ClusterPair,
+    flow_state: Arc<FlowState>,
+    every: Duration,
+    has_run_before: bool,
+) {
     let mut sync = AclSync {
         pair,
         flow_state,
         copied: None,
+        adopts_existing: has_run_before,
         last_warning: None,
     };
     loop {
@@ -38,6 +44,8 @@ struct AclSync {
     flow_state: Arc<FlowState>,
     /// The keys of the copied ACLs in the position topic; `None` until they are read.
     copied: Option<BTreeSet<Bytes>>,
+    /// Set for the first round after MirrorMaker 2 or an older mirror, which keep no list.
+    adopts_existing: bool,
     last_warning: Option<String>,
 }
 
@@ -57,6 +65,7 @@ impl AclSync {
             None => self.read_copied().await?,
         };
         self.copied = Some(self.apply(&plan, copied).await?);
+        self.adopts_existing = false;
         plan.obstacle.map(Error::State).map_or(Ok(()), Err)
     }
 
@@ -67,9 +76,12 @@ impl AclSync {
             return Ok(copied);
         }
         let existing = acls::existing(target).await?;
-        // An ALLOW that exists already may be the work of an older mirror. A DENY may be the operator's own protection.
-        let own = plan.wanted.iter();
-        let own = own.filter(|acl| acl.permission == Permission::Allow || !existing.contains(acl));
+        // An existing DENY is never adopted, because it may be the operator's own protection.
+        let is_adopted = |acl: &Acl| self.adopts_existing && acl.permission == Permission::Allow;
+        let own = plan
+            .wanted
+            .iter()
+            .filter(|acl| !existing.contains(acl) || is_adopted(acl));
         let new = own.map(|acl| self.key(acl));
         let new = Vec::from_iter(new.filter(|key| !copied.contains(key)));
         self.write(&new, true).await?;
@@ -99,14 +111,17 @@ impl AclSync {
         formats::copied_acl_key(&self.pair.source.alias, acl)
     }
 
-    async fn read_copied(&self) -> Result<BTreeSet<Bytes>> {
+    async fn read_copied(&mut self) -> Result<BTreeSet<Bytes>> {
         let (pair, mut copied) = (&self.pair, BTreeSet::new());
         let on_item = |item| {
             let (key, value) = journal::parts(&item);
-            if !formats::is_flag_set(value) {
-                copied.remove(key);
-            } else if formats::is_copied_acl_key(key, &pair.source.alias) {
-                copied.insert(Bytes::copy_from_slice(key));
+            if formats::is_copied_acl_key(key, &pair.source.alias) {
+                self.adopts_existing = false;
+                if formats::is_flag_set(value) {
+                    copied.insert(Bytes::copy_from_slice(key));
+                } else {
+                    copied.remove(key);
+                }
             }
         };
         journal::read(&pair.target, &pair.rules.own_topics.positions, on_item).await?;

@@ -102,17 +102,28 @@ impl PartitionCopyState {
     }
 
     /// The comparison has found `found_count` records in the target. Those that other processes sent are not counted.
-    pub(crate) fn on_resumed(&mut self, position: CopyPosition, found_count: u64) {
+    pub(crate) fn on_resumed(&mut self, mut position: CopyPosition, found_count: u64) {
         self.count_copied(found_count.min(self.in_doubt_count));
         if let Some(old) = &self.position
             && (position.offset < old.offset || position.source_id != old.source_id)
         {
             self.rewound_at = Some(Instant::now());
         }
-        let (end, old) = (position.target_end.unwrap_or(0), self.position.as_ref());
-        if end != self.own_offsets.end || old.is_none_or(|old| old.target_id != position.target_id)
-        {
+        let end = position.target_end.unwrap_or(0);
+        let old = self
+            .position
+            .as_ref()
+            .filter(|old| old.target_id == position.target_id);
+        if end != self.own_offsets.end || old.is_none() {
             self.own_offsets = end..end;
+        }
+        if let Some(old) = old
+            && let Some(old_end) = old.target_end
+        {
+            (position.takeover_end, position.first_foreign) = (old.takeover_end, old.first_foreign);
+            if end - old_end > found_count.cast_signed() {
+                position.note_foreign(old_end..end);
+            }
         }
         let trouble = self.position.take().and_then(|it| it.trouble);
         self.position = Some(CopyPosition {
@@ -127,6 +138,9 @@ impl PartitionCopyState {
         self.count_copied(run.count.unsigned_abs());
         let end = run.end();
         if run.start.downstream != self.own_offsets.end {
+            if let Some(position) = &mut self.position {
+                position.note_foreign(self.own_offsets.end..run.start.downstream);
+            }
             self.own_offsets.start = run.start.downstream;
         }
         self.own_offsets.end = end.downstream;
@@ -141,6 +155,14 @@ impl PartitionCopyState {
             let had_trouble = position.trouble.take().is_some();
             self.is_changed |= had_trouble || position.anchor() != Some(anchor);
             position.move_to(anchor, leader_epoch);
+        }
+    }
+
+    pub(crate) fn on_source_start(&mut self, start: Offset) {
+        if let Some(position) = &mut self.position
+            && position.source_start.unwrap_or(0) < start
+        {
+            (position.source_start, self.is_changed) = (Some(start), true);
         }
     }
 
@@ -222,6 +244,14 @@ impl FlowState {
     pub(crate) fn known_end(&self, partition: &TopicPartition) -> Option<Offset> {
         let copy_states = self.copy_states.lock();
         Some(copy_states.get(partition)?.position.as_ref()?.copied_end())
+    }
+
+    /// Whether any partition has a position.
+    pub(crate) fn has_positions(&self) -> bool {
+        let copy_states = self.copy_states.lock();
+        copy_states
+            .values()
+            .any(|copy_state| copy_state.position.is_some())
     }
 
     pub(crate) fn record_count(&self) -> u64 {

@@ -7,7 +7,7 @@
 //! The next check and a failback compare the logs only from the new start offset on. A group must therefore not stop where
 //! they could take the original of a passed record for that of an identical, unfinished one.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 use client::IsolationLevel;
@@ -18,7 +18,7 @@ use crate::anchors::{OffsetAnchor, OffsetAnchors};
 use crate::copy::MirrorProducerIds;
 use crate::failback::is_redriven;
 use crate::flow_state::FlowState;
-use crate::formats::GroupCheckpoint;
+use crate::formats::{CopyPosition, GroupCheckpoint};
 use crate::groups::GroupOffsets;
 use crate::logs::PartitionLogs;
 use crate::range_reader::LogRangeReader;
@@ -53,6 +53,34 @@ struct PartitionSearch<'a> {
     end: OffsetAnchor,
 }
 
+/// Tells which offsets of a copy the mirror has written itself, so that they need not be read.
+#[derive(Clone, Copy)]
+pub(crate) enum CopyProgress<'a> {
+    Running(&'a FlowState),
+    Stored(&'a BTreeMap<TopicPartition, CopyPosition>),
+}
+
+impl CopyProgress<'_> {
+    /// The part of these offsets that has to be checked. For a consumer group, that leaves out what MirrorMaker 2 has
+    /// written, because its duplicates would stop the group for good.
+    fn unverified(
+        self,
+        original: &TopicPartition,
+        offsets: Range<Offset>,
+        is_share: bool,
+    ) -> Range<Offset> {
+        let start = match self {
+            Self::Running(state) if state.has_written(original, &offsets) => None,
+            _ if is_share => Some(0),
+            Self::Running(state) => state
+                .resumed(original, |at, _| at.unverified_start())
+                .flatten(),
+            Self::Stored(all) => all.get(original).and_then(CopyPosition::unverified_start),
+        };
+        start.map_or(offsets.end, |start| start.max(offsets.start))..offsets.end
+    }
+}
+
 /// Checks the checkpoints of groups, during one failover or one round of the offset sync.
 pub(crate) struct ForeignRecordCheck<'a> {
     pub(crate) source_alias: &'a str,
@@ -60,8 +88,7 @@ pub(crate) struct ForeignRecordCheck<'a> {
     pub(crate) rules: &'a FlowPolicy,
     /// `None` if the source is down.
     pub(crate) pair: Option<&'a ClusterPair>,
-    /// In a running flow, this spares the check for the records that it has written itself.
-    pub(crate) flow_state: Option<&'a FlowState>,
+    pub(crate) progress: CopyProgress<'a>,
     /// The offset syncs; `None` until they are needed.
     pub(crate) anchors: Option<HashMap<TopicPartition, OffsetAnchors>>,
 }
@@ -108,35 +135,20 @@ impl ForeignRecordCheck<'_> {
             return Ok(None);
         };
         let original = TopicPartition::new(topic, copy.partition);
-        let is_own = |state: &FlowState| state.has_written(&original, &(start..end.downstream));
-        if self.flow_state.is_some_and(is_own) {
+        let unverified =
+            self.progress
+                .unverified(&original, start..end.downstream, checkpoint.is_share);
+        if unverified.is_empty() {
             return Ok(None);
         }
         let bounds = target.bounds(copy, ISOLATION_LEVEL).await?;
         let read = |offsets| LogRangeReader::new(target, copy, offsets, ISOLATION_LEVEL);
-        let mut passed = start.max(bounds.start)..end.downstream.min(bounds.end);
+        let passed = unverified.start.max(bounds.start)..end.downstream.min(bounds.end);
         if passed.is_empty() {
             return Ok(None);
         }
         let mirror = MirrorProducerIds::of(self.source_alias);
         let last = read(passed.end - 1..passed.end).next_batch().await?;
-        if !checkpoint.is_share {
-            // MirrorMaker 2's copies and duplicates must not stop a consumer group, so the check begins with the mirror's
-            // producer. That has written one of the two records beside the checkpoint.
-            let next = read(passed.end..bounds.end.min(passed.end + 1))
-                .next_batch()
-                .await?;
-            let mut beside = next
-                .iter()
-                .chain(&last)
-                .map(|batch| batch.header.producer_id);
-            let Some(producer_id) = beside.find(|id| mirror.has(*id)) else {
-                return Ok(None);
-            };
-            passed.start = passed
-                .start
-                .max(MirrorProducerIds::first_offset(producer_id));
-        }
         let mut batches = read(passed.clone());
         let searched = OffsetAnchor::new(end.upstream, bounds.end);
         let search = PartitionSearch {

@@ -1,6 +1,7 @@
 //! The records of MirrorMaker 2's own topics, byte for byte, and those that the mirror adds to the position topic.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use client::metadata::Cluster;
@@ -223,6 +224,15 @@ pub(crate) struct CopyPosition {
     pub(crate) source_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) target_id: Option<String>,
+    /// The source's log start offset, as last seen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) source_start: Option<Offset>,
+    /// Where the copy ended when the mirror took it over, if that was after the last record of the source.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) takeover_end: Option<Offset>,
+    /// The first offset of the copy since then that another producer may have written.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) first_foreign: Option<Offset>,
     /// While a compacted partition is copied again, the source's offset up to which it was copied before. Exclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) recopy_end: Option<Offset>,
@@ -251,6 +261,20 @@ impl CopyPosition {
             self.copied_end(),
             self.target_end?.max(0),
         ))
+    }
+
+    /// Notes offsets of the copy that the mirror may not have written.
+    pub(crate) fn note_foreign(&mut self, offsets: Range<Offset>) {
+        let start = offsets.start.max(self.takeover_end.unwrap_or(0));
+        if start < offsets.end {
+            self.first_foreign = Some(self.first_foreign.map_or(start, |first| first.min(start)));
+        }
+    }
+
+    /// The offset of the copy from which there may be foreign records, unless MirrorMaker 2 wrote the position.
+    pub(crate) fn unverified_start(&self) -> Option<Offset> {
+        let end = self.target_end?.max(self.takeover_end.unwrap_or(0));
+        Some(self.first_foreign.map_or(end, |first| first.min(end)))
     }
 
     pub(crate) fn move_to(&mut self, anchor: OffsetAnchor, leader_epoch: i32) {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use client::admin::CommittedOffset;
 use client::{IsolationLevel, OffsetSpec};
 use types::{Offset, TopicPartition};
 
@@ -33,6 +34,13 @@ pub(crate) fn describe(group: &str, count: i64, partition: &TopicPartition, why:
 
 pub(crate) fn deleted_in(side: &AliasedCluster) -> String {
     format!("{} has deleted the copies", side.alias)
+}
+
+/// Whether a group with this offset in a copy has read the records before its start. The mirror commits no leader epoch, so
+/// an offset at the start that has none may have been raised to it.
+pub(crate) fn has_reached(committed: Option<&CommittedOffset>, start: Offset) -> bool {
+    committed
+        .is_some_and(|had| had.offset > start || (had.offset == start && had.leader_epoch >= 0))
 }
 
 /// The committed records of a partition from an offset on.
@@ -155,7 +163,7 @@ pub(crate) async fn count_lacking_originals(
 }
 
 /// A sentence for each group and partition in which the target has deleted records that the group has yet to read in the
-/// source. Only the groups whose checkpoints precede the start of a copy are examined.
+/// source. It leaves out groups that are out of range in the source too, which are usually abandoned.
 pub(crate) async fn of_checkpoints(
     pair: &ClusterPair,
     listed: &[TopicToCopy],
@@ -163,33 +171,52 @@ pub(crate) async fn of_checkpoints(
 ) -> Result<Vec<String>> {
     let (source, target) = (&pair.source, &pair.target);
     let overtaken = overtaken_checkpoints(pair, listed).await?;
-    let names = overtaken
-        .iter()
-        .map(|(checkpoint, _)| (checkpoint.group.clone(), checkpoint.is_share));
-    let names = Vec::from_iter(names.collect::<BTreeSet<_>>());
-    if names.is_empty() {
+    if overtaken.is_empty() {
         return Ok(Vec::new());
     }
+    let names = overtaken
+        .iter()
+        .map(|found| (found.checkpoint.group.clone(), found.checkpoint.is_share));
+    let names = Vec::from_iter(names.collect::<BTreeSet<_>>());
     let in_source = groups::fetch_offsets(source, &names).await?;
     let in_target = groups::fetch_offsets(target, &names).await?;
+    let originals = || overtaken.iter().map(|found| &found.original);
+    let starts = offsets(source, originals(), OffsetSpec::Earliest).await?;
+    let ends = offsets(source, originals(), OffsetSpec::Latest).await?;
+    let active = groups::list(target)
+        .await?
+        .into_iter()
+        .filter(groups::has_members);
+    let active: BTreeSet<String> = active.map(|group| group.group_id).collect();
     let mut sentences = Vec::new();
-    for (checkpoint, topic) in overtaken {
-        let (group, copy) = (&checkpoint.group, &checkpoint.partition);
-        let original = TopicPartition::new(topic.source.name.clone(), copy.partition);
-        let offset = |all: &BTreeMap<String, Result<groups::GroupOffsets>>, partition| {
+    for found in &overtaken {
+        let (group, copy, original) = (
+            &found.checkpoint.group,
+            &found.checkpoint.partition,
+            &found.original,
+        );
+        let committed = |all: &BTreeMap<String, Result<groups::GroupOffsets>>, partition| {
             let offsets = all.get(group).map(|offsets| offsets.as_ref()).transpose();
             let offsets = offsets.map_err(Clone::clone)?;
-            Ok(offsets.and_then(|offsets| Some(offsets.get(partition)?.offset)))
+            Ok(offsets.and_then(|offsets| offsets.get(partition).cloned()))
         };
-        let Some(upstream @ 0..) = offset(&in_source, &original)? else {
+        let bounds = starts.get(original).zip(ends.get(original));
+        let upstream = committed(&in_source, original)?.map(|had| had.offset);
+        let is_unread =
+            |offset: &Offset| bounds.is_some_and(|(start, end)| (start..end).contains(&offset));
+        let Some(upstream) = upstream.filter(is_unread) else {
             continue;
         };
-        let logs = PartitionLogs::open(pair, &original).await?;
-        // The group has failed over, and read these records in the target.
-        if offset(&in_target, copy)? > Some(logs.there.start) {
+        // The group has failed over already.
+        if active.contains(group)
+            || has_reached(committed(&in_target, copy)?.as_ref(), found.copy_start)
+        {
             continue;
         }
-        let position = positions.get(&original).filter(|stored| topic.has(stored));
+        let logs = PartitionLogs::open(pair, original).await?;
+        let position = positions
+            .get(original)
+            .filter(|stored| found.topic.has(stored));
         let copied = position.and_then(CopyPosition::anchor);
         let count = Box::pin(count_deleted_copies(&logs, upstream, copied)).await?;
         if count > 0 {
@@ -203,11 +230,18 @@ pub(crate) async fn of_checkpoints(
     Ok(sentences)
 }
 
-/// The checkpoints that precede the start of their copy.
+/// A checkpoint that precedes the start of its copy.
+struct OvertakenCheckpoint<'t> {
+    checkpoint: GroupCheckpoint,
+    topic: &'t TopicToCopy,
+    original: TopicPartition,
+    copy_start: Offset,
+}
+
 async fn overtaken_checkpoints<'t>(
     pair: &ClusterPair,
     listed: &'t [TopicToCopy],
-) -> Result<Vec<(GroupCheckpoint, &'t TopicToCopy)>> {
+) -> Result<Vec<OvertakenCheckpoint<'t>>> {
     let (target, rules) = (&pair.target, &pair.rules);
     let by_copy = listed.iter().map(|topic| (topic.remote.as_str(), topic));
     let by_copy: BTreeMap<_, _> = by_copy.collect();
@@ -217,22 +251,37 @@ async fn overtaken_checkpoints<'t>(
         let is_copied = topic.has_partition(checkpoint.partition.partition);
         (is_copied && rules.groups.has_group(&checkpoint.group)).then_some((checkpoint, topic))
     });
-    let mut all = Vec::from_iter(all);
-    let copies = all
-        .iter()
-        .map(|(checkpoint, _)| checkpoint.partition.clone());
-    let copies = Vec::from_iter(copies.collect::<BTreeSet<_>>());
-    let starts = target.offsets(
-        &copies,
-        OffsetSpec::Earliest,
-        IsolationLevel::ReadUncommitted,
-    );
-    let starts = starts.await?.into_iter();
-    let starts = starts.map(|(partition, start)| Ok((partition, start?)));
-    let starts = starts.collect::<Result<BTreeMap<_, _>>>()?;
-    all.retain(|(checkpoint, _)| {
-        let start = starts.get(&checkpoint.partition).copied().unwrap_or(0);
-        (0..start).contains(&checkpoint.offsets.downstream)
+    let all = Vec::from_iter(all);
+    let copies = all.iter().map(|(checkpoint, _)| &checkpoint.partition);
+    let starts = offsets(target, copies, OffsetSpec::Earliest).await?;
+    let overtaken = all.into_iter().filter_map(|(checkpoint, topic)| {
+        let copy_start = *starts.get(&checkpoint.partition)?;
+        let is_overtaken = (0..copy_start).contains(&checkpoint.offsets.downstream);
+        is_overtaken.then(|| OvertakenCheckpoint {
+            original: TopicPartition::new(
+                topic.source.name.clone(),
+                checkpoint.partition.partition,
+            ),
+            checkpoint,
+            topic,
+            copy_start,
+        })
     });
-    Ok(all)
+    Ok(overtaken.collect())
+}
+
+/// The same offset of partitions that may be listed several times.
+async fn offsets(
+    side: &AliasedCluster,
+    partitions: impl Iterator<Item = &TopicPartition>,
+    spec: OffsetSpec,
+) -> Result<BTreeMap<TopicPartition, Offset>> {
+    let partitions = Vec::from_iter(partitions.cloned().collect::<BTreeSet<_>>());
+    let found = side
+        .offsets(&partitions, spec, IsolationLevel::ReadUncommitted)
+        .await?;
+    found
+        .into_iter()
+        .map(|(partition, offset)| Ok((partition, offset?)))
+        .collect()
 }

@@ -1,12 +1,12 @@
 //! The task that copies all partitions of a flow: one fetch at a time from each leader of the source, several requests
 //! at a time to each leader of the target.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::ConsumerConfig;
 use client::consumer::SliceRequest;
-use client::{ConsumerConfig, IsolationLevel, OffsetSpec};
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use types::{ErrorCode, ExponentialBackoff, Offset, TopicPartition};
 
+use super::bounds_check;
 use super::delivery::{BatchDelivery, deliver};
 use super::fetch_window::FetchWindow;
 use super::start::{CopyFailureHints, CopyStartAttempt, StartedCopy};
@@ -42,8 +43,6 @@ const BACKOFF: ExponentialBackoff = ExponentialBackoff::from_millis(50, 2000);
 const REFUSALS_MAX: u32 = 64;
 /// How long batches are read back after records were skipped: twice the time after which a late request has failed.
 const READ_BACK_FOR: Duration = Duration::from_mins(1);
-/// How often the ends of the copies are checked. Otherwise, only the next record would reveal an unclean election.
-const END_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a stop waits for acknowledgements.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 
@@ -142,7 +141,7 @@ impl FlowCopier {
         mut routes: watch::Receiver<TopicRoutes>,
         stop: CancellationToken,
     ) {
-        self.check_ends();
+        self.check_bounds();
         loop {
             // A fixed order keeps the simulation deterministic. Responses come last, because only they never run out.
             tokio::select! {
@@ -384,27 +383,18 @@ impl FlowCopier {
         }
     }
 
-    /// Compares the current positions with the ends of the copies, after a pause.
-    fn check_ends(&self) {
-        let expected = self.partition_copies.iter().map(|(ticket, running)| {
+    fn check_bounds(&self) {
+        let positions = self.partition_copies.iter().map(|(ticket, running)| {
             let position = running.started.partition_copy.position();
-            (
-                self.pair.remote(&running.partition),
-                (*ticket, position.downstream),
-            )
+            (running.partition.clone(), (*ticket, position.downstream))
         });
-        let (expected, target): (BTreeMap<_, _>, _) =
-            (expected.collect(), self.pair.target.clone());
-        self.requests.push(Box::pin(async move {
-            sleep(END_CHECK_INTERVAL).await;
-            let copies = Vec::from_iter(expected.keys().cloned());
-            let ends = target.offsets(&copies, OffsetSpec::Latest, IsolationLevel::ReadUncommitted);
-            let truncated = ends.await.into_iter().flatten().filter_map(|(copy, end)| {
-                let (ticket, position) = expected.get(&copy)?;
-                (end.ok()? < *position).then_some(*ticket)
-            });
-            Answer::Truncated(truncated.collect())
-        }));
+        let checked = bounds_check::run(
+            self.pair.clone(),
+            Arc::clone(&self.flow_state),
+            positions.collect(),
+        );
+        self.requests
+            .push(Box::pin(async { Answer::Truncated(checked.await) }));
     }
 
     fn on_answer(&mut self, answer: Answer) {
@@ -414,7 +404,7 @@ impl FlowCopier {
                 for ticket in tickets {
                     self.step(ticket, Step::Fetched(Err(error.clone())));
                 }
-                self.check_ends();
+                self.check_bounds();
             }
             Answer::Fetched(node_id, tickets, outcome) => {
                 let reader = self.readers.entry(node_id).or_default();

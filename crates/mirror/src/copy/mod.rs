@@ -15,6 +15,7 @@
 //! `resume`, `fetch_window`, `pack` and `partition_copy` know no sockets and no clocks. `start`, `copier` and
 //! `delivery` do their requests.
 
+mod bounds_check;
 mod copier;
 mod delivery;
 mod fetch_window;

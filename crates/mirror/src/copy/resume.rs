@@ -27,11 +27,6 @@ impl MirrorProducerIds {
         id.0 >> MEMBER_BITS == self.0
     }
 
-    /// The offset of the copy at which one of these producers began.
-    pub(crate) const fn first_offset(id: ProducerId) -> Offset {
-        id.0 & ((1 << MEMBER_BITS) - 1)
-    }
-
     /// The producer that begins where a log ends. Two mirrors that see the same end are the same producer.
     pub(super) fn beginning_at(self, end: Offset) -> ProducerSequence {
         let id = self.0 << MEMBER_BITS | end & ((1 << MEMBER_BITS) - 1);

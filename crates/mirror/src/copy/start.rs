@@ -152,6 +152,8 @@ impl CopyStartAttempt {
         let mut position = CopyPosition {
             source_id: topic_id(&source.topic),
             target_id: topic_id(&target.topic),
+            source_start: Some(here.start).filter(|start| *start > 0),
+            takeover_end: Some(there.end).filter(|end| *end > resumed.anchor.downstream),
             recopy_end: recopy_end.map(|end| end.min(here.end)),
             ..CopyPosition::default()
         };

@@ -16,7 +16,7 @@ use crate::{ClusterPair, Result, failback, journal, skipped_records, topics, tra
 pub(super) struct FlowProgress {
     pub(super) pair: ClusterPair,
     listed: Vec<topics::TopicToCopy>,
-    positions: BTreeMap<TopicPartition, CopyPosition>,
+    pub(super) positions: BTreeMap<TopicPartition, CopyPosition>,
     anchors: HashMap<TopicPartition, OffsetAnchors>,
 }
 

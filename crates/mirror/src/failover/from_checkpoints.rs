@@ -33,6 +33,7 @@ pub(super) async fn read(
         of_group.push((checkpoint, at_ms));
     }
     let (mut moves, mut configs) = (BTreeMap::new(), group_configs::stored(flow, target).await?);
+    let mut warnings = Vec::new();
     for (name, mut checkpoints) in by_group {
         // The group may have been deleted, and recreated with another type.
         let newest = checkpoints.iter().max_by_key(|(_, at_ms)| *at_ms);
@@ -43,7 +44,7 @@ pub(super) async fn read(
             let copy = &checkpoint.partition;
             if !existing.topics.contains_key(&copy.topic) {
                 let warning = format!("group {name} gets no offset for {copy}, which was deleted");
-                moving.warnings.push(warning);
+                warnings.push(warning);
                 continue;
             }
             if checkpoint.is_outdated(&existing) && checkpoint.offsets.downstream > 0 {
@@ -65,6 +66,8 @@ pub(super) async fn read(
     }
     Ok(TranslatedGroups {
         pair: None,
+        positions,
+        warnings,
         moves,
         configs,
     })

@@ -18,9 +18,9 @@ use crate::{AliasedCluster, ClusterPair, Error, Result, group_configs, skipped_r
 pub(super) async fn translate_all(
     order: &FailoverRequest<'_>,
     choice: &NameFilter,
+    source: AliasedCluster,
     target: &AliasedCluster,
 ) -> Result<(TranslatedGroups, Option<Error>)> {
-    let source = AliasedCluster::connect(&order.flow.source).await?;
     let before = [source.all_topics().await?, target.all_topics().await?];
     let survey = groups::survey(&source, choice).await?;
     let pair = ClusterPair::of(order.flow, source.clone(), target.clone());
@@ -62,8 +62,12 @@ pub(super) async fn translate_all(
         }
     }
     let names = Vec::from_iter(moves.keys().cloned());
+    let forward = translator.forward.map(|flow| (flow.pair, flow.positions));
+    let (pair, positions) = forward.unzip();
     let translated = TranslatedGroups {
-        pair: translator.forward.map(|forward| forward.pair),
+        pair,
+        positions: positions.unwrap_or_default(),
+        warnings: Vec::new(),
         configs: group_configs::read(&source, &order.flow.rules, &names).await,
         moves,
     };

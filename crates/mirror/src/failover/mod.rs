@@ -1,5 +1,6 @@
 //! Moves groups to the other cluster by setting their configs and their translated offsets there.
 
+mod commit;
 mod flow_progress;
 mod from_checkpoints;
 mod from_source;
@@ -8,17 +9,14 @@ pub(crate) mod record;
 use std::collections::BTreeMap;
 
 use client::admin::ListedGroup;
-use client::{IsolationLevel, OffsetSpec};
 use types::{Offset, TimestampMs, TopicPartition};
 
-use crate::foreign_records::{BlockingRecords, ForeignRecordCheck};
-use crate::formats::GroupCheckpoint;
+use crate::formats::{CopyPosition, GroupCheckpoint};
 use crate::group_configs::{ConfigsByGroup, GroupConfigWriter};
-use crate::groups::{self, ExistingOffsetPolicy, NOT_STARTED};
-use crate::settings::names::RenamedTopics;
 use crate::settings::{FlowConfig, NameFilter};
 use crate::status::{self, FlowRunner};
-use crate::{AliasedCluster, ClusterPair, Error, Result, skipped_records};
+use crate::{AliasedCluster, ClusterPair, Error, Result, groups};
+use commit::GroupCommitter;
 pub use record::{is_stopped, resume};
 
 /// The parameters of a failover.
@@ -69,8 +67,11 @@ pub struct MovedOffset {
 struct TranslatedGroups {
     /// `None` if the source is down or the flow is not enabled.
     pair: Option<ClusterPair>,
+    /// The positions of the flow, if it is enabled.
+    positions: BTreeMap<TopicPartition, CopyPosition>,
     moves: BTreeMap<String, Result<GroupMove>>,
     configs: ConfigsByGroup,
+    warnings: Vec<String>,
 }
 
 /// What one group takes to the other cluster, and what it leaves behind.
@@ -93,7 +94,10 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         AliasedCluster::connect(&order.flow.target).await?,
     );
     let choice = order.groups.as_ref().unwrap_or(&flow.rules.groups);
-    let translated = Box::pin(from_source::translate_all(order, choice, &target)).await;
+    let source = AliasedCluster::connect(&flow.source).await;
+    let is_reachable = source.is_ok();
+    let translated = async { from_source::translate_all(order, choice, source?, &target).await };
+    let translated = Box::pin(translated).await;
     let is_lost = matches!(&translated, Err(error) if is_down(error, &flow.source.alias));
     let (translated, source_error) = match translated {
         Ok((translated, None)) => (translated, None),
@@ -116,48 +120,28 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         source_error,
         groups: BTreeMap::new(),
         problems: Vec::new(),
-        warnings: Vec::new(),
+        warnings: translated.warnings,
     };
-    // A mistyped group name must not stop the flow.
-    if is_lost && flow.is_enabled && (order.groups.is_none() || !translated.moves.is_empty()) {
-        Box::pin(stop_flow(order, &target, &listed, &mut outcome)).await;
+    if is_lost && flow.is_enabled {
+        // Neither a mistyped group name nor one group's offline partition may stop all topics.
+        if order.groups.is_none() || !(is_reachable || translated.moves.is_empty()) {
+            Box::pin(stop_flow(order, &target, &listed, &mut outcome)).await;
+        } else if is_reachable {
+            let (name, source) = (flow.name(), &flow.source.alias);
+            let warning =
+                format!("{name} keeps copying, because {source} responds; --all-groups stops it");
+            outcome.warnings.push(warning);
+        }
     }
-    // With `IdentityReplicationPolicy`, the originals of a failback would be mistaken for copies.
-    let is_failback_only = order.back.is_some() && !flow.is_enabled;
-    let mut check = ForeignRecordCheck {
-        source_alias: &flow.source.alias,
-        target: &target,
-        rules: &flow.rules,
-        pair: translated.pair.as_ref(),
-        flow_state: None,
-        anchors: None,
-    };
+    let mut committer = GroupCommitter::new(
+        order,
+        &target,
+        translated.pair.as_ref(),
+        &translated.positions,
+    );
     for (name, moving) in translated.moves {
         let existing = listed.iter().find(|group| group.group_id == name);
-        let moved = Box::pin(async {
-            if existing.is_some_and(groups::has_members) {
-                return Err(has_members(&target));
-            }
-            let mut moving = moving?;
-            outcome.warnings.append(&mut moving.warnings);
-            let (mut checkpoints, times): (Vec<_>, Vec<_>) = moving.checkpoints.into_iter().unzip();
-            if !checkpoints.is_empty() {
-                check_type(&target, existing, &checkpoints)?;
-            }
-            if !checkpoints.is_empty() && !is_failback_only {
-                let had =
-                    groups::committed(&target, &name, groups::are_share(&checkpoints)).await?;
-                let blocking = &mut BlockingRecords::new();
-                outcome
-                    .warnings
-                    .extend(check.limit(&mut checkpoints, &had, blocking).await?);
-            }
-            let problems = &mut moving.problems;
-            let moved = commit(&target, checkpoints, times, order.is_dry_run, problems).await?;
-            outcome.problems.append(problems);
-            Ok(moved)
-        });
-        let moved = moved.await;
+        let moved = Box::pin(committer.move_group(moving, existing, &mut outcome)).await;
         outcome.groups.insert(name, moved);
     }
     let mut configs = translated.configs;
@@ -169,14 +153,10 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         is_dry_run: order.is_dry_run,
     };
     outcome.warnings.extend(writer.write_all(&configs).await);
-    if let Some(back) = order.back.filter(|_| !is_lost && !order.is_dry_run) {
-        let is_complete = outcome.problems.is_empty()
-            && !outcome.groups.is_empty()
-            && outcome.groups.values().all(Result::is_ok);
-        let resumed = Box::pin(resume_after_failback(back, is_complete)).await;
-        outcome
-            .warnings
-            .extend(resumed.err().map(|why| why.to_string()));
+    if let Some(back) = order.back.filter(|_| !is_lost)
+        && let Err(why) = Box::pin(require_running(back)).await
+    {
+        outcome.warnings.push(why.to_string());
     }
     Ok(outcome)
 }
@@ -211,17 +191,12 @@ async fn stop_flow(
     }
 }
 
-/// A failback declares the source to be in use again. That suffices to resume its flow, unless applications may still write
-/// to the copies under the original names. Fails if the flow stays stopped.
-async fn resume_after_failback(flow: &FlowConfig, is_complete: bool) -> Result<()> {
-    let target = AliasedCluster::connect(&flow.target).await?;
-    if !record::is_recorded(flow, &target).await? {
-        Ok(())
-    } else if is_complete && flow.rules.naming.renamed == RenamedTopics::All {
-        record::write(flow, &target, false).await
-    } else {
-        Err(record::stopped(&flow.source.alias, &target.alias))
+/// Fails if a failover has stopped the flow.
+async fn require_running(flow: &FlowConfig) -> Result<()> {
+    if is_stopped(flow).await? {
+        return Err(record::stopped(&flow.source.alias, &flow.target.alias));
     }
+    Ok(())
 }
 
 /// Whether this cluster does not answer. One that refuses a request or a login is not down.
@@ -241,63 +216,4 @@ fn has_members(side: &AliasedCluster) -> Error {
         "the group has active members in {}; stop them first",
         side.alias
     ))
-}
-
-/// `existing` is the target's group of the same name.
-fn check_type(
-    target: &AliasedCluster,
-    existing: Option<&ListedGroup>,
-    checkpoints: &[GroupCheckpoint],
-) -> Result<()> {
-    if existing.is_some_and(|group| groups::is_share(group) != groups::are_share(checkpoints)) {
-        return Err(Error::State(format!(
-            "a group of another type has this ID in {}; delete it first",
-            target.alias
-        )));
-    }
-    Ok(())
-}
-
-/// Adds a sentence to `problems` for each offset that had to be raised to the start of its log.
-async fn commit(
-    target: &AliasedCluster,
-    mut checkpoints: Vec<GroupCheckpoint>,
-    mut times: Vec<Option<TimestampMs>>,
-    is_dry_run: bool,
-    problems: &mut Vec<String>,
-) -> Result<Vec<MovedOffset>> {
-    let partitions = Vec::from_iter(checkpoints.iter().map(|known| known.partition.clone()));
-    groups::add_new_partitions(target, &mut checkpoints).await?;
-    times.resize(checkpoints.len(), times.first().copied().flatten());
-    let policy = ExistingOffsetPolicy::KeptIfLater;
-    let offsets = groups::commit(target, &checkpoints, policy, is_dry_run).await?;
-    let starts = target.offsets(
-        &partitions,
-        OffsetSpec::Earliest,
-        IsolationLevel::ReadUncommitted,
-    );
-    let (mut starts, mut moved) = (starts.await?, Vec::new());
-    for ((checkpoint, checkpoint_ms), to) in checkpoints.into_iter().zip(times).zip(offsets) {
-        let (partition, wanted) = (checkpoint.partition, checkpoint.offsets.downstream);
-        let start = starts.remove(&partition).transpose()?.unwrap_or(0);
-        let is_raised = wanted != NOT_STARTED && wanted < to && to <= start;
-        if is_raised {
-            let (group, why) = (&checkpoint.group, skipped_records::deleted_in(target));
-            problems.push(skipped_records::describe(
-                group,
-                to - wanted,
-                &partition,
-                &why,
-            ));
-        }
-        moved.push(MovedOffset {
-            partition,
-            from: checkpoint.offsets.upstream,
-            to,
-            is_kept: to > wanted && !is_raised,
-            is_share: checkpoint.is_share,
-            checkpoint_ms,
-        });
-    }
-    Ok(moved)
 }

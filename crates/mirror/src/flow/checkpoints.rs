@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::anchors::OffsetAnchor;
 use crate::flow_state::FlowState;
-use crate::foreign_records::{BlockingRecords, ForeignRecordCheck};
+use crate::foreign_records::{BlockingRecords, CopyProgress, ForeignRecordCheck};
 use crate::formats::{self, GroupCheckpoint, GroupConfigValues, MirrorStateRecord};
 use crate::group_configs::{self, ConfigsByGroup, GroupConfigWriter};
 use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets, NOT_STARTED};
@@ -190,7 +190,7 @@ impl CheckpointWriter {
             target,
             rules: &pair.rules,
             pair: Some(pair),
-            flow_state: Some(flow_state),
+            progress: CopyProgress::Running(flow_state),
             anchors: None,
         };
         let listed = groups::list(target).await?;

@@ -37,6 +37,7 @@ impl FlowTasks {
     pub(crate) async fn start(pair: &ClusterPair, flow_state: &Arc<FlowState>) -> Result<Self> {
         flow_state.failover.require_none(pair).await?;
         let journal = FlowJournal::open(pair, flow_state).await?;
+        let has_run_before = flow_state.has_positions();
         let copier = FlowCopier::connect(pair, flow_state).await?;
         let (routes, watched) = watch::channel(TopicRoutes::new());
         let (mut chores, mut copying) = (JoinSet::new(), JoinSet::new());
@@ -49,7 +50,12 @@ impl FlowTasks {
             ));
         }
         if let Some(every) = pair.rules.sync_acls {
-            chores.spawn(acl_sync::watch(pair.clone(), Arc::clone(flow_state), every));
+            chores.spawn(acl_sync::watch(
+                pair.clone(),
+                Arc::clone(flow_state),
+                every,
+                has_run_before,
+            ));
         }
         let (stop, copied) = (CancellationToken::new(), CancellationToken::new());
         let (running, when_ended) = (

@@ -121,7 +121,7 @@ async fn a_source_that_returns_after_a_failover_changes_nothing_until_the_flow_i
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_real_failover_without_the_source_stops_the_flow_and_a_failback_resumes_it() {
+async fn only_a_real_failover_without_the_source_stops_the_flow() {
     let clusters = clusters_with_group_at(10);
     let _mirror = clusters.start_mirror().await;
     move_group(&clusters).await;
@@ -137,9 +137,75 @@ async fn only_a_real_failover_without_the_source_stops_the_flow_and_a_failback_r
     }
     assert!(!is_stopped(&clusters.flow).await.unwrap());
     move_group_without_source(&clusters).await;
-    assert!(is_stopped(&clusters.flow).await.unwrap());
-    move_group_back(&clusters).await;
-    assert!(!is_stopped(&clusters.flow).await.unwrap());
+    assert_reports(
+        &move_group_back(&clusters).await.warnings,
+        "A->B is stopped",
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_group_does_not_pass_the_records_of_applications_in_a_copy_that_had_no_others() {
+    let mut clusters = QuietClusters::new();
+    [clusters.flow, _] = flows(true);
+    clusters.start_mirror().await.stop().await;
+    write(&clusters.target, COPY, 10);
+    clusters.produce(1..=1);
+    commit(&clusters.source, TOPIC, 1);
+    clusters.start_mirror().await.stop().await;
+    assert_reports(&move_group(&clusters).await.warnings, "stops at offset 0");
+    assert_eq!(offset_in_copy(&clusters), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_records_from_before_a_takeover_stop_no_consumer_group() {
+    let mut clusters = QuietClusters::new();
+    [clusters.flow, _] = flows(true);
+    write(&clusters.target, COPY, 10);
+    clusters.start_mirror().await.stop().await;
+    clusters.produce(1..=2);
+    commit(&clusters.source, TOPIC, 1);
+    clusters.start_mirror().await.stop().await;
+    assert_eq!(offset_in_copy(&clusters), 11);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_group_that_is_out_of_range_in_both_clusters_is_only_a_warning() {
+    let clusters = clusters_with_group_at(5);
+    let _mirror = clusters.start_mirror().await;
+    trim(&clusters.source, TOPIC, 10);
+    trim(&clusters.target, COPY, 12);
+    sleep(SETTLE).await;
+    assert!(
+        !status_of(&clusters)
+            .await
+            .problems
+            .concat()
+            .contains("skips")
+    );
+    for outcome in [
+        move_group(&clusters).await,
+        move_group_without_source(&clusters).await,
+    ] {
+        assert_eq!(outcome.problems, [""; 0]);
+        assert_reports(&outcome.warnings, "group g skips");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_group_that_has_read_and_purged_the_copy_skips_nothing() {
+    let clusters = clusters_with_group_at(5);
+    let _mirror = clusters.start_mirror().await;
+    commit(&clusters.target, COPY, 20);
+    clusters.target.state.lock().group_leader_epoch = Some(0);
+    trim(&clusters.target, COPY, 20);
+    assert!(
+        !status_of(&clusters)
+            .await
+            .problems
+            .concat()
+            .contains("skips")
+    );
+    assert_eq!(move_group(&clusters).await.problems, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]

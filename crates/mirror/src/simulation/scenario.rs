@@ -369,7 +369,12 @@ impl<'f> MirrorScenario<'f> {
         };
         self.home = to;
         if outcome.source_error.is_none() {
-            self.check_reported(from, moved.from, &outcome.problems)?;
+            let warnings = outcome
+                .warnings
+                .iter()
+                .filter(|text| text.contains(" skips "));
+            let reports = Vec::from_iter(outcome.problems.iter().chain(warnings).cloned());
+            self.check_reported(from, moved.from, &reports)?;
         }
         let is_stopped = outcome.warnings.concat().contains("stops at offset");
         let is_exact = outcome.source_error.is_none() && !is_stopped;

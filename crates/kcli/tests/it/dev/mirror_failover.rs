@@ -72,10 +72,12 @@ pub(crate) fn a_standby_reports_skipped_records_and_ignores_a_source_that_return
 
 fn assert_acls_follow_the_source(source: &Cluster, target: &Cluster) {
     let has = |principal: &str| target.kcli("acl list").ok().stdout.contains(principal);
+    // The operator's ACL stays, although the source has the same one for a while.
     target.kcli("acl create own read topic orders").ok();
     for acl in [
         "Group:interns all topic salaries --deny",
         "eva read topic salaries",
+        "own read topic orders",
         "ana read topic orders",
         "ivo read topic orders --deny",
     ] {
@@ -85,7 +87,7 @@ fn assert_acls_follow_the_source(source: &Cluster, target: &Cluster) {
     let plan = target.kcli("mirror plan mm2").exits(1).stdout;
     assert!(plan.contains("groups.claim.name") && !has("eva"), "{plan}");
 
-    for principal in ["ana", "ivo", "Group:interns"] {
+    for principal in ["own", "ana", "ivo", "Group:interns"] {
         source.kcli(&format!("acl delete {principal} --yes")).ok();
     }
     wait_for("the revocations", || {
