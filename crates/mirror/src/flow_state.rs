@@ -11,7 +11,7 @@ use types::{Offset, TopicPartition};
 
 use crate::Result;
 use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
-use crate::failover::record::FailoverWatch;
+use crate::failover_watch::FailoverWatch;
 use crate::formats::{CopyPosition, OffsetSync};
 
 /// Elections take less than this. A partition or a task that fails for longer appears in the status and the metrics.
@@ -20,6 +20,8 @@ const FAILURE_GRACE: Duration = Duration::from_secs(10);
 const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 /// For this long, an event that cannot be undone counts as a problem.
 const INCIDENT_DURATION: Duration = Duration::from_hours(1);
+/// The subject of whatever keeps a whole flow from running.
+pub(crate) const FLOW_SUBJECT: &str = "flow";
 /// The subject of the warning about stalled partitions, which are reported one by one and not as a failing task.
 const COPYING: &str = "copying";
 /// The subject under which the journal reports the outcome of writing offset syncs.

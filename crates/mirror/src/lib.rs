@@ -26,6 +26,7 @@ pub mod dead_letters;
 mod error;
 mod failback;
 pub mod failover;
+mod failover_watch;
 pub mod flow;
 mod flow_state;
 mod foreign_records;

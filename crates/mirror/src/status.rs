@@ -9,14 +9,16 @@ use client::{IsolationLevel, OffsetSpec};
 use tokio::time::{Instant, sleep};
 use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition};
 
-use crate::failover::record as failover_record;
+use crate::flow_state::FLOW_SUBJECT;
 use crate::formats::{self, CopyPosition};
 use crate::pair::partitions_of;
 use crate::records::PositionedRecord;
 use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::FlowConfig;
 use crate::topics::{self, TopicToCopy};
-use crate::{AliasedCluster, ClusterPair, Error, Result, groups, journal, skipped_records};
+use crate::{
+    AliasedCluster, ClusterPair, Error, Result, failover_watch, groups, journal, skipped_records,
+};
 
 /// How long [`status`] waits for a running mirror to pick up a new topic or schema before it reports it as not copied.
 const PICKUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -97,9 +99,9 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
     let (mut problems, expiry) = reported_problems(record, runner, SystemClock::new().wall_ms());
     let mut is_final = runner != Some(FlowRunner::Raudal) || !problems.is_empty();
     problems.extend(expiry.map(|reason| ("status".to_owned(), reason)));
-    if failover_record::is_recorded(flow, target).await? {
-        let reason = failover_record::stopped(alias, &target.alias).to_string();
-        problems.insert(crate::flow::SUBJECT.to_owned(), reason);
+    if failover_watch::is_recorded(flow, target).await? {
+        let reason = failover_watch::stopped(alias, &target.alias).to_string();
+        problems.insert(FLOW_SUBJECT.to_owned(), reason);
         is_final = true;
     }
 

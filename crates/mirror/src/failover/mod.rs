@@ -4,7 +4,7 @@ mod commit;
 mod flow_progress;
 mod from_checkpoints;
 mod from_source;
-pub(crate) mod record;
+mod record;
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::formats::{CopyPosition, GroupCheckpoint};
 use crate::group_configs::{ConfigsByGroup, GroupConfigWriter};
 use crate::settings::{FlowConfig, NameFilter};
 use crate::status::{self, FlowRunner};
-use crate::{AliasedCluster, ClusterPair, Error, Result, groups};
+use crate::{AliasedCluster, ClusterPair, Error, Result, failover_watch, groups};
 use commit::GroupCommitter;
 pub use record::{is_stopped, resume};
 
@@ -186,7 +186,7 @@ async fn stop_flow(
         let warning = format!("stop MirrorMaker 2 before {source} returns, or it copies again");
         outcome.warnings.push(warning);
     } else {
-        let warning = record::stopped(source, &target.alias).to_string();
+        let warning = failover_watch::stopped(source, &target.alias).to_string();
         outcome.warnings.push(warning);
     }
 }
@@ -194,7 +194,10 @@ async fn stop_flow(
 /// Fails if a failover has stopped the flow.
 async fn require_running(flow: &FlowConfig) -> Result<()> {
     if is_stopped(flow).await? {
-        return Err(record::stopped(&flow.source.alias, &flow.target.alias));
+        return Err(failover_watch::stopped(
+            &flow.source.alias,
+            &flow.target.alias,
+        ));
     }
     Ok(())
 }

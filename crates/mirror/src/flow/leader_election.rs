@@ -60,7 +60,7 @@ impl LeaderElection {
                 Err(error) => return Err(error),
             };
             if !std::mem::replace(&mut is_told, true) {
-                flow_state.forget_failure(super::SUBJECT);
+                flow_state.forget_failure(super::FLOW_SUBJECT);
                 flow_state.notify(format!("{other} runs this flow; standing by"));
             }
         }

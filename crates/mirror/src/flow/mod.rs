@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use types::{Clock as _, SystemClock};
 
-use crate::flow_state::FlowState;
+use crate::flow_state::{FLOW_SUBJECT, FlowState};
 use crate::journal::{self, HistoryRetention, StateTopicWriter};
 use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::FlowConfig;
@@ -45,14 +45,13 @@ pub async fn run_monitored(flow: &FlowConfig, monitor: &FlowMonitor, stop: &Canc
         let mut turn = Turn::default();
         let served = Box::pin(turn.serve(flow, monitor));
         if let Some(Err(error)) = stop.run_until_cancelled(served).await {
-            monitor.log.on_outcome::<()>(SUBJECT, Err(error));
+            monitor.log.on_outcome::<()>(FLOW_SUBJECT, Err(error));
         }
         Box::pin(turn.end(monitor, stop.is_cancelled())).await;
         stop.run_until_cancelled(sleep(PAUSE)).await;
     }
 }
 
-pub(crate) const SUBJECT: &str = "flow";
 const HEARTBEATS_TASK: &str = "writing heartbeats";
 
 /// What has to be ended in order when a process no longer runs a flow.
@@ -113,20 +112,20 @@ impl Turn {
         };
         let working = async {
             let Some(pair) = pair else {
-                log.on_outcome(SUBJECT, Ok(()));
+                log.on_outcome(FLOW_SUBJECT, Ok(()));
                 return std::future::pending().await;
             };
             let flow_state = Arc::new(FlowState::new(Arc::clone(&monitor.listener)));
             // The process keeps its turn after a failover, so that the status tells why nothing is copied.
             while let Err(error) = flow_state.failover.require_none(&pair).await {
-                log.on_outcome::<()>(SUBJECT, Err(error));
+                log.on_outcome::<()>(FLOW_SUBJECT, Err(error));
                 sleep(PAUSE).await;
             }
             let work = self
                 .work
                 .insert(FlowTasks::start(&pair, &flow_state).await?);
             monitor.on_started(&pair, &flow_state);
-            log.on_outcome(SUBJECT, Ok(()));
+            log.on_outcome(FLOW_SUBJECT, Ok(()));
             log.notify("this process runs the flow".to_owned());
             tokio::select! {
                 error = work.failed() => Err(error),

@@ -144,6 +144,31 @@ async fn only_a_real_failover_without_the_source_stops_the_flow() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_source_that_responds_in_part_is_given_up_only_for_all_groups() {
+    for groups in [NameFilter::of_names(&[GROUP.to_owned()]).ok(), None] {
+        let clusters = clusters_with_group_at(10);
+        clusters.start_mirror().await.stop().await;
+        let (is_for_all, request) = (
+            groups.is_none(),
+            FailoverRequest {
+                groups,
+                ..request(&clusters.flow)
+            },
+        );
+        let outage = async {
+            // The requests that connect to the target and to the source.
+            for _ in 0..2 {
+                clusters.source.requested.notified().await;
+            }
+            clusters.source.state.lock().is_down = true;
+        };
+        let ((), outcome) = tokio::join!(biased; outage, Box::pin(fail_over(&request)));
+        assert!(outcome.unwrap().source_error.is_some());
+        assert_eq!(is_stopped(&clusters.flow).await.unwrap(), is_for_all);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_group_does_not_pass_the_records_of_applications_in_a_copy_that_had_no_others() {
     let mut clusters = QuietClusters::new();
     [clusters.flow, _] = flows(true);
