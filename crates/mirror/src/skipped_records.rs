@@ -248,7 +248,8 @@ async fn overtaken_checkpoints<'t>(
     let all = journal::checkpoints(target, &pair.source.alias, rules).await?;
     let all = all.into_iter().filter_map(|(checkpoint, _at_ms)| {
         let topic = *by_copy.get(&*checkpoint.partition.topic)?;
-        let is_copied = topic.has_partition(checkpoint.partition.partition);
+        let index = checkpoint.partition.partition;
+        let is_copied = topic.has_partition(index) && topic.is_copy_online(index);
         (is_copied && rules.groups.has_group(&checkpoint.group)).then_some((checkpoint, topic))
     });
     let all = Vec::from_iter(all);

@@ -179,21 +179,29 @@ async fn compare_logs(
     runner: Option<FlowRunner>,
 ) -> Result<Vec<PartitionStatus>> {
     let sources = source_partitions(pair, listed).await?;
-    let copied = sources.iter().filter(|source| !source.is_copy_missing);
-    let copies = Vec::from_iter(copied.map(|source| pair.remote(&source.partition)));
+    let topics = listed
+        .iter()
+        .flat_map(|topic| topic.source.partitions.iter().map(move |_| topic));
+    let online = sources.iter().zip(topics.clone());
+    let online = online.filter(|(source, topic)| topic.is_copy_online(source.partition.partition));
+    let copies = Vec::from_iter(online.map(|(source, _)| pair.remote(&source.partition)));
     let ends = pair
         .target
         .offsets(&copies, OffsetSpec::Latest, IsolationLevel::ReadUncommitted);
     let mut ends = ends.await?;
-    let topics = listed
-        .iter()
-        .flat_map(|topic| topic.source.partitions.iter().map(move |_| topic));
     let statuses = sources.into_iter().zip(topics).map(|(source, topic)| {
         let position = positions.get(&source.partition);
         let position = position.filter(|stored| topic.has(stored) || stored.trouble.is_some());
         let expected = position.and_then(|stored| stored.target_end).unwrap_or(0);
-        let end = ends.remove(&pair.remote(&source.partition));
-        let lost_count = end.map_or(Ok(0), |end| Ok((expected - end?).max(0)));
+        let copy = pair.remote(&source.partition);
+        let offline = || {
+            Err(Error::State(format!(
+                "{}: {copy} has no leader",
+                pair.target.alias
+            )))
+        };
+        let end = ends.remove(&copy).unwrap_or_else(offline);
+        let lost_count = end.map(|end| (expected - end).max(0));
         source.status(flow, position, lost_count, runner)
     });
     Ok(statuses.collect())

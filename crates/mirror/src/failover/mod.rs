@@ -153,10 +153,15 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         is_dry_run: order.is_dry_run,
     };
     outcome.warnings.extend(writer.write_all(&configs).await);
-    if let Some(back) = order.back.filter(|_| !is_lost)
-        && let Err(why) = Box::pin(require_running(back)).await
-    {
-        outcome.warnings.push(why.to_string());
+    let enabled = flow
+        .is_enabled
+        .then_some(flow)
+        .into_iter()
+        .chain(order.back);
+    for flow in enabled.filter(|_| !is_lost) {
+        if let Err(why) = Box::pin(require_running(flow)).await {
+            outcome.warnings.push(why.to_string());
+        }
     }
     Ok(outcome)
 }

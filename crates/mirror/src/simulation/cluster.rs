@@ -55,6 +55,8 @@ pub(super) struct ClusterContents {
     pub(super) stamps_records: bool,
     pub(super) is_down: bool,
     pub(super) rejects_appends_to: Option<&'static str>,
+    /// The metadata names no leader for this topic.
+    pub(super) offline_topic: Option<&'static str>,
     held_response: Option<Duration>,
     /// The percentage of requests that are delayed, and half as many fail.
     pub(super) trouble_percent: u32,
@@ -77,6 +79,7 @@ impl SimulatedCluster {
                 stamps_records: false,
                 is_down: false,
                 rejects_appends_to: None,
+                offline_topic: None,
                 held_response: None,
                 trouble_percent: 0,
                 request_count: 0,
@@ -196,7 +199,11 @@ impl ClusterContents {
             partitions: (0..=log.extra_partition_count)
                 .map(|index| Partition {
                     index,
-                    leader: NODE_ID,
+                    leader: if self.offline_topic == Some(name) {
+                        -1
+                    } else {
+                        NODE_ID
+                    },
                     leader_epoch: log.leader_epoch(),
                     replicas: vec![NODE_ID],
                     isr: vec![NODE_ID],

@@ -141,6 +141,7 @@ async fn only_a_real_failover_without_the_source_stops_the_flow() {
         &move_group_back(&clusters).await.warnings,
         "A->B is stopped",
     );
+    assert_reports(&move_group(&clusters).await.warnings, "A->B is stopped");
 }
 
 #[tokio::test(start_paused = true)]
@@ -432,6 +433,16 @@ async fn records_that_an_idle_copy_has_lost_count_as_lag_and_are_copied_again() 
     assert_reports(&status.problems, "has lost the last");
     sleep(SETTLE * 2).await;
     assert_eq!(clusters.copied(), Vec::from_iter(1..=20));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_offline_copy_is_a_problem_of_its_partition() {
+    let clusters = clusters_with_group_at(0);
+    clusters.start_mirror().await.stop().await;
+    clusters.target.state.lock().offline_topic = Some(COPY);
+    let status = status_of(&clusters).await;
+    assert_reports(&status.problems, "B: A.t-0 has no leader");
+    assert!(status.source_error.is_none());
 }
 
 #[tokio::test(start_paused = true)]

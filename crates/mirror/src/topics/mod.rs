@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{AlterOp, ConfigEntry, NewTopic, Resource, ResourceKind};
-use client::metadata::{Cluster, Topic};
+use client::metadata::{Cluster, Partition, Topic};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Uuid};
@@ -60,6 +60,12 @@ impl TopicToCopy {
         let copy = self.target.as_ref();
         self.source.partition(index).is_some()
             && copy.is_some_and(|copy| copy.partition(index).is_some())
+    }
+
+    /// Whether this partition of the copy has a leader. A request to one without would wait for its timeout.
+    pub(crate) fn is_copy_online(&self, index: i32) -> bool {
+        let copy = self.target.as_ref().and_then(|copy| copy.partition(index));
+        copy.is_some_and(Partition::has_leader)
     }
 
     /// Whether a position may be about these two topics, and not about deleted ones with the same names.
