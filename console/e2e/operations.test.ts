@@ -44,10 +44,10 @@ beforeAll(async () => {
 });
 
 /** Olga is an administrator, and reads English on a wide screen. Alicia may read one topic, in Spanish on a narrow one. */
-async function pageOf(user: 'olga' | 'alicia', path: string): Promise<Page> {
+async function pageOf(user: 'olga' | 'alicia', path: string, mayFail = /status of 40[349]/): Promise<Page> {
   const narrow = { locale: 'es', viewport: { width: 390, height: 800 } };
   const page = await open(`${cluster.url()}/healthz/live`, {
-    mayFail: /status of 40[349]/,
+    mayFail,
     ...(user === 'alicia' && narrow),
   });
   await page.request.post(`${cluster.url()}/api/v1/session`, { data: { user, password: PASSWORD } });
@@ -198,13 +198,13 @@ test('connections show client IDs as text, and require Describe on the cluster',
 });
 
 test('the cost follows the prices that the user enters, and names one that is invalid', async () => {
-  const page = await pageOf('olga', '/cost');
+  const page = await pageOf('olga', '/cost', /status of 400/);
   await see(page, 'Traffic between zones is not included');
   const disks = async () => (await cells(table(page, 'Cost'), 0, 2)())[0];
-  await expect.poll(disks).toMatch(/^Disks \(GiB\) [1-9]/);
+  await expect.poll(disks).toMatch(/^Disks \(GiB\) \| [1-9]/);
   await inspect(page, 'cost');
   await field(page, 'GiB of disk per month').fill('0,0');
-  await expect.poll(disks).toBe('Disks (GiB) 0');
+  await expect.poll(disks).toBe('Disks (GiB) | 0');
   await field(page, 'GiB of disk per month').fill('-1');
   await see(page, 'the disk price must be');
 });
