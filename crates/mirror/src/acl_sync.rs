@@ -29,7 +29,8 @@ pub(crate) async fn watch(
         pair,
         flow_state,
         copied: None,
-        adopts_existing: has_run_before,
+        has_run_before,
+        has_list: false,
         last_warning: None,
     };
     loop {
@@ -44,8 +45,9 @@ struct AclSync {
     flow_state: Arc<FlowState>,
     /// The keys of the copied ACLs in the position topic; `None` until they are read.
     copied: Option<BTreeSet<Bytes>>,
-    /// Set for the first round after MirrorMaker 2 or an older mirror, which keep no list.
-    adopts_existing: bool,
+    has_run_before: bool,
+    /// Whether the position topic lists the copied ACLs. MirrorMaker 2 and older mirrors write no such list.
+    has_list: bool,
     last_warning: Option<String>,
 }
 
@@ -65,7 +67,11 @@ impl AclSync {
             None => self.read_copied().await?,
         };
         self.copied = Some(self.apply(&plan, copied).await?);
-        self.adopts_existing = false;
+        if !self.has_list {
+            self.write(&[formats::acl_list_key(&self.pair.source.alias)], false)
+                .await?;
+            self.has_list = true;
+        }
         plan.obstacle.map(Error::State).map_or(Ok(()), Err)
     }
 
@@ -77,11 +83,11 @@ impl AclSync {
         }
         let existing = acls::existing(target).await?;
         // An existing DENY is never adopted, because it may be the operator's own protection.
-        let is_adopted = |acl: &Acl| self.adopts_existing && acl.permission == Permission::Allow;
-        let own = plan
-            .wanted
-            .iter()
-            .filter(|acl| !existing.contains(acl) || is_adopted(acl));
+        let adopts = self.has_run_before && !self.has_list;
+        let adopted = plan.wanted.iter().chain(&plan.withheld);
+        let adopted = adopted
+            .filter(|acl| adopts && acl.permission == Permission::Allow && existing.contains(acl));
+        let own = plan.wanted.difference(&existing).chain(adopted);
         let new = own.map(|acl| self.key(acl));
         let new = Vec::from_iter(new.filter(|key| !copied.contains(key)));
         self.write(&new, true).await?;
@@ -116,7 +122,7 @@ impl AclSync {
         let on_item = |item| {
             let (key, value) = journal::parts(&item);
             if formats::is_copied_acl_key(key, &pair.source.alias) {
-                self.adopts_existing = false;
+                self.has_list = true;
                 if formats::is_flag_set(value) {
                     copied.insert(Bytes::copy_from_slice(key));
                 } else {

@@ -26,7 +26,8 @@ pub(crate) async fn list(side: &AliasedCluster) -> Result<Option<AclListing>> {
 #[derive(Debug, Default)]
 pub(crate) struct AclPlan {
     pub(crate) wanted: BTreeSet<Acl>,
-    /// Why some topics get none of their ALLOW ACLs.
+    /// The ALLOW ACLs that are not created, and why.
+    pub(crate) withheld: BTreeSet<Acl>,
     pub(crate) obstacle: Option<String>,
     pub(crate) warning: Option<String>,
     in_source: Vec<Acl>,
@@ -84,8 +85,9 @@ pub(crate) async fn plan(pair: &ClusterPair) -> Result<Option<AclPlan>> {
         GroupDenialCheck::Ignored(why) => {
             let denials = plan.wanted.iter().filter(|acl| denies_group(acl));
             let closed: BTreeSet<Arc<str>> = denials.map(|acl| Arc::clone(&acl.name)).collect();
-            plan.wanted
-                .retain(|acl| acl.permission == Permission::Deny || !closed.contains(&acl.name));
+            let opens =
+                |acl: &Acl| acl.permission == Permission::Allow && closed.contains(&acl.name);
+            plan.withheld = plan.wanted.extract_if(.., opens).collect();
             plan.obstacle = Some(format!("{why}; until then, such topics get no ALLOW ACLs"));
         }
     }

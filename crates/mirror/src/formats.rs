@@ -227,7 +227,7 @@ pub(crate) struct CopyPosition {
     /// The source's log start offset, as last seen.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) source_start: Option<Offset>,
-    /// Where the copy ended when the mirror took it over, if that was after the last record of the source.
+    /// Where the copy ended when the mirror took it over from MirrorMaker 2.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) takeover_end: Option<Offset>,
     /// The first offset of the copy since then that another producer may have written.
@@ -261,6 +261,14 @@ impl CopyPosition {
             self.copied_end(),
             self.target_end?.max(0),
         ))
+    }
+
+    /// As [`Self::anchor`], with the end of the copy in place of the offset that MirrorMaker 2 does not store.
+    pub(crate) fn anchor_or(&self, copy_end: Offset) -> OffsetAnchor {
+        OffsetAnchor::new(
+            self.copied_end(),
+            self.target_end.unwrap_or(copy_end).max(0),
+        )
     }
 
     /// Notes offsets of the copy that the mirror may not have written.
@@ -365,6 +373,11 @@ pub(crate) fn copied_acl_key(source_alias: &str, acl: &Acl) -> Bytes {
         ("resource", &resource),
     ]);
     json(&(ACL_CONNECTOR, fields))
+}
+
+/// The key that shows the list of copied ACLs to exist, even if it is empty.
+pub(crate) fn acl_list_key(source_alias: &str) -> Bytes {
+    json(&(ACL_CONNECTOR, BTreeMap::from([("cluster", source_alias)])))
 }
 
 pub(crate) fn is_copied_acl_key(key: &[u8], source_alias: &str) -> bool {

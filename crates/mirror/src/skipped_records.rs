@@ -94,10 +94,12 @@ async fn count_deleted_copies(
     copied: Option<OffsetAnchor>,
 ) -> Result<i64> {
     let Range { start, end } = logs.there;
-    // A mirror without a position fills an empty copy again, and resumes at the end of any other.
-    let ends = (start < end).then(|| OffsetAnchor::new(logs.here.end, end));
-    let Some(copied) = copied.or(ends) else {
-        return Ok(0);
+    let Some(copied) = copied else {
+        // Only a record that both logs have shows that those before it were copied.
+        let shared = logs
+            .comparison_start(OffsetAnchor::new(upstream, 0))
+            .await?;
+        return count(logs.originals(upstream..shared), shared, |_record| false).await;
     };
     let Some(first) = logs.originals(upstream..copied.upstream).next().await? else {
         return Ok(0);
@@ -124,16 +126,18 @@ async fn count_deleted_copies(
 }
 
 /// The unread records of a copy that its original lacks, for a consumer group that fails back with these offsets.
+/// MirrorMaker 2 has written the records before `takeover_end`.
 pub(crate) async fn count_lacking_originals(
     logs: &PartitionLogs<'_>,
     offsets: OffsetAnchor,
+    takeover_end: Offset,
 ) -> Result<i64> {
     let source = &logs.pair.source;
     let mirror = MirrorProducerIds::of(&source.alias);
     let (mut copied, mut foreign) = (RecordMultiset::default(), RecordMultiset::default());
     let mut copies = logs.copies(offsets.downstream..logs.there.end);
     while let Some(copy) = copies.next().await? {
-        let is_foreign = !mirror.has(copy.producer_id);
+        let is_foreign = copy.offset >= takeover_end && !mirror.has(copy.producer_id);
         let unread = if is_foreign {
             &mut foreign
         } else {
@@ -217,7 +221,7 @@ pub(crate) async fn of_checkpoints(
         let position = positions
             .get(original)
             .filter(|stored| found.topic.has(stored));
-        let copied = position.and_then(CopyPosition::anchor);
+        let copied = position.map(|stored| stored.anchor_or(logs.there.end));
         let count = Box::pin(count_deleted_copies(&logs, upstream, copied)).await?;
         if count > 0 {
             sentences.push(describe(group, count, copy, &deleted_in(target)));

@@ -63,6 +63,8 @@ pub(super) struct ResumePoint {
     pub(super) leader_epoch: i32,
     /// The records that are not sent again, because the comparison found them in the target.
     pub(super) found_count: u64,
+    /// Whether records that a compacted copy may have already are copied again.
+    pub(super) is_repeating: bool,
 }
 
 /// Compares the logs from the anchor on. `target` begins one offset earlier, with the last batch that is known to be
@@ -93,6 +95,7 @@ pub(super) async fn resume(
     let is_found = compared.reached == Some(reached) && reached.upstream >= resume_input.copied_end;
     Ok(ResumePoint {
         found_count: if is_doubtful { 0 } else { compared.same_count },
+        is_repeating: is_doubtful,
         leader_epoch: if is_found { compared.leader_epoch } else { -1 },
         anchor: match reached.upstream < resume_input.copied_end {
             true => OffsetAnchor::new(resume_input.copied_end, reached.downstream),

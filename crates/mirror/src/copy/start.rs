@@ -110,10 +110,17 @@ impl CopyStartAttempt {
             let message = format!("{alias}: {partition} was recreated during the comparison");
             return Err(Error::State(message));
         }
-        let mut recopy_end = self.flow_state.track(partition, |copy_state| {
-            let position = copy_state.position.as_ref();
-            position.and_then(|position| position.recopy_end)
-        });
+        let stored = self
+            .flow_state
+            .track(partition, |copy_state| copy_state.position.clone());
+        let stored = stored.filter(|position| position.offset >= 0);
+        let is_takeover = stored
+            .as_ref()
+            .is_some_and(|position| position.target_end.is_none());
+        let mut recopy_end = stored.and_then(|position| position.recopy_end);
+        if resumed.is_repeating {
+            recopy_end = Some(here.end);
+        }
         if self.route.is_compacted
             && let Some(offset) = logs
                 .first_overwritten(resumed.anchor, |id| family.has(id))
@@ -153,7 +160,7 @@ impl CopyStartAttempt {
             source_id: topic_id(&source.topic),
             target_id: topic_id(&target.topic),
             source_start: Some(here.start).filter(|start| *start > 0),
-            takeover_end: Some(there.end).filter(|end| *end > resumed.anchor.downstream),
+            takeover_end: is_takeover.then_some(there.end),
             recopy_end: recopy_end.map(|end| end.min(here.end)),
             ..CopyPosition::default()
         };

@@ -50,12 +50,13 @@ impl FlowProgress {
     }
 
     /// The stored position in both logs, if it is about the topics that exist.
-    fn position(&self, partition: &TopicPartition) -> Option<OffsetAnchor> {
-        let (topic, position) = (
-            self.topic(&partition.topic)?,
-            self.positions.get(partition)?,
-        );
-        position.anchor().filter(|_| topic.has(position))
+    fn position(&self, logs: &PartitionLogs<'_>) -> Option<OffsetAnchor> {
+        let topic = self.topic(&logs.partition.topic)?;
+        let position = self
+            .positions
+            .get(logs.partition)
+            .filter(|stored| topic.has(stored));
+        position.map(|stored| stored.anchor_or(logs.there.end))
     }
 
     /// The offset syncs of a partition, and its position if that still holds.
@@ -113,10 +114,7 @@ impl FlowProgress {
         let logs = PartitionLogs::open(&self.pair, partition).await?;
         let anchors = self.anchors(&logs).await?;
         let translated = translate::downstream(&logs, offset, &anchors, None).await?;
-        let (offsets, copied) = (
-            OffsetAnchor::new(offset, translated),
-            self.position(partition),
-        );
+        let (offsets, copied) = (OffsetAnchor::new(offset, translated), self.position(&logs));
         let translated = skipped_records::with_deleted_copies(&logs, offsets, copied).await?;
         Ok((self.pair.remote(partition), translated))
     }
@@ -153,11 +151,17 @@ impl FlowProgress {
         offsets: OffsetAnchor,
     ) -> Result<i64> {
         let position = self.positions.get(original);
-        if position.and_then(CopyPosition::anchor).is_none() {
+        let Some(position) = position.filter(|stored| stored.target_end.is_some()) else {
             return Ok(0);
-        }
+        };
+        let takeover_end = position.takeover_end.unwrap_or(0);
         let logs = PartitionLogs::open(&self.pair, original).await?;
-        Box::pin(skipped_records::count_lacking_originals(&logs, offsets)).await
+        Box::pin(skipped_records::count_lacking_originals(
+            &logs,
+            offsets,
+            takeover_end,
+        ))
+        .await
     }
 
     /// Gives the original partitions the records of a share group that only their copies have. `backlogs` has the group's

@@ -98,7 +98,6 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
     let is_reachable = source.is_ok();
     let translated = async { from_source::translate_all(order, choice, source?, &target).await };
     let translated = Box::pin(translated).await;
-    let is_lost = matches!(&translated, Err(error) if is_down(error, &flow.source.alias));
     let (translated, source_error) = match translated {
         Ok((translated, None)) => (translated, None),
         // The groups of an offline coordinator are not listed, so they move by their checkpoints.
@@ -109,13 +108,13 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
             all.configs.extend(translated.configs);
             (all, coordinator_error)
         }
-        Err(error) if is_lost => (
+        Err(error) if is_down(&error, &flow.source.alias) => (
             from_checkpoints::read(flow, choice, &target).await?,
             Some(error),
         ),
         Err(error) => return Err(error),
     };
-    let listed = groups::list(&target).await?;
+    let (listed, is_lost) = (groups::list(&target).await?, source_error.is_some());
     let mut outcome = FailoverOutcome {
         source_error,
         groups: BTreeMap::new(),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
-use types::{Offset, TopicPartition};
+use types::{OFFSETS_TOPIC, Offset, TopicPartition};
 
 use super::cluster::{GROUP, SimulatedCluster};
 use super::log::{FOREIGN, batch_of};
@@ -13,6 +13,7 @@ use super::regressions::{COPY, QuietClusters, SETTLE, TOPIC, append_committed};
 use crate::failover::{FailoverOutcome, FailoverRequest, fail_over, is_stopped, resume};
 use crate::flow::FlowTasks;
 use crate::flow_state::FlowState;
+use crate::formats::CopyPosition;
 use crate::settings::{FlowConfig, NameFilter};
 use crate::status::{FlowStatus, status};
 use crate::{ClusterPair, verify};
@@ -183,15 +184,51 @@ async fn a_group_does_not_pass_the_records_of_applications_in_a_copy_that_had_no
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_records_from_before_a_takeover_stop_no_consumer_group() {
-    let mut clusters = QuietClusters::new();
-    [clusters.flow, _] = flows(true);
-    write(&clusters.target, COPY, 10);
+async fn the_records_from_before_a_flow_stop_a_consumer_group_unless_mirror_maker_wrote_them() {
+    for (is_takeover, expected) in [(true, 21 + 10), (false, 20)] {
+        let clusters = clusters_with_group_at(0);
+        let copies = (1..=20).map(|serial: i64| (serial, serial.to_string().into(), vec![b'v']));
+        write(
+            &clusters.target,
+            &clusters.flow.rules.own_topics.positions,
+            1,
+        );
+        clusters
+            .target
+            .state
+            .lock()
+            .create_topic(COPY, false)
+            .unwrap();
+        append_committed(&clusters.target, COPY, batch_of(&Vec::from_iter(copies)));
+        write(&clusters.target, COPY, 10);
+        if is_takeover {
+            let position = CopyPosition {
+                offset: 19,
+                ..CopyPosition::default()
+            };
+            let (key, value) = position.encode("A", &TopicPartition::new(TOPIC, 0));
+            let batch = batch_of(&[(1, key.to_vec(), value.to_vec())]);
+            append_committed(
+                &clusters.target,
+                &clusters.flow.rules.own_topics.positions,
+                batch,
+            );
+        }
+        clusters.start_mirror().await.stop().await;
+        clusters.produce(21..=22);
+        commit(&clusters.source, TOPIC, 21);
+        clusters.start_mirror().await.stop().await;
+        assert_eq!(offset_in_copy(&clusters), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failover_of_all_groups_without_their_coordinator_stops_the_flow() {
+    let clusters = clusters_with_group_at(10);
     clusters.start_mirror().await.stop().await;
-    clusters.produce(1..=2);
-    commit(&clusters.source, TOPIC, 1);
-    clusters.start_mirror().await.stop().await;
-    assert_eq!(offset_in_copy(&clusters), 11);
+    write(&clusters.source, OFFSETS_TOPIC, 1);
+    clusters.source.state.lock().offline_topic = Some(OFFSETS_TOPIC);
+    assert_reports(&move_group(&clusters).await.warnings, "A->B is stopped");
 }
 
 #[tokio::test(start_paused = true)]
@@ -341,35 +378,50 @@ async fn a_topic_that_is_recreated_during_a_failover_loses_the_group_no_record()
 
 #[tokio::test(start_paused = true)]
 async fn a_checkpoint_stays_while_a_compacted_partition_is_copied_again() {
-    let mut clusters = clusters_with_group_at(10);
-    [clusters.flow, _] = flows(false);
-    clusters
-        .source
-        .state
-        .lock()
-        .log(TOPIC)
-        .unwrap()
-        .is_compacted = true;
-    clusters.produce(21..=400);
-    clusters.start_mirror().await.stop().await;
-    clusters.append_as_other_mirror((1, b"1".to_vec(), b"old".to_vec()));
-    let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
-    // The second start finds the unfinished work only in the position.
-    for _ in 0..2 {
-        let flow_state = Arc::new(FlowState::new(Arc::new(|_notice| ())));
-        let tasks = FlowTasks::start(&pair, &flow_state).await.unwrap();
-        let count = clusters.copied().len();
-        while clusters.copied().len() < count + 20 {
-            clusters.target.requested.notified().await;
+    for loses_position in [false, true] {
+        let mut clusters = clusters_with_group_at(10);
+        [clusters.flow, _] = flows(false);
+        clusters
+            .source
+            .state
+            .lock()
+            .log(TOPIC)
+            .unwrap()
+            .is_compacted = true;
+        clusters.produce(21..=400);
+        clusters.start_mirror().await.stop().await;
+        clusters.append_as_other_mirror((1, b"1".to_vec(), b"old".to_vec()));
+        if loses_position {
+            let (positions, mut state) = (
+                &clusters.flow.rules.own_topics.positions,
+                clusters.target.state.lock(),
+            );
+            state.delete_topic(positions);
+            state.create_topic(positions, true).unwrap();
+            clusters
+                .source
+                .state
+                .lock()
+                .delete_topic("mm2-offset-syncs.B.internal");
         }
-        clusters.target.state.lock().rejects_appends_to = Some(COPY);
-        sleep(SETTLE).await;
-        tasks.stop().await;
-        clusters.target.state.lock().rejects_appends_to = None;
+        let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
+        // The second start finds the unfinished work only in the position.
+        for _ in 0..2 {
+            let flow_state = Arc::new(FlowState::new(Arc::new(|_notice| ())));
+            let tasks = FlowTasks::start(&pair, &flow_state).await.unwrap();
+            let count = clusters.copied().len();
+            while clusters.copied().len() < count + 20 {
+                clusters.target.requested.notified().await;
+            }
+            clusters.target.state.lock().rejects_appends_to = Some(COPY);
+            sleep(SETTLE).await;
+            tasks.stop().await;
+            clusters.target.state.lock().rejects_appends_to = None;
+        }
+        assert!(clusters.copied().len() < 800);
+        move_group_without_source(&clusters).await;
+        assert_eq!(offset_in_copy(&clusters), 10);
     }
-    assert!(clusters.copied().len() < 800);
-    move_group_without_source(&clusters).await;
-    assert_eq!(offset_in_copy(&clusters), 10);
 }
 
 #[tokio::test(start_paused = true)]
