@@ -178,7 +178,8 @@ def main() -> None:
     bucket = SlowBucket(ZONES)
     brokers = start_brokers(Kafka(Path(libs)) if setup.is_kafka else Raudal(Path(binary)), setup)
     java = ["java", "-Xmx400m", "-XX:+UseSerialGC", "-XX:-UsePerfData", *IDLE_COMPILER, "-cp", f"{libs}/*"]
-    java += [f"{HERE}/ZoneClient.java", BOOTSTRAP, str(RECORD_BYTES), str(float(mb_per_s) * 1e6 / RECORD_BYTES / len(ZONES))]
+    records_per_s = float(mb_per_s) * 1e6 / RECORD_BYTES / len(ZONES)
+    java += [f"{HERE}/ZoneClient.java", BOOTSTRAP, str(RECORD_BYTES), str(records_per_s)]
     clients = []
     for zone in ZONES:
         rack = f"zone-{zone}"
