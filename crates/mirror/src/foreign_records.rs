@@ -130,11 +130,13 @@ impl ForeignRecordCheck<'_> {
         earlier: Option<&BlockingRecord>,
     ) -> Result<Option<BlockingRecord>> {
         let (target, copy, end) = (self.target, &checkpoint.partition, checkpoint.offsets);
-        let topic = self.rules.naming.original(self.source_alias, &copy.topic);
-        let Some(topic) = topic.filter(|_| start < end.downstream) else {
+        let original = self
+            .rules
+            .naming
+            .original_partition(self.source_alias, copy);
+        let Some(original) = original.filter(|_| start < end.downstream) else {
             return Ok(None);
         };
-        let original = TopicPartition::new(topic, copy.partition);
         let unverified =
             self.progress
                 .unverified(&original, start..end.downstream, checkpoint.is_share);

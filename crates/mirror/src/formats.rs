@@ -323,9 +323,13 @@ impl CopyPosition {
     }
 }
 
+/// The key of a record that each flow has once.
+fn flow_key(connector: &str, source_alias: &str) -> Bytes {
+    json(&(connector, BTreeMap::from([("cluster", source_alias)])))
+}
+
 pub(crate) fn status_key(source_alias: &str) -> Bytes {
-    let partition = BTreeMap::from([("cluster", source_alias)]);
-    json(&(STATUS_CONNECTOR, partition))
+    flow_key(STATUS_CONNECTOR, source_alias)
 }
 
 /// The source alias in the key of a status record. `None` for any other key.
@@ -351,10 +355,7 @@ pub(crate) fn decode_status(value: &[u8]) -> Option<BTreeMap<String, String>> {
 }
 
 pub(crate) fn failover_key(source_alias: &str) -> Bytes {
-    json(&(
-        FAILOVER_CONNECTOR,
-        BTreeMap::from([("cluster", source_alias)]),
-    ))
+    flow_key(FAILOVER_CONNECTOR, source_alias)
 }
 
 pub(crate) fn copied_acl_key(source_alias: &str, acl: &Acl) -> Bytes {
@@ -377,7 +378,7 @@ pub(crate) fn copied_acl_key(source_alias: &str, acl: &Acl) -> Bytes {
 
 /// The key that shows the list of copied ACLs to exist, even if it is empty.
 pub(crate) fn acl_list_key(source_alias: &str) -> Bytes {
-    json(&(ACL_CONNECTOR, BTreeMap::from([("cluster", source_alias)])))
+    flow_key(ACL_CONNECTOR, source_alias)
 }
 
 pub(crate) fn is_copied_acl_key(key: &[u8], source_alias: &str) -> bool {

@@ -44,7 +44,7 @@ impl Known {
         let end = position.anchor().unwrap_or(OffsetAnchor::ORIGIN);
         match anchors.find(upstream) {
             _ if upstream == NOT_STARTED => Self::Downstream(NOT_STARTED),
-            // A group that is ahead of the mirror goes on with the next record that is copied.
+            // A group that is ahead of the mirror continues with the next record that is copied.
             _ if upstream >= end.upstream => Self::Downstream(end.downstream),
             AnchorLookup::Exact(downstream) if anchors.end_by(end.downstream) => {
                 Self::Downstream(downstream)

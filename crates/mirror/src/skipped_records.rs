@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use client::admin::CommittedOffset;
 use client::{IsolationLevel, OffsetSpec};
-use types::{Offset, TopicPartition};
+use types::{Offset, TimestampMs, TopicPartition};
 
 use crate::anchors::OffsetAnchor;
 use crate::copy::MirrorProducerIds;
@@ -15,7 +15,7 @@ use crate::range_reader::LogRangeReader;
 use crate::record_multiset::RecordMultiset;
 use crate::records::{PositionedRecord, RecordCursor};
 use crate::topics::{self, TopicToCopy, configs};
-use crate::{AliasedCluster, ClusterPair, Result, groups, journal};
+use crate::{AliasedCluster, ClusterPair, Result, groups};
 
 /// After this many records, offsets are counted instead, which include markers and compacted records.
 const COUNTED_MAX: i64 = 1000;
@@ -172,9 +172,10 @@ pub(crate) async fn of_checkpoints(
     pair: &ClusterPair,
     listed: &[TopicToCopy],
     positions: &BTreeMap<TopicPartition, CopyPosition>,
+    checkpoints: Vec<(GroupCheckpoint, TimestampMs)>,
 ) -> Result<Vec<String>> {
     let (source, target) = (&pair.source, &pair.target);
-    let overtaken = overtaken_checkpoints(pair, listed).await?;
+    let overtaken = overtaken_checkpoints(pair, listed, checkpoints).await?;
     if overtaken.is_empty() {
         return Ok(Vec::new());
     }
@@ -245,11 +246,11 @@ struct OvertakenCheckpoint<'t> {
 async fn overtaken_checkpoints<'t>(
     pair: &ClusterPair,
     listed: &'t [TopicToCopy],
+    all: Vec<(GroupCheckpoint, TimestampMs)>,
 ) -> Result<Vec<OvertakenCheckpoint<'t>>> {
     let (target, rules) = (&pair.target, &pair.rules);
     let by_copy = listed.iter().map(|topic| (topic.remote.as_str(), topic));
     let by_copy: BTreeMap<_, _> = by_copy.collect();
-    let all = journal::checkpoints(target, &pair.source.alias, rules).await?;
     let all = all.into_iter().filter_map(|(checkpoint, _at_ms)| {
         let topic = *by_copy.get(&*checkpoint.partition.topic)?;
         let index = checkpoint.partition.partition;

@@ -90,9 +90,12 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
     let (alias, rules) = (&flow.source.alias, &flow.rules);
     let runner = runner(target, &rules.own_topics.group).await?;
     let mut checkpoints = BTreeMap::new();
-    for (checkpoint, at_ms) in journal::checkpoints(target, alias, rules).await? {
-        let newest = checkpoints.entry(checkpoint.group).or_insert(at_ms);
-        *newest = at_ms.max(*newest);
+    let stored_checkpoints = journal::checkpoints(target, alias, rules).await?;
+    for (checkpoint, at_ms) in &stored_checkpoints {
+        let newest = checkpoints
+            .entry(checkpoint.group.clone())
+            .or_insert(*at_ms);
+        *newest = (*at_ms).max(*newest);
     }
     let positions = journal::positions(target, alias, rules).await?;
     let record = read_status_record(flow, target).await?;
@@ -110,7 +113,9 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
         let pair = ClusterPair::of(flow, source, target.clone());
         let listed = topics::list(&pair).await?;
         let partitions = Box::pin(compare_logs(flow, &pair, &listed, &positions, runner)).await?;
-        let skipped = Box::pin(skipped_records::of_checkpoints(&pair, &listed, &positions)).await;
+        let skipped =
+            skipped_records::of_checkpoints(&pair, &listed, &positions, stored_checkpoints);
+        let skipped = Box::pin(skipped).await;
         let skipped = skipped.unwrap_or_else(|error| vec![format!("groups: {error}")]);
         Ok::<_, Error>((partitions, skipped, pair))
     };

@@ -113,7 +113,9 @@ pub async fn skipping_groups(
     let mut listed = topics::list(pair).await?;
     listed.retain(|topic| is_wanted(&topic.source.name) || is_wanted(&topic.remote));
     let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
-    Box::pin(skipped_records::of_checkpoints(pair, &listed, &positions)).await
+    let checkpoints = journal::checkpoints(&pair.target, &pair.source.alias, &pair.rules).await?;
+    let skipped = skipped_records::of_checkpoints(pair, &listed, &positions, checkpoints);
+    Box::pin(skipped).await
 }
 
 /// A difference counts only if retention has deleted nothing while the logs were read.

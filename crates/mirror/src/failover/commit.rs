@@ -111,10 +111,13 @@ impl<'a> GroupCommitter<'a> {
     /// The last known start of a copy's original. A group before it is usually abandoned, and out of range in both clusters.
     async fn source_start(&self, copy: &TopicPartition) -> Offset {
         let check = &self.check;
-        let Some(topic) = check.rules.naming.original(check.source_alias, &copy.topic) else {
+        let Some(original) = check
+            .rules
+            .naming
+            .original_partition(check.source_alias, copy)
+        else {
             return 0;
         };
-        let original = TopicPartition::new(topic, copy.partition);
         if let Some(pair) = check.pair
             && let Ok(bounds) = pair.source_bounds(&original).await
         {

@@ -71,14 +71,11 @@ impl FlowProgress {
             return Ok(anchors);
         };
         let is_same_source = is_same_topic(&topic.source, position.source_id.as_ref());
-        let copy = topic.target.as_ref();
-        let is_same_target = copy.and_then(|copy| is_same_topic(copy, position.target_id.as_ref()));
         // MirrorMaker 2 stores only the source's offset, so its last offset sync stands in for the position.
         let place = position.anchor().or(anchors.newest());
-        let Some(place) = place.filter(|place| {
-            ![is_same_source, is_same_target].contains(&Some(false))
-                && place.downstream <= logs.there.end
-        }) else {
+        let Some(place) =
+            place.filter(|place| topic.has(position) && place.downstream <= logs.there.end)
+        else {
             return Ok(anchors);
         };
         let holds = match logs.last_original_before(place.upstream).await? {
@@ -129,8 +126,7 @@ impl FlowProgress {
             .pair
             .rules
             .naming
-            .original(&self.pair.source.alias, &copy.topic);
-        let original = original.map(|topic| TopicPartition::new(topic, copy.partition));
+            .original_partition(&self.pair.source.alias, copy);
         let Some(partition) = original.filter(|partition| self.copies(partition)) else {
             return Ok(None);
         };

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use types::TopicPartition;
-
 use super::{GroupMove, TranslatedGroups};
 use crate::settings::{FlowConfig, NameFilter};
 use crate::{AliasedCluster, Error, Result, group_configs, journal};
@@ -23,9 +21,9 @@ pub(super) async fn read(
     for (mut checkpoint, at_ms) in all {
         // MirrorMaker 2 and older mirrors name no topic ID. The position has one until a mirror notices the new topic.
         if checkpoint.target_id.is_none() {
-            let copy = &checkpoint.partition;
-            let original = rules.naming.original(source_alias, &copy.topic);
-            let original = original.map(|topic| TopicPartition::new(topic, copy.partition));
+            let original = rules
+                .naming
+                .original_partition(source_alias, &checkpoint.partition);
             let position = original.and_then(|original| positions.get(&original));
             checkpoint.target_id = position.and_then(|stored| stored.target_id.clone());
         }

@@ -472,7 +472,7 @@ pub(super) async fn orphans(
     listed: &[TopicToCopy],
 ) -> Result<(Vec<String>, Vec<String>)> {
     let target = &pair.target;
-    let there = target.client().all_topics().await.map_err(target.blame())?;
+    let there = target.all_topics().await?;
     let existing: HashSet<&str> = listed.iter().map(|topic| topic.remote.as_str()).collect();
     let (mut deleted, mut kept) = (Vec::new(), Vec::new());
     for partition in positions.keys().filter(|key| key.partition == 0) {

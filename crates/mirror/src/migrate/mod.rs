@@ -238,7 +238,7 @@ impl ClusterMigration {
     /// The chosen topics whose cut-over is done, by name: those that the target has, and those that were deleted there since.
     async fn moved(&self, ledger: &MigrationLedger) -> Result<(Vec<String>, Vec<String>)> {
         let target = &self.pair.target;
-        let there = target.client().all_topics().await.map_err(target.blame())?;
+        let there = target.all_topics().await?;
         let moved = ledger.moved.iter();
         let moved =
             moved.filter(|(name, has_moved)| **has_moved && topics::is_chosen(&self.pair, name));

@@ -78,7 +78,7 @@ pub(super) async fn open(
     target: Option<(&AliasedCluster, &MigrationLedger)>,
     choice: &NameFilter,
 ) -> Result<ReopenedTopics> {
-    let all = source.client().all_topics().await.map_err(source.blame())?;
+    let all = source.all_topics().await?;
     let chosen = all.topics.keys().filter(|name| choice.has(name));
     let described = describe(source, chosen.map(ToString::to_string).collect())
         .await?

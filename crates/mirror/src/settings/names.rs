@@ -1,5 +1,7 @@
 //! The names of topics in the target, and of MirrorMaker's own topics.
 
+use types::TopicPartition;
+
 /// The topic of heartbeats in the cluster that they are written to.
 pub(crate) const HEARTBEATS: &str = "heartbeats";
 
@@ -61,6 +63,16 @@ impl ReplicationPolicy {
                 .strip_prefix(source_alias)?
                 .strip_prefix(&*self.separator),
         }
+    }
+
+    /// As [`Self::original`], for a partition.
+    pub(crate) fn original_partition(
+        &self,
+        source_alias: &str,
+        copy: &TopicPartition,
+    ) -> Option<TopicPartition> {
+        let topic = self.original(source_alias, &copy.topic)?;
+        Some(TopicPartition::new(topic, copy.partition))
     }
 
     /// Whether the name says that the records have been in this cluster before.
