@@ -107,6 +107,7 @@ const fn code(error: &ReassignmentError) -> ErrorCode {
         ReassignmentError::NotInProgress { .. } => ErrorCode::NoReassignmentInProgress,
         ReassignmentError::Assignment(_)
         | ReassignmentError::Unclean { .. }
+        | ReassignmentError::NeededForMinIsr(_)
         | ReassignmentError::NeededForRepair(_) => ErrorCode::InvalidReplicaAssignment,
         ReassignmentError::Policy(_) => ErrorCode::PolicyViolation,
         ReassignmentError::FactorChange { .. } => ErrorCode::InvalidReplicationFactor,

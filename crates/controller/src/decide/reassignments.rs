@@ -71,6 +71,11 @@ pub enum ReassignmentError {
         /// The partition.
         index: PartitionIndex,
     },
+    /// The request would delete a replica that counts towards `min.insync.replicas`.
+    #[error(
+        "The replica on broker {0} is needed for min.insync.replicas. Keep it among the targets, or wait until more replicas are in sync."
+    )]
+    NeededForMinIsr(NodeId),
     /// The request would delete a replica from which the others may still be repaired.
     #[error(
         "The replica on broker {0} may have records that the remaining replicas lack. Wait for their repair."
@@ -159,6 +164,10 @@ fn reassign(
         let topic = name.clone();
         return Err(ReassignmentError::Unclean { topic, index });
     }
+    let min_isr = image.min_insync_replicas(name, next.replication_factor());
+    if let Some(needed) = dropped_below_min_isr(partition, &next, min_isr) {
+        return Err(ReassignmentError::NeededForMinIsr(needed));
+    }
     if let Some(source) = damaged.dropped_source((topic.id(), index), partition, &next) {
         return Err(ReassignmentError::NeededForRepair(source));
     }
@@ -166,6 +175,18 @@ fn reassign(
         [partition, &next].map(|state| (topic.partition_count(), state.replication_factor()));
     topic_policy::check_counts(image, name, before, after)?;
     Ok(change(topic.id(), index, partition, &next))
+}
+
+/// A replica that `next` deletes, although it is one of the `min_isr` that hold all acknowledged records. The others may
+/// just have lost theirs, without the controller knowing it yet.
+fn dropped_below_min_isr(
+    before: &PartitionRegistration,
+    next: &PartitionRegistration,
+    min_isr: usize,
+) -> Option<NodeId> {
+    let mut complete = before.isr.iter().chain(&before.elr).copied();
+    let dropped = complete.find(|node| !next.replicas.contains(node));
+    dropped.filter(|_| next.isr.len() + next.elr.len() < min_isr)
 }
 
 /// The replicas before the current reassignment, or the current ones if there is none.

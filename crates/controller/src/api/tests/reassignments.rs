@@ -196,6 +196,25 @@ fn a_cancelled_move_does_not_give_up_the_last_replica_that_is_known_to_be_comple
 }
 
 #[test]
+fn an_added_replica_is_not_given_up_while_min_isr_needs_it() {
+    for is_eligible_only in [false, true] {
+        let mut cluster = degraded_move("2", &[2, 4, 5], &[1, 4]);
+        if is_eligible_only {
+            cluster.fence(4);
+        }
+        let before = partition(&cluster);
+        for targets in [None, Some(&[1, 2, 3][..]), Some(&[2, 3, 5])] {
+            assert_eq!(tell(&mut cluster, &request("t", &[(0, targets)]))[0].0, 39);
+            assert_eq!(partition(&cluster), before);
+        }
+        let keeping = request("t", &[(0, Some(&[3, 4, 5]))]);
+        assert_eq!(tell(&mut cluster, &keeping), [OK]);
+        alter_isr(&mut cluster, &[1, 2]);
+        assert_eq!(tell(&mut cluster, &request("t", &[(0, None)])), [OK]);
+    }
+}
+
+#[test]
 fn a_move_can_be_cancelled() {
     let mut cluster = cluster();
     let before = partition(&cluster);
@@ -349,13 +368,11 @@ fn a_target_that_is_given_up_is_no_longer_eligible() {
     cluster.commit(&[min_isr("t", "3")]);
     tell(&mut cluster, &request("t", &[(0, Some(&[4, 5, 3]))]));
     alter_isr(&mut cluster, &[1, 2, 3, 4]);
-    for broker in [2, 4, 3] {
-        cluster.fence(broker);
-    }
-    assert_eq!(partition(&cluster).elr, nodes(&[4, 3]));
+    alter_isr(&mut cluster, &[1]);
+    assert!(partition(&cluster).elr.contains(&NodeId(4)));
     tell(&mut cluster, &request("t", &[(0, Some(&[5, 2, 3]))]));
     assert_eq!(partition(&cluster).replicas, nodes(&[5, 2, 3, 1]));
-    assert_eq!(partition(&cluster).elr, nodes(&[3]));
+    assert_eq!(partition(&cluster).elr, nodes(&[2, 3]));
 }
 
 #[test]
