@@ -83,13 +83,18 @@ impl MetadataImage {
         self.broker(id)?.demotion
     }
 
-    /// The demoted brokers whose fault can delay replication.
+    /// Whether the broker is demoted for a fault that can delay replication.
+    #[must_use]
+    pub fn is_sick(&self, id: NodeId) -> bool {
+        self.demotion_of(id)
+            .is_some_and(|cause| cause != DemotionCause::WrongClock)
+    }
+
+    /// The brokers that [are sick](Self::is_sick).
     #[must_use]
     pub fn sick_brokers(&self) -> Vec<NodeId> {
-        let sick = self
-            .demoted()
-            .filter(|(_, cause)| *cause != DemotionCause::WrongClock);
-        sick.map(|(id, _)| id).collect()
+        let demoted = self.demoted().map(|(id, _)| id);
+        demoted.filter(|id| self.is_sick(*id)).collect()
     }
 
     /// Whether the broker is draining or demoted, and so should lead no partition that another broker can lead.

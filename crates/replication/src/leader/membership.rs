@@ -23,7 +23,8 @@ pub struct IsrLimits<'a> {
     pub stall_max: Duration,
     /// The minimum of the last two limits for a follower that has not followed in this leader epoch.
     pub silent_stall_min: Duration,
-    /// How long the bucket may delay records. It is added to `lag_max` and to the limit of a stall.
+    /// How long the bucket may delay records. It is added to `lag_max`, and to the limit of a stall except for `sick`
+    /// brokers, which get their records directly.
     pub transit_max: Duration,
     /// Brokers that have just left another ISR. They get only a part of `stall_max`.
     pub suspects: &'a [NodeId],
@@ -179,7 +180,11 @@ impl LeaderState {
                 (is_sick || limits.suspects.contains(&one.node)) && one.end < witnessed;
             let divisor = if is_suspect { SUSPECT_STALL_DIVISOR } else { 1 };
             let stall = (progress.stalls).measure(now, one.end, awaited, limits.stall_max / 2);
-            let stall = stall.saturating_sub(limits.transit_max);
+            let stall = if limits.sick.contains(&one.node) {
+                stall
+            } else {
+                stall.saturating_sub(limits.transit_max)
+            };
             if stall > limits.at_least_silent_min(limits.stall_max / divisor, progress) {
                 one.standing = CandidateStanding::Stalled;
             }

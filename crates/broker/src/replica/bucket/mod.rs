@@ -26,6 +26,7 @@ pub(super) use staged_frames::{IN_BUCKET_BYTES_MAX, StagedFrames};
 /// The lane for a partition's new records to this follower.
 ///
 /// A follower outside the ISR does not hold back the high watermark, so it could never reach it through the bucket.
+/// A sick one is sent the bytes, so that its stalls need no allowance for the bucket's delay.
 pub(super) fn live_lane(
     state: &BrokerState,
     partition: &Partition,
@@ -35,7 +36,8 @@ pub(super) fn live_lane(
     let uses_bucket = state.replication.objects.is_some()
         && partition.settings().config.remote.replication_enable
         && zone != ZoneRelation::Same
-        && partition.has_in_isr(follower);
+        && partition.has_in_isr(follower)
+        && !state.image().is_sick(follower);
     if uses_bucket {
         ReplicationLane::Bucket
     } else {

@@ -70,6 +70,16 @@ fn a_suspect_stays_while_it_keeps_up_and_leaves_sooner_when_it_does_not() {
 }
 
 #[test]
+fn the_buckets_delay_is_allowed_for_unless_the_follower_is_sick() {
+    for (suspects, sick, check_count) in [(THIRD, &[][..], 7), (&[], THIRD, 2)] {
+        let mut busy = BusyLeader::new(2);
+        (busy.limits.suspects, busy.limits.sick) = (suspects, sick);
+        busy.limits.transit_max = Duration::from_secs(1);
+        assert_eq!(busy.next_isr(&[2]), Some((check_count, vec![1, 2])));
+    }
+}
+
+#[test]
 fn a_pause_of_the_leader_removes_nobody() {
     let mut busy = BusyLeader::new(2);
     busy.check(&[2]);

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::bucket::{BucketFault, SimulatedBucket};
 use crate::cluster::SimCluster;
+use crate::disk::DiskLatency;
 use crate::load::identical_log;
 use crate::search::choose;
 use crate::topic::TrackedTopic;
@@ -21,6 +22,7 @@ scenarios![
     bucket_replication_is_direct_and_reported_while_the_bucket_fails,
     bucket_replication_is_direct_and_reported_while_its_objects_cannot_be_listed,
     bucket_replication_lets_a_follower_rejoin_the_isr_under_load,
+    bucket_replication_is_direct_to_a_demoted_follower,
     bucket_replication_keeps_records_of_acks_one_when_the_leader_changes,
     bucket_replication_does_not_hide_a_leaders_broken_links,
     bucket_replication_leaves_no_object_of_a_leader_that_never_returns,
@@ -174,6 +176,29 @@ async fn bucket_replication_lets_a_follower_rejoin_the_isr_under_load() -> Resul
         "the follower is still sent the bytes"
     );
     Ok(())
+}
+
+/// The topic is not durable, so the follower keeps up although its syncs hang.
+async fn bucket_replication_is_direct_to_a_demoted_follower() -> Result<()> {
+    let (cluster, _bucket, topic) = start(AT_ANY_RATE, &[1, 2, 3]).await?;
+    let probe = TrackedTopic::create(&cluster, "probe", &[2, 1, 3], "").await?;
+    cluster.node(2).disk().set_latency(DiskLatency {
+        sync: Duration::MAX,
+        other: Duration::ZERO,
+    });
+    tokio::select! {
+        produced = produce_for(&topic, 60) => produced.map(drop)?,
+        () = probe.wait_for_leader(1) => {}
+    }
+    topic.produce(1).await?;
+    let (offset, before) = (metadata_offset(&topic).await?, direct_bytes(&topic).await?);
+    produce_for(&topic, 3).await?;
+    check!(
+        "R12",
+        direct_bytes(&topic).await?.other > before.other,
+        "the demoted follower still waits for the bucket"
+    );
+    check_no_change_since(&topic, offset).await
 }
 
 async fn bucket_replication_keeps_records_of_acks_one_when_the_leader_changes() -> Result<()> {
