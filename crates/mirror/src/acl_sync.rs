@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use crate::acls::{self, AclPlan};
 use crate::flow_state::FlowState;
 use crate::journal::{self, StateTopicWriter};
-use crate::{ClusterPair, Error, Result, formats};
+use crate::{ClusterPair, Error, Result, formats, mirror_topic};
 
 /// A failed round is retried this soon, so that it does not stay in the status for a whole interval.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -83,7 +83,9 @@ impl AclSync {
         }
         let existing = acls::existing(target).await?;
         // An existing DENY is never adopted, because it may be the operator's own protection.
-        let adopts = self.has_run_before && !self.has_list;
+        // A reversed flow finds the original ACLs, which have to follow the new source from now on.
+        let preserves_offsets = self.pair.rules.preserves_offsets;
+        let adopts = preserves_offsets || (self.has_run_before && !self.has_list);
         let adopted = plan.wanted.iter().chain(&plan.withheld);
         let adopted = adopted
             .filter(|acl| adopts && acl.permission == Permission::Allow && existing.contains(acl));
@@ -100,6 +102,12 @@ impl AclSync {
         let unwanted = existing.difference(&plan.wanted);
         let unwanted = unwanted.filter(|acl| copied.contains(&self.key(acl)));
         let mut revoked = plan.revoked(&self.pair, unwanted.cloned().collect());
+        if preserves_offsets {
+            // A promoted topic keeps its ACLs when the source cleans up.
+            let names = BTreeSet::from_iter(revoked.iter().map(|acl| acl.name.to_string()));
+            let links = mirror_topic::links(target, &Vec::from_iter(names)).await?;
+            revoked.retain(|acl| !matches!(links.get(&*acl.name), Some(None)));
+        }
         // A DENY stays until the one that replaces it exists.
         revoked.retain(|acl| created.is_ok() || acl.permission == Permission::Allow);
         acls::delete(target, &revoked).await?;

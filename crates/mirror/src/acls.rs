@@ -45,7 +45,7 @@ impl AclPlan {
         let current = self
             .in_source
             .iter()
-            .flat_map(|acl| for_copies(acl, &names));
+            .flat_map(|acl| for_copies(acl, &names, pair.rules.preserves_offsets));
         let current: BTreeSet<Acl> = current.collect();
         copied.retain(|acl| {
             !current.contains(acl)
@@ -72,7 +72,10 @@ pub(crate) async fn plan(pair: &ClusterPair) -> Result<Option<AclPlan>> {
         .iter()
         .map(|it| (&*it.source.name, &*it.remote))
         .collect();
-    let wanted = listing.acls.iter().flat_map(|acl| for_copies(acl, &names));
+    let wanted = listing
+        .acls
+        .iter()
+        .flat_map(|acl| for_copies(acl, &names, pair.rules.preserves_offsets));
     let mut plan = AclPlan {
         wanted: wanted.collect(),
         copies: listed.iter().map(|topic| topic.remote.clone()).collect(),
@@ -138,8 +141,9 @@ pub(crate) async fn check_group_denials(
 ///
 /// As in MirrorMaker 2, a rule that allows counts if it names a topic, and never allows to write. A rule that denies also
 /// counts by a prefix or `*`, for each copy: without it the target would let in who is locked out of the source.
-fn for_copies(acl: &Acl, names: &[(&str, &str)]) -> Vec<Acl> {
-    let is_allowing = acl.permission == Permission::Allow;
+/// Mirror topics get every rule, because the brokers protect them until their promotion.
+fn for_copies(acl: &Acl, names: &[(&str, &str)], are_mirror_topics: bool) -> Vec<Acl> {
+    let is_allowing = acl.permission == Permission::Allow && !are_mirror_topics;
     let operation = match acl.operation {
         _ if acl.resource != ResourceKind::Topic => return Vec::new(),
         Operation::Write if is_allowing => return Vec::new(),
@@ -259,7 +263,10 @@ mod tests {
                 operation,
                 permission,
             };
-            let copies = for_copies(&acl, &names);
+            let whole = for_copies(&acl, &names, true);
+            assert_eq!(whole.is_empty(), name == "other", "{acl}");
+            assert!(whole.iter().all(|copy| copy.operation == operation));
+            let copies = for_copies(&acl, &names, false);
             let copies: Vec<_> = copies.iter().map(|it| (&*it.name, it.operation)).collect();
             assert_eq!(copies, expected, "{acl}");
         }

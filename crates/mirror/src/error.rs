@@ -26,6 +26,11 @@ pub enum Error {
         /// What is wrong with it.
         reason: String,
     },
+    /// A copy with the same offsets has records that its source no longer has, so it cannot be continued.
+    #[error(
+        "{0}; keep the copy with `kcli mirror promote --force`, or replace it with `kcli mirror resync`"
+    )]
+    Diverged(String),
     /// The clusters are in a state in which the work cannot be done.
     #[error("{0}")]
     State(String),
@@ -37,11 +42,20 @@ impl Error {
         Self::Batch { offset, reason }
     }
 
+    /// Whether another attempt may succeed without a change of the logs or the permissions.
+    pub(crate) fn may_pass(&self) -> bool {
+        match self {
+            Self::Cluster { error, .. } => error.code().is_none() || error.is_retriable(),
+            Self::State(_) => true,
+            Self::Batch { .. } | Self::Diverged(_) => false,
+        }
+    }
+
     /// Kafka's code, if a cluster has refused a request.
     pub(crate) fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Cluster { error, .. } => error.code(),
-            Self::Batch { .. } | Self::State(_) => None,
+            Self::Batch { .. } | Self::Diverged(_) | Self::State(_) => None,
         }
     }
 }

@@ -3,7 +3,7 @@
 //! No flow copies a remote topic back. A failback therefore appends the redriven records to the original partition, and fails
 //! if other records would stay behind.
 
-use client::ProducerConfig;
+use client::{Producer, ProducerConfig};
 use client::producer::{Compression, Record};
 
 use crate::anchors::OffsetAnchor;
@@ -12,7 +12,7 @@ use crate::logs::PartitionLogs;
 use crate::record_multiset::RecordMultiset;
 use crate::records::PositionedRecord;
 use crate::topics::configs;
-use crate::{Error, Result, cluster_client};
+use crate::{Error, Result};
 
 /// How many records are sent before their results are awaited.
 const IN_FLIGHT_MAX: usize = 1000;
@@ -90,7 +90,7 @@ pub(crate) async fn append(
         buffer_bytes: RECORD_BYTES_MAX,
         ..ProducerConfig::default()
     };
-    let producer = cluster_client::producer(side.client(), config).map_err(side.blame())?;
+    let producer = Producer::new(side.client().clone(), config).map_err(side.blame())?;
     let mut copies = logs.copies(start.downstream..logs.there.end);
     let mut deliveries = Vec::new();
     while !lacking.is_empty() {

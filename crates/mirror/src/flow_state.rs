@@ -5,14 +5,16 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::metadata::Topic;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::{Offset, TopicPartition};
 
-use crate::Result;
 use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
 use crate::failover_watch::FailoverWatch;
 use crate::formats::{CopyPosition, OffsetSync};
+use crate::pair::is_same_topic;
+use crate::{Error, Result};
 
 /// Elections take less than this. A partition or a task that fails for longer appears in the status and the metrics.
 const FAILURE_GRACE: Duration = Duration::from_secs(10);
@@ -67,6 +69,10 @@ pub(crate) struct PartitionCopyState {
     pub(crate) anchors: OffsetAnchors,
     /// Whether this process has compared the logs, so that the position is about the topics that exist.
     pub(crate) is_resumed: bool,
+    /// The source's leader epoch under which the running partition copy fetches.
+    fetch_epoch: Option<i32>,
+    /// Why the copy cannot be continued, if the last start has found that.
+    divergence: Option<String>,
     /// The last offsets of the copy, all of which this process has written.
     own_offsets: Range<Offset>,
     /// When the position last moved back, or to a recreated source topic.
@@ -96,9 +102,14 @@ impl PartitionCopyState {
     /// Every partition copy sends from the position on, so its records in flight overlap those of earlier copies.
     pub(crate) fn on_copy_ended(&mut self, in_flight_count: u64) {
         self.in_doubt_count = self.in_doubt_count.max(in_flight_count);
+        self.fetch_epoch = None;
     }
 
-    fn count_copied(&mut self, count: u64) {
+    pub(crate) fn on_copy_started(&mut self, source_epoch: i32) {
+        (self.fetch_epoch, self.divergence) = (Some(source_epoch), None);
+    }
+
+    pub(crate) fn count_copied(&mut self, count: u64) {
         self.record_count += count;
         self.in_doubt_count = self.in_doubt_count.saturating_sub(count);
     }
@@ -137,7 +148,6 @@ impl PartitionCopyState {
 
     pub(crate) fn on_copied(&mut self, run: OffsetRun) {
         self.anchors.push(run);
-        self.count_copied(run.count.unsigned_abs());
         let end = run.end();
         if run.start.downstream != self.own_offsets.end {
             if let Some(position) = &mut self.position {
@@ -168,14 +178,24 @@ impl PartitionCopyState {
         }
     }
 
-    pub(crate) fn on_failure(&mut self, why: String) {
+    pub(crate) fn on_source_end(&mut self, end: Offset) {
+        if let Some(position) = &mut self.position {
+            self.is_changed |= position.source_end.replace(end) != Some(end);
+        }
+    }
+
+    pub(crate) fn on_failure(&mut self, error: &Error) {
         let since = self.trouble.take().map_or_else(Instant::now, |it| it.0);
-        self.trouble = Some((since, why));
+        self.trouble = Some((since, error.to_string()));
+        if let Error::Diverged(why) = error {
+            self.divergence = Some(why.clone());
+        }
     }
 
     fn lasting_trouble(&self) -> Option<&String> {
         let trouble = self.trouble.as_ref();
-        let lasting = trouble.filter(|(since, _)| since.elapsed() >= FAILURE_GRACE);
+        let lasting = trouble
+            .filter(|(since, _)| since.elapsed() >= FAILURE_GRACE || self.divergence.is_some());
         lasting.map(|(_, why)| why)
     }
 }
@@ -235,6 +255,28 @@ impl FlowState {
             .get(partition)
             .and_then(|copy_state| copy_state.rewound_at)
             >= Some(time)
+    }
+
+    /// Whether the partition is being copied from this very topic and leader epoch, so that the source cannot have
+    /// replaced any copied record.
+    pub(crate) fn is_fetching_from(&self, partition: &TopicPartition, source: &Topic) -> bool {
+        let epoch = source.partition(partition.partition);
+        let copy_states = self.copy_states.lock();
+        copy_states.get(partition).is_some_and(|copy_state| {
+            let position = copy_state.position.as_ref();
+            let source_id = position.and_then(|position| position.source_id.as_ref());
+            epoch.is_some_and(|found| copy_state.fetch_epoch == Some(found.leader_epoch))
+                && is_same_topic(source, source_id) != Some(false)
+        })
+    }
+
+    /// The topics whose copies cannot be continued, each with the reason.
+    pub(crate) fn diverged_topics(&self) -> BTreeMap<String, String> {
+        let copy_states = self.copy_states.lock();
+        let diverged = copy_states.iter().filter_map(|(partition, copy_state)| {
+            Some((partition.topic.to_string(), copy_state.divergence.clone()?))
+        });
+        diverged.collect()
     }
 
     /// The offset of the source from which on a partition is not copied yet.
@@ -301,9 +343,23 @@ impl FlowState {
         self.failures.lock().remove(subject);
     }
 
-    /// The partition is no longer copied. Its position stays, in case its topic comes back.
-    pub(crate) fn on_dropped(&self, partition: &TopicPartition) {
-        self.track(partition, |it| (it.is_resumed, it.trouble) = (false, None));
+    /// The partition's copy has to begin anew.
+    pub(crate) fn on_route_changed(&self, partition: &TopicPartition) {
+        self.track(partition, |copy_state| {
+            copy_state.is_resumed = false;
+            (copy_state.trouble, copy_state.divergence) = (None, None);
+        });
+    }
+
+    /// Marks the positions of the topics that are no longer copied. They stay, in case a topic comes back.
+    pub(crate) fn on_listed(&self, is_listed: impl Fn(&Arc<str>) -> bool) {
+        for (partition, copy_state) in self.copy_states.lock().iter_mut() {
+            if let Some(position) = &mut copy_state.position {
+                let is_dropped = !is_listed(&partition.topic);
+                copy_state.is_changed |= position.is_dropped != is_dropped;
+                position.is_dropped = is_dropped;
+            }
+        }
     }
 
     /// What has changed since the last call.
@@ -410,7 +466,6 @@ impl FlowState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Error;
 
     fn fail(flow_state: &FlowState, subject: &str, reason: &str) {
         flow_state.on_outcome::<()>(subject, Err(Error::State(reason.to_owned())));

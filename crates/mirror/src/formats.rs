@@ -28,6 +28,8 @@ const FAILOVER_CONNECTOR: &str = "RaudalFailover";
 const ACL_CONNECTOR: &str = "RaudalAcl";
 /// The header of a checkpoint with the topic ID of its copy. MirrorMaker 2 ignores headers.
 const TARGET_ID_HEADER: &str = "raudal.target.topic.id";
+/// The header of the status record with the flow's `group.id`. Older mirrors write none, and older readers ignore it.
+const GROUP_HEADER: &str = "raudal.group.id";
 /// Keeps the status record small when thousands of topics have a problem.
 pub(crate) const STATUS_PROBLEMS_MAX: usize = 100;
 /// The version of heartbeats and checkpoints.
@@ -236,6 +238,15 @@ pub(crate) struct CopyPosition {
     /// While a compacted partition is copied again, the source's offset up to which it was copied before. Exclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) recopy_end: Option<Offset>,
+    /// The source's high watermark, as last seen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) source_end: Option<Offset>,
+    /// Whether the copy has the offsets of the source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) preserves_offsets: bool,
+    /// Whether the flow no longer copies the topic, because it was promoted, deleted or excluded.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_dropped: bool,
     /// Why the partition is not copied now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) trouble: Option<String>,
@@ -274,7 +285,7 @@ impl CopyPosition {
     /// Notes offsets of the copy that the mirror may not have written.
     pub(crate) fn note_foreign(&mut self, offsets: Range<Offset>) {
         let start = offsets.start.max(self.takeover_end.unwrap_or(0));
-        if start < offsets.end {
+        if start < offsets.end && !self.preserves_offsets {
             self.first_foreign = Some(self.first_foreign.map_or(start, |first| first.min(start)));
         }
     }
@@ -350,6 +361,17 @@ pub(crate) fn status_record(
     (status_key(source_alias), json(&first))
 }
 
+pub(crate) fn status_headers(group: &str) -> Vec<RecordHeader> {
+    let group = Bytes::copy_from_slice(group.as_bytes());
+    vec![RecordHeader::new(GROUP_HEADER, Some(group))]
+}
+
+/// The group that the headers of a status record name.
+pub(crate) fn status_group(headers: &[RecordHeader]) -> Option<&str> {
+    let header = headers.iter().find(|header| &*header.key == GROUP_HEADER)?;
+    str::from_utf8(header.value.as_deref()?).ok()
+}
+
 pub(crate) fn decode_status(value: &[u8]) -> Option<BTreeMap<String, String>> {
     serde_json::from_slice(value).ok()
 }
@@ -400,7 +422,7 @@ pub(crate) fn is_flag_set(value: &[u8]) -> bool {
     value.starts_with(b"{")
 }
 
-fn json(value: &impl Serialize) -> Bytes {
+pub(crate) fn json(value: &impl Serialize) -> Bytes {
     let written = serde_json::to_vec(value);
     written.expect("numbers and texts are valid JSON").into()
 }

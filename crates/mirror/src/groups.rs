@@ -395,7 +395,12 @@ pub(crate) async fn commit(
             let starts = Vec::from_iter(changes.into_iter().map(|(key, new)| (key, new.offset)));
             Box::pin(side.admin.alter_share_offsets(group, &starts)).await
         } else {
-            side.admin.alter_offsets(group, &changes).await
+            let ids = checkpoints.iter().filter_map(|checkpoint| {
+                let id = checkpoint.target_id.as_ref()?.parse().ok()?;
+                Some((&*checkpoint.partition.topic, id))
+            });
+            let ids = ids.collect();
+            Box::pin(side.admin.alter_offsets_by_id(group, &changes, &ids)).await
         };
         for altered in altered.map_err(side.blame())?.into_values() {
             altered.map_err(side.blame())?;

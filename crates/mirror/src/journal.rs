@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::producer::Record;
-use client::{IsolationLevel, ProducerConfig};
+use client::{IsolationLevel, Producer, ProducerConfig};
 use types::{TimestampMs, TopicPartition};
 
 use crate::anchors::OffsetAnchors;
-use crate::cluster_client::{self, Producer};
 use crate::flow_state::FlowState;
 use crate::formats::{CopyPosition, GroupCheckpoint, MirrorStateRecord, OffsetSync};
 use crate::pair::partitions_of;
@@ -194,7 +193,7 @@ impl StateTopicWriter {
             block_max: WRITE_WITHIN,
             ..ProducerConfig::default()
         };
-        let producer = cluster_client::producer(side.client(), config);
+        let producer = Producer::new(side.client().clone(), config);
         Ok(Self {
             side: side.clone(),
             topic: topic.into(),

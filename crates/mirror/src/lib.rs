@@ -10,6 +10,7 @@
 //!                   ├─ acl_sync     copies ACLs, and deletes those that the source has revoked
 //!                   └─ groups       translates group offsets and writes checkpoints, with the group configs
 //! status, verify, failover          read the same topics, whether or not a flow runs
+//! same_offsets                      promotes, reverses and resyncs the read-only copies of `preserve.offsets`
 //! inbound                           finds the flows into a cluster, without their file or their source
 //! migrate                           runs one flow that keeps all names, then cuts over
 //! ```
@@ -19,8 +20,8 @@
 mod acl_sync;
 mod acls;
 mod anchors;
-mod cluster_client;
 mod compare;
+mod continuity;
 mod copy;
 pub mod dead_letters;
 mod error;
@@ -37,15 +38,16 @@ pub mod inbound;
 mod journal;
 mod logs;
 pub mod migrate;
+mod mirror_batch;
+mod mirror_topic;
 mod offset_translator;
 mod pair;
 mod range_reader;
 mod record_multiset;
 mod records;
+pub mod same_offsets;
 mod schema_sync;
 pub mod settings;
-#[cfg(test)]
-mod simulation;
 mod skipped_records;
 pub mod status;
 #[cfg(test)]

@@ -46,6 +46,7 @@ impl Known {
             _ if upstream == NOT_STARTED => Self::Downstream(NOT_STARTED),
             // A group that is ahead of the mirror continues with the next record that is copied.
             _ if upstream >= end.upstream => Self::Downstream(end.downstream),
+            _ if position.preserves_offsets => Self::Downstream(upstream),
             AnchorLookup::Exact(downstream) if anchors.end_by(end.downstream) => {
                 Self::Downstream(downstream)
             }

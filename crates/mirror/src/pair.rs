@@ -5,10 +5,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use client::metadata::{Cluster, Partition, Topic};
-use client::{IsolationLevel, OffsetSpec};
+use client::{Admin, Client, IsolationLevel, OffsetSpec};
 use types::{ErrorCode, Offset, TopicPartition};
 
-use crate::cluster_client::{Admin, Client};
 use crate::settings::{FlowConfig, FlowPolicy, MirrorClusterConfig};
 use crate::{Error, Result};
 
@@ -31,8 +30,8 @@ impl AliasedCluster {
         Ok(Self::new(&site.alias, client))
     }
 
-    pub(crate) fn new(alias: &str, client: impl Into<Client>) -> Self {
-        let (alias, admin) = (alias.into(), Admin::new(client.into()));
+    pub(crate) fn new(alias: &str, client: Client) -> Self {
+        let (alias, admin) = (alias.into(), Admin::new(client));
         Self { alias, admin }
     }
 
@@ -68,6 +67,16 @@ impl AliasedCluster {
     /// All topics as a broker describes them now.
     pub(crate) async fn all_topics(&self) -> Result<Arc<Cluster>> {
         self.client().all_topics().await.map_err(self.blame())
+    }
+
+    /// The partition with its leader, as a broker describes it now.
+    pub(crate) async fn endpoint(&self, partition: &TopicPartition) -> Result<PartitionEndpoint> {
+        let topic = self.topic(&partition.topic).await?;
+        let found = topic.and_then(|topic| PartitionEndpoint::of(&topic, partition.partition));
+        let missing = || Error::State(format!("{}: {partition} does not exist", self.alias));
+        let found = found.ok_or_else(missing)?;
+        found.require_leader(self)?;
+        Ok(found)
     }
 
     /// Where the records of this leader epoch end, if there has been an election since and `leader` is online.
@@ -131,6 +140,39 @@ impl AliasedCluster {
     pub(crate) async fn broker_count(&self) -> Result<i16> {
         let cluster = self.admin.describe_cluster().await.map_err(self.blame())?;
         Ok(i16::try_from(cluster.brokers.len()).unwrap_or(i16::MAX))
+    }
+}
+
+/// A partition's topic and leader in one cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct PartitionEndpoint {
+    pub(crate) topic: Arc<Topic>,
+    pub(crate) partition: Partition,
+}
+
+impl PartitionEndpoint {
+    pub(crate) fn of(topic: &Arc<Topic>, index: i32) -> Option<Self> {
+        Some(Self {
+            topic: Arc::clone(topic),
+            partition: topic.partition(index)?.clone(),
+        })
+    }
+
+    pub(crate) fn all_of(topic: &Arc<Topic>) -> impl Iterator<Item = Self> + use<'_> {
+        let partitions = topic.partitions.iter();
+        partitions.filter_map(|partition| Self::of(topic, partition.index))
+    }
+
+    pub(crate) fn require_leader(&self, side: &AliasedCluster) -> Result<i32> {
+        if self.partition.has_leader() {
+            return Ok(self.partition.leader);
+        }
+        let (alias, name) = (&side.alias, self.name());
+        Err(Error::State(format!("{alias}: {name} has no leader")))
+    }
+
+    pub(crate) fn name(&self) -> TopicPartition {
+        TopicPartition::new(Arc::clone(&self.topic.name), self.partition.index)
     }
 }
 

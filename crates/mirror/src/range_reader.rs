@@ -5,12 +5,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use client::IsolationLevel;
-use client::consumer::SliceRequest;
+use client::consumer::{Slice, SliceRequest};
 use protocol::records::Batch;
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset, TopicPartition};
 
-use crate::cluster_client::Slice;
 use crate::records::{BatchSource, RecordCursor};
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 

@@ -174,6 +174,10 @@ pub(crate) async fn of_checkpoints(
     positions: &BTreeMap<TopicPartition, CopyPosition>,
     checkpoints: Vec<(GroupCheckpoint, TimestampMs)>,
 ) -> Result<Vec<String>> {
+    // A mirror topic deletes only what its source has deleted.
+    if pair.rules.preserves_offsets {
+        return Ok(Vec::new());
+    }
     let (source, target) = (&pair.source, &pair.target);
     let overtaken = overtaken_checkpoints(pair, listed, checkpoints).await?;
     if overtaken.is_empty() {

@@ -206,8 +206,14 @@ async fn compare_logs(
             )))
         };
         let end = ends.remove(&copy).unwrap_or_else(offline);
+        let copied_end = end.clone().ok().filter(|_| flow.preserves_offsets());
         let lost_count = end.map(|end| (expected - end).max(0));
-        source.status(flow, position, lost_count, runner)
+        let lag = source.lag(copied_end);
+        let mut status = source.status(flow, position, lost_count, runner);
+        if copied_end.is_some() && status.trouble.is_none() {
+            (status.copied_end, status.lag) = (copied_end, lag);
+        }
+        status
     });
     Ok(statuses.collect())
 }

@@ -148,6 +148,13 @@ async fn check(
     position: Option<&CopyPosition>,
     policy: Policy,
 ) -> Result<(VerificationFindings, OffsetAnchor)> {
+    let mut position = position.cloned();
+    // The end of a mirror topic is its position.
+    if let Some(position) = position.as_mut().filter(|it| it.preserves_offsets) {
+        let end = pair.copy_bounds(partition).await?.end;
+        position.move_to(OffsetAnchor::new(end, end), -1);
+    }
+    let position = position.as_ref();
     let here = pair.source_bounds(partition).await?;
     let copied_end = position
         .map_or(0, CopyPosition::copied_end)
@@ -177,6 +184,8 @@ async fn check(
     };
     let findings = if policy.is_compacted {
         logs.by_key(policy.is_expiring).await
+    } else if pair.rules.preserves_offsets {
+        logs.by_offset().await
     } else {
         logs.in_order().await
     };
@@ -217,6 +226,29 @@ impl Logs<'_> {
 
     fn copies(&self, offsets: Range<Offset>) -> RecordCursor<LogRangeReader> {
         LogRangeReader::of_copy(self.pair, self.partition, offsets).records()
+    }
+
+    /// Every record of the source has to be in the copy at its own offset.
+    async fn by_offset(&self) -> Result<VerificationFindings> {
+        let offsets = self.here.start..self.copied_end;
+        let mut originals = self.originals(offsets.clone());
+        let mut copies =
+            self.copies(offsets.start.max(self.there.start)..offsets.end.min(self.there.end));
+        let (mut findings, mut copy) = (VerificationFindings::default(), copies.next().await?);
+        while let Some(original) = originals.next().await? {
+            while copy.as_ref().is_some_and(|it| it.offset < original.offset) {
+                findings.extra_count += 1;
+                copy = copies.next().await?;
+            }
+            if !copy.is_some_and(|it| it.offset == original.offset && it.is_copy_of(&original)) {
+                findings.missing = Some(original.offset);
+                return Ok(findings);
+            }
+            findings.same_count += 1;
+            copy = copies.next().await?;
+        }
+        findings.extra_count += u64::from(copy.is_some()) + copies.count().await?;
+        Ok(findings)
     }
 
     /// Every record of the source has to be in the copy, in order, unless the target's retention has deleted it.
@@ -328,15 +360,22 @@ impl Logs<'_> {
         let shared = copied().filter(|key| key.original == key.copy);
         let first_shared = shared.map(|key| key.copy_offset).chain(copy_of_first).min();
         let may_have_expired = |key: &Key| {
+            if self.pair.rules.preserves_offsets {
+                return key.copy_offset < self.here.start;
+            }
             is_expiring
                 && self.here.start > 0
                 && first_shared.is_none_or(|first| key.copy_offset < first)
         };
+        let is_in_place =
+            |key: &Key| !self.pair.rules.preserves_offsets || key.offset == key.copy_offset;
         let mut findings = VerificationFindings::default();
         for key in copied() {
             match (key.original, key.copy) {
                 (NO_RECORD | TOMBSTONE, NO_RECORD | TOMBSTONE) => {}
-                (original, copy) if original == copy => findings.same_count += 1,
+                (original, copy) if original == copy && is_in_place(key) => {
+                    findings.same_count += 1;
+                }
                 (NO_RECORD, _) if may_have_expired(key) => {}
                 (NO_RECORD, _) => findings.extra_count += 1,
                 (_, NO_RECORD) if is_expiring && self.there.start > 0 => {}

@@ -40,6 +40,7 @@ fn fetched(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> CompletedFetc
         .iter()
         .for_each(|batch| bytes.extend_from_slice(&batch.bytes));
     let answer = PartitionFetchResult {
+        log_start_offset: 0,
         topic_id: types::Uuid::ZERO,
         error_code: 0,
         high_watermark: 100,

@@ -33,7 +33,7 @@ use crate::{Client, ConsumerConfig, Error, Result};
 use events::ConsumerEvent;
 pub use fetched::SkippedAborts;
 pub(crate) use fetched::{damaged, malformed};
-pub use once::{FetchOutcome, FetchedBatch, Slice, SliceRequest};
+pub use once::{BoundedSlice, FetchOutcome, FetchedBatch, Slice, SliceRequest};
 pub(crate) use position::FetchPosition;
 use position::PartitionFetchState;
 use reading::SubscriptionState;

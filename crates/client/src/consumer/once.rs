@@ -48,6 +48,18 @@ pub struct Slice {
     pub batches: Vec<FetchedBatch>,
 }
 
+/// A slice, with the state of its log at the time of the fetch.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct BoundedSlice {
+    /// The batches.
+    pub slice: Slice,
+    /// The leader epoch of the last whole batch, hidden or not; -1 if there is none.
+    pub leader_epoch: i32,
+    /// From the log start offset, which is -1 if the broker does not report it, to the high watermark.
+    pub log: Range<Offset>,
+}
+
 /// A batch that is not decompressed yet.
 #[derive(Debug)]
 pub struct FetchedBatch {
@@ -94,6 +106,27 @@ impl Client {
         asked: &[SliceRequest],
         config: &ConsumerConfig,
     ) -> Result<FetchOutcome> {
+        let (slices, pause) = self.fetch_bounded_slices(node_id, asked, config).await?;
+        let slices = slices
+            .into_iter()
+            .map(|(partition, bounded)| (partition, bounded.map(|bounded| bounded.slice)));
+        let slices = slices.collect();
+        Ok(FetchOutcome { slices, pause })
+    }
+
+    /// As [`Client::fetch_slices`], with the bounds of each log. Also returns the [pause](FetchOutcome::pause).
+    ///
+    /// # Errors
+    /// The request as a whole failed. It is not repeated.
+    ///
+    /// # Cancel safety
+    /// Cancel-safe.
+    pub async fn fetch_bounded_slices(
+        &self,
+        node_id: i32,
+        asked: &[SliceRequest],
+        config: &ConsumerConfig,
+    ) -> Result<(Vec<(TopicPartition, Result<BoundedSlice>)>, Duration)> {
         // The response names topics by id. They are looked up among those asked for, however many the client knows.
         let mut known = wire::TopicNamesById::new();
         let mut to_fetch = Vec::with_capacity(asked.len());
@@ -121,15 +154,14 @@ impl Client {
         let pause = response.pause();
         let answers = wire::answers(response, &known).into_iter();
         let slices = answers.map(|(partition, answer)| {
-            let slice = Slice::of(&partition, answer, config.isolation_level);
+            let slice = BoundedSlice::of(&partition, answer, config.isolation_level);
             (partition, slice)
         });
-        let slices = slices.collect();
-        Ok(FetchOutcome { slices, pause })
+        Ok((slices.collect(), pause))
     }
 }
 
-impl Slice {
+impl BoundedSlice {
     fn of(
         partition: &TopicPartition,
         answer: PartitionFetchResult,
@@ -137,7 +169,7 @@ impl Slice {
     ) -> Result<Self> {
         Error::check(answer.error_code, None, || format!("fetch {partition}"))?;
         let mut aborted = AbortedFilter::new(answer.aborted);
-        let mut slice = Self::default();
+        let (mut slice, mut leader_epoch) = (Slice::default(), -1);
         for batch in split_batches(answer.records) {
             let batch = match batch {
                 Ok(batch) => batch,
@@ -150,6 +182,7 @@ impl Slice {
             };
             let start = slice.span.map_or(batch.header.base_offset, |it| it.start);
             slice.span = Some(start..batch.header.next_offset());
+            leader_epoch = batch.header.partition_leader_epoch.0;
             let is_committed = isolation_level == IsolationLevel::ReadCommitted;
             let is_hidden = is_committed && aborted.hides(&batch);
             if !is_hidden && !batch.header.is_control() {
@@ -157,7 +190,11 @@ impl Slice {
                 slice.batches.push(FetchedBatch { partition, batch });
             }
         }
-        Ok(slice)
+        Ok(Self {
+            slice,
+            leader_epoch,
+            log: answer.log_start_offset..answer.high_watermark,
+        })
     }
 }
 

@@ -24,6 +24,7 @@ fn damaged(mut batch: Vec<u8>) -> Vec<u8> {
 
 fn answer(batches: &[Vec<u8>]) -> PartitionFetchResult {
     PartitionFetchResult {
+        log_start_offset: 0,
         topic_id: Uuid::ZERO,
         error_code: 0,
         high_watermark: 100,

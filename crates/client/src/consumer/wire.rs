@@ -37,6 +37,8 @@ pub(super) struct PartitionFetchResult {
     pub(super) error_code: i16,
     pub(super) high_watermark: Offset,
     /// -1 if the broker does not tell.
+    pub(super) log_start_offset: Offset,
+    /// -1 if the broker does not tell.
     pub(super) last_stable_offset: Offset,
     pub(super) preferred_read_replica: i32,
     pub(super) records: Bytes,
@@ -166,6 +168,7 @@ pub(super) fn answers(
                 topic_id: topic.topic_id,
                 error_code,
                 high_watermark: partition.high_watermark,
+                log_start_offset: partition.log_start_offset,
                 last_stable_offset: partition.last_stable_offset,
                 preferred_read_replica: partition.preferred_read_replica,
                 records,

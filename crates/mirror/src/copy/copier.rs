@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::ConsumerConfig;
-use client::consumer::SliceRequest;
+use client::consumer::{BoundedSlice, SliceRequest};
+use client::producer::Appender;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
@@ -17,10 +18,9 @@ use tokio_util::sync::CancellationToken;
 use types::{ErrorCode, ExponentialBackoff, Offset, TopicPartition};
 
 use super::bounds_check;
-use super::delivery::{BatchDelivery, deliver};
+use super::delivery::{BatchDelivery, deliver, deliver_with_offsets};
 use super::fetch_window::FetchWindow;
 use super::start::{CopyFailureHints, CopyStartAttempt, StartedCopy};
-use crate::cluster_client::{Appender, FetchOutcome, Slice};
 use crate::flow_state::FlowState;
 use crate::topics::{TopicRoute, TopicRoutes};
 use crate::{AliasedCluster, ClusterPair, Error, Result};
@@ -48,6 +48,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(5);
 
 /// Identifies a partition copy, so that responses for one that has ended are ignored.
 type Ticket = u64;
+type FetchedSlices = Vec<(TopicPartition, client::Result<BoundedSlice>)>;
 
 /// Copies the partitions of the routes.
 pub(crate) struct FlowCopier {
@@ -99,15 +100,17 @@ struct Reader {
 }
 
 /// A leader of the target.
+#[derive(Default)]
 struct Writer {
-    appender: Appender,
+    /// `None` if the records are sent with `MirrorAppend`.
+    appender: Option<Appender>,
     /// The partition copies with batches to send.
     waiting: BTreeSet<Ticket>,
     in_flight_count: usize,
 }
 
 enum Answer {
-    Fetched(i32, Vec<Ticket>, client::Result<FetchOutcome>),
+    Fetched(i32, Vec<Ticket>, client::Result<FetchedSlices>),
     /// The ticket, the sequence and the base offset of each batch.
     Written(i32, Vec<(Ticket, i32, Result<Offset>)>),
     /// The partition copies whose logs end before their positions.
@@ -177,7 +180,7 @@ impl FlowCopier {
         let outdated: Vec<_> = self.slots.extract_if(is_outdated).collect();
         for (partition, slot) in outdated {
             self.end_partition_copy(slot.ticket);
-            self.flow_state.on_dropped(&partition);
+            self.flow_state.on_route_changed(&partition);
         }
         for (topic, route) in routes {
             for index in 0..route.partition_count {
@@ -238,16 +241,12 @@ impl FlowCopier {
         let position = started.position.clone();
         self.flow_state.track(&partition, |it| {
             it.on_resumed(position, started.found_count);
+            it.on_copy_started(started.source.partition.leader_epoch);
         });
         let reader = self.readers.entry(started.source.partition.leader);
         reader.or_default().tickets.insert(ticket);
         let writer = self.writers.entry(started.target.partition.leader);
-        let writer = writer.or_insert_with(|| Writer {
-            appender: started.appender.clone(),
-            waiting: BTreeSet::new(),
-            in_flight_count: 0,
-        });
-        writer.appender = started.appender.clone();
+        writer.or_default().appender.clone_from(&started.appender);
         let running = Running {
             partition,
             started,
@@ -273,8 +272,7 @@ impl FlowCopier {
         };
         let ticket = slot.ticket;
         self.end_partition_copy(ticket);
-        self.flow_state
-            .track(&partition, |it| it.on_failure(error.to_string()));
+        self.flow_state.track(&partition, |it| it.on_failure(error));
         self.start(partition, pause, doubts);
     }
 
@@ -337,12 +335,14 @@ impl FlowCopier {
             self.requests.push(Box::pin(async move {
                 let outcome = reading
                     .client()
-                    .fetch_slices(node_id, &asked, &config)
+                    .fetch_bounded_slices(node_id, &asked, &config)
                     .await;
-                if let Some(outcome) = outcome.as_ref().ok().filter(|it| !it.pause.is_zero()) {
-                    sleep(outcome.pause).await;
+                if let Ok((_, pause)) = &outcome
+                    && !pause.is_zero()
+                {
+                    sleep(*pause).await;
                 }
-                Answer::Fetched(node_id, tickets, outcome)
+                Answer::Fetched(node_id, tickets, outcome.map(|(slices, _)| slices))
             }));
         }
     }
@@ -360,7 +360,7 @@ impl FlowCopier {
                     if bytes < REQUEST_BYTES_MAX
                         && let Some(outbound) = running.started.partition_copy.send(now)
                     {
-                        bytes += outbound.header.size_in_bytes();
+                        bytes += outbound.size_bytes;
                         deliveries.push(BatchDelivery {
                             ticket,
                             outbound,
@@ -376,7 +376,14 @@ impl FlowCopier {
                     break;
                 }
                 writer.in_flight_count += 1;
-                let written = deliver(&self.pair.target, &writer.appender, deliveries);
+                let written: BoxFuture<'static, _> = match &writer.appender {
+                    Some(appender) => Box::pin(deliver(&self.pair.target, appender, deliveries)),
+                    None => Box::pin(deliver_with_offsets(
+                        self.writing.clone(),
+                        node_id,
+                        deliveries,
+                    )),
+                };
                 let answer = async move { Answer::Written(node_id, written.await) };
                 self.requests.push(Box::pin(answer));
             }
@@ -408,9 +415,9 @@ impl FlowCopier {
             }
             Answer::Fetched(node_id, tickets, outcome) => {
                 let reader = self.readers.entry(node_id).or_default();
-                let mut slices = outcome.iter().flat_map(|it| &it.slices);
+                let mut slices = outcome.iter().flatten();
                 reader.is_flowing =
-                    slices.any(|(_, slice)| slice.as_ref().is_ok_and(|it| it.span.is_some()));
+                    slices.any(|(_, slice)| slice.as_ref().is_ok_and(|it| it.slice.span.is_some()));
                 self.on_fetched(&tickets, outcome);
                 self.end_fetch(node_id, &tickets);
             }
@@ -426,11 +433,11 @@ impl FlowCopier {
     }
 
     /// `tickets` ascend.
-    fn on_fetched(&mut self, tickets: &[Ticket], outcome: client::Result<FetchOutcome>) {
+    fn on_fetched(&mut self, tickets: &[Ticket], outcome: client::Result<FetchedSlices>) {
         let source = self.pair.source.clone();
         match outcome.map_err(source.blame()) {
-            Ok(outcome) => {
-                for (partition, slice) in outcome.slices {
+            Ok(slices) => {
+                for (partition, slice) in slices {
                     let ticket = self.slots.get(&partition).map(|slot| slot.ticket);
                     if let Some(ticket) = ticket.filter(|it| tickets.binary_search(it).is_ok()) {
                         self.step(ticket, Step::Fetched(slice.map_err(source.blame())));
@@ -473,19 +480,18 @@ impl FlowCopier {
         self.held_bytes -= partition_copy.held_bytes();
         // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
         let has_progress = match step {
-            Step::Fetched(slice) => slice.and_then(|Slice { span, batches }| {
-                let batches: Vec<_> = batches
-                    .into_iter()
-                    .map(|batch| batch.into_batch())
-                    .collect();
-                partition_copy.on_fetched(&batches, span.map_or(0, |span| span.end))?;
+            Step::Fetched(fetched) => fetched.and_then(|fetched| {
+                self.flow_state
+                    .track(partition, |it| it.on_source_end(fetched.log.end));
+                partition_copy.on_fetched(fetched)?;
                 Ok(partition_copy.held_bytes() == 0)
             }),
             Step::Written(sequence, written) => written.and_then(|base_offset| {
                 self.flow_state.track(partition, |copy_state| {
-                    partition_copy.on_written((sequence, base_offset), now, |run| {
+                    let count = partition_copy.on_written((sequence, base_offset), now, |run| {
                         copy_state.on_copied(run);
                     })?;
+                    copy_state.count_copied(count);
                     Ok(true)
                 })
             }),
@@ -517,7 +523,7 @@ impl FlowCopier {
 
 /// An answer for one partition copy.
 enum Step {
-    Fetched(Result<Slice>),
+    Fetched(Result<BoundedSlice>),
     /// The sequence of a batch, and its base offset.
     Written(i32, Result<Offset>),
 }

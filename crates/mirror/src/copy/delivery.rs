@@ -1,6 +1,6 @@
-//! Sends one Produce request to a leader of the target, and verifies what it wrote.
+//! Sends one request to a leader of the target, and verifies what it wrote.
 //!
-//! A broker detects duplicates by sequence numbers alone and acknowledges them like new batches.
+//! With `Produce`, a broker detects duplicates by sequence numbers alone and acknowledges them like new batches.
 //! That is correct while all mirrors see the same records in the source. After compaction, retention,
 //! truncation or recreation, a late batch from another mirror may have the same sequence numbers but
 //! different records. In that case a batch counts as written only after it has been read back.
@@ -8,12 +8,12 @@
 use std::sync::Arc;
 
 use client::metadata::Topic;
-use client::producer::SealedBatch;
+use client::mirror_append::{MirrorAppend, MirrorAppendOutcome};
+use client::producer::{Appender, SealedBatch};
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, PartitionIndex, TopicPartition};
 
-use super::pack::OutboundBatch;
-use crate::cluster_client::Appender;
+use super::outbound::OutboundRecords;
 use crate::range_reader::LogRangeReader;
 use crate::records::BatchSource as _;
 use crate::{AliasedCluster, Error, Result};
@@ -24,7 +24,7 @@ const READS_MAX: usize = 8;
 /// A batch of one partition copy, with its destination.
 pub(super) struct BatchDelivery {
     pub(super) ticket: u64,
-    pub(super) outbound: OutboundBatch,
+    pub(super) outbound: OutboundRecords,
     pub(super) topic: Arc<Topic>,
     pub(super) partition: PartitionIndex,
     pub(super) is_read_back: bool,
@@ -53,15 +53,51 @@ pub(super) fn deliver(
                     }
                     other => other.map_err(side.blame()),
                 };
-                (
-                    delivery.ticket,
-                    delivery.outbound.header.base_sequence,
-                    written,
-                )
+                (delivery.ticket, delivery.outbound.sequence, written)
             }
         });
         proven.buffered(READS_MAX).collect().await
     }
+}
+
+/// As [`deliver`], with `MirrorAppend`. A refusal ends the partition copy, and the next start finds its cause.
+pub(super) async fn deliver_with_offsets(
+    side: AliasedCluster,
+    leader: i32,
+    deliveries: Vec<BatchDelivery>,
+) -> Vec<(u64, i32, Result<Offset>)> {
+    let (mut sent, mut appends) = (Vec::new(), Vec::new());
+    for delivery in deliveries {
+        let outbound = delivery.outbound;
+        if let Some(condition) = outbound.mirror_append {
+            sent.push((delivery.ticket, outbound.sequence, condition.expected_end));
+            appends.push(MirrorAppend {
+                topic_id: delivery.topic.id,
+                partition: delivery.partition,
+                source: condition.link,
+                expected_end: condition.expected_end,
+                batches: outbound.pieces,
+                log_start_offset: condition.log_start_offset,
+            });
+        }
+    }
+    let outcomes = side.client().mirror_append(leader, appends).await;
+    let outcomes = outcomes.unwrap_or_else(|error| vec![Err(error); sent.len()]);
+    let results = sent
+        .into_iter()
+        .zip(outcomes)
+        .map(|((ticket, sequence, end), outcome)| {
+            let written = match outcome {
+                Ok(MirrorAppendOutcome::Appended) => Ok(end),
+                Ok(_refusal) => Err(Error::State(format!(
+                    "{}: the copy was promoted, or no longer ends at offset {end}",
+                    side.alias
+                ))),
+                Err(error) => Err(side.blame()(error)),
+            };
+            (ticket, sequence, written)
+        });
+    results.collect()
 }
 
 impl BatchDelivery {

@@ -1,6 +1,8 @@
 //! Copies records, each one once, without transactions.
 //!
-//! A broker appends a batch of an idempotent producer only if its sequence follows that of the batch before. A mirror
+//! With `preserve.offsets`, a `MirrorAppend` names the end that the copy must have, and that end is the position.
+//!
+//! Otherwise, a broker appends a batch of an idempotent producer only if its sequence follows that of the batch before. A mirror
 //! goes on as the producer that wrote the last batch of the copy, with the sequence after it. So the append is
 //! conditional: if another batch got there first, such as a late one of a mirror that was killed, the broker refuses this
 //! one or knows it as a duplicate.
@@ -12,16 +14,18 @@
 //!         with the source
 //! ```
 //!
-//! `resume`, `fetch_window`, `pack` and `partition_copy` know no sockets and no clocks. `start`, `copier` and
+//! `resume`, `fetch_window`, the packers and `partition_copy` know no sockets and no clocks. `start`, `copier` and
 //! `delivery` do their requests.
 
 mod bounds_check;
 mod copier;
 mod delivery;
 mod fetch_window;
+mod outbound;
 mod pack;
 mod partition_copy;
 mod resume;
+mod same_offset_pack;
 mod start;
 
 pub(crate) use copier::FlowCopier;

@@ -6,13 +6,13 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use protocol::RecordSet;
 use protocol::records::{
     Batch, BatchBuilder, BatchHeader, BuildError, Compression, TimestampType, header_for_producer,
     next_sequence,
 };
 use types::{Offset, ProducerIdAndEpoch};
 
+use super::outbound::OutboundRecords;
 use crate::records::{PositionedRecord, PositionedRecords};
 use crate::topics::TopicRoute;
 use crate::{Error, Result};
@@ -29,41 +29,6 @@ const JOINED_BYTES: usize = 256 * 1024;
 pub(super) struct ProducerSequence {
     pub(super) producer: ProducerIdAndEpoch,
     pub(super) next_sequence: i32,
-}
-
-/// A batch for the target.
-#[derive(Clone, Debug)]
-pub(super) struct OutboundBatch {
-    pub(super) header: BatchHeader,
-    payload: Bytes,
-    /// The offsets of its records in the source.
-    pub(super) offsets: Vec<Range<Offset>>,
-    /// The leader epoch of its last record in the source.
-    pub(super) leader_epoch: i32,
-}
-
-impl OutboundBatch {
-    /// The batch, without a copy of its records.
-    pub(super) fn records(&self) -> RecordSet {
-        let header = Bytes::copy_from_slice(&self.header.encode());
-        [header, self.payload.clone()].into_iter().collect()
-    }
-
-    /// Whether a batch of the target has these records. The target may have compressed them anew, or set their time.
-    pub(super) fn is_stored_as(&self, stored: &Batch) -> Result<bool> {
-        if stored.header.crc == self.header.crc {
-            return Ok(true);
-        }
-        let (header, bytes) = (self.header, self.records().to_bytes());
-        let mut copies = PositionedRecords::of(stored)?;
-        for original in PositionedRecords::of(&Batch { header, bytes })? {
-            let (original, copy) = (original?, copies.next().transpose()?);
-            if !copy.is_some_and(|copy| copy.is_copy_of(&original)) {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
 }
 
 /// Packs the batches of one partition, in order.
@@ -101,7 +66,7 @@ impl BatchPacker {
     }
 
     /// Packs the records from this offset on. After an error the packer must not be used again.
-    pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<OutboundBatch>> {
+    pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<OutboundRecords>> {
         let mut outbound_batches = Vec::new();
         let mut left_bytes: usize = batches.iter().map(|batch| batch.bytes.len()).sum();
         for batch in batches {
@@ -148,7 +113,7 @@ impl BatchPacker {
         batch: &Batch,
         from: Offset,
         expected_bytes: usize,
-        outbound_batches: &mut Vec<OutboundBatch>,
+        outbound_batches: &mut Vec<OutboundRecords>,
     ) -> Result<()> {
         let header = &batch.header;
         let compression = header.compression();
@@ -176,7 +141,7 @@ impl BatchPacker {
         Ok(())
     }
 
-    fn close(&mut self, outbound_batches: &mut Vec<OutboundBatch>) -> Result<()> {
+    fn close(&mut self, outbound_batches: &mut Vec<OutboundRecords>) -> Result<()> {
         let Some(open) = self.open.take() else {
             return Ok(());
         };
@@ -192,14 +157,17 @@ impl BatchPacker {
         batch: &Batch,
         offsets: Vec<Range<Offset>>,
         leader_epoch: i32,
-    ) -> OutboundBatch {
+    ) -> OutboundRecords {
         let header = header_for_producer(batch, self.writer.producer, self.writer.next_sequence);
         self.writer.next_sequence = next_sequence(header.last_sequence());
-        OutboundBatch {
-            header,
-            payload: batch.payload(),
+        OutboundRecords {
+            pieces: vec![Bytes::copy_from_slice(&header.encode()), batch.payload()],
+            size_bytes: header.size_in_bytes(),
+            record_count: header.record_count.unsigned_abs().into(),
+            sequence: header.base_sequence,
             offsets,
             leader_epoch,
+            mirror_append: None,
         }
     }
 }
@@ -241,7 +209,7 @@ mod tests {
         BatchPacker::new(writer, &route(false, batch_bytes_max))
     }
 
-    fn whole(outbound: &OutboundBatch) -> Batch {
+    fn whole(outbound: &OutboundRecords) -> Batch {
         Batch::parse(&outbound.records().to_bytes()).unwrap()
     }
 
@@ -256,7 +224,7 @@ mod tests {
         let mut packer = packer(1 << 20);
         let outbound_batches = packer.pack(std::slice::from_ref(&original), 70).unwrap();
         assert_eq!(
-            outbound_batches[0].payload.as_ptr(),
+            outbound_batches[0].pieces[1].as_ptr(),
             original.payload().as_ptr()
         );
         let sent = whole(&outbound_batches[0]);

@@ -4,11 +4,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use client::consumer::BoundedSlice;
 use protocol::records::Batch;
 use types::Offset;
 
-use super::pack::{BatchPacker, OutboundBatch};
+use super::outbound::OutboundRecords;
+use super::pack::BatchPacker;
 use super::resume::ResumePoint;
+use super::same_offset_pack::SameOffsetPacker;
 use crate::anchors::{OffsetAnchor, OffsetRun};
 use crate::topics::TopicRoute;
 use crate::{Error, Result};
@@ -21,21 +24,27 @@ const HELD_BYTES_MAX: usize = 1024 * 1024;
 /// between two batches. If it refuses one just then, records are doubled; none is lost.
 const KNOWN_FOR: Duration = Duration::from_secs(10);
 
+#[derive(Debug)]
+enum Packer {
+    Translating(Box<BatchPacker>),
+    Preserving(SameOffsetPacker),
+}
+
 /// The batches of one partition between fetch and acknowledgement.
 #[derive(Debug)]
 pub(super) struct PartitionCopy {
-    packer: BatchPacker,
-    /// If set, only one batch is in flight. Two copies that read the source before and after a
-    /// compaction give the same sequence number to different records, so the second batch of an
-    /// ended copy could follow the first batch of a running one, with older values.
-    is_compacted: bool,
+    packer: Packer,
+    /// Whether several requests may be in flight. A `MirrorAppend` carries all that is waiting instead. Two translating
+    /// copies that read the source before and after a compaction give the same sequence number to different records, so
+    /// the second batch of an ended copy could follow the first batch of a running one, with older values.
+    is_pipelined: bool,
     /// The next fetch begins here.
     fetch_offset: Offset,
     last_fetch_bytes: usize,
-    waiting: VecDeque<OutboundBatch>,
+    waiting: VecDeque<OutboundRecords>,
     /// The sent batches, each with its base offset once it is acknowledged. Responses may be
     /// handled out of order.
-    sent: VecDeque<(OutboundBatch, Option<Offset>)>,
+    sent: VecDeque<(OutboundRecords, Option<Offset>)>,
     held_bytes: usize,
     /// The offsets after the last acknowledged record.
     copied: OffsetAnchor,
@@ -45,16 +54,38 @@ pub(super) struct PartitionCopy {
 }
 
 impl PartitionCopy {
-    pub(super) const fn new(resumed: ResumePoint, leader_epoch: i32, route: &TopicRoute) -> Self {
+    pub(super) fn translating(resumed: ResumePoint, leader_epoch: i32, route: &TopicRoute) -> Self {
+        let packer = Packer::Translating(Box::new(BatchPacker::new(resumed.writer, route)));
         Self {
-            packer: BatchPacker::new(resumed.writer, route),
-            is_compacted: route.is_compacted,
-            fetch_offset: resumed.anchor.upstream,
+            is_pipelined: !route.is_compacted,
+            ..Self::new(packer, resumed.anchor, leader_epoch)
+        }
+    }
+
+    /// Continues a copy that ends at `end`. If the source begins later, the first fetch leads to a gap.
+    pub(super) fn preserving(
+        packer: SameOffsetPacker,
+        end: Offset,
+        source_start: Offset,
+        leader_epoch: i32,
+    ) -> Self {
+        let copied = OffsetAnchor::new(end, end);
+        Self {
+            fetch_offset: end.max(source_start),
+            ..Self::new(Packer::Preserving(packer), copied, leader_epoch)
+        }
+    }
+
+    const fn new(packer: Packer, copied: OffsetAnchor, leader_epoch: i32) -> Self {
+        Self {
+            packer,
+            is_pipelined: false,
+            fetch_offset: copied.upstream,
             last_fetch_bytes: 0,
             waiting: VecDeque::new(),
             sent: VecDeque::new(),
             held_bytes: 0,
-            copied: resumed.anchor,
+            copied,
             leader_epoch,
             acknowledged_at: None,
         }
@@ -65,35 +96,55 @@ impl PartitionCopy {
         (self.held_bytes < fetch_bytes + HELD_BYTES_MAX).then_some(self.fetch_offset)
     }
 
-    /// Takes the batches for applications that the source has before `end`.
-    pub(super) fn on_fetched(&mut self, batches: &[Batch], end: Offset) -> Result<()> {
-        for outbound in self.packer.pack(batches, self.fetch_offset)? {
-            self.held_bytes += outbound.header.size_in_bytes();
-            self.waiting.push_back(outbound);
+    /// Takes the response to a fetch.
+    pub(super) fn on_fetched(&mut self, fetched: BoundedSlice) -> Result<()> {
+        let batches = fetched.slice.batches.into_iter();
+        let batches: Vec<Batch> = batches.map(|batch| batch.into_batch()).collect();
+        let from = self.fetch_offset;
+        self.fetch_offset = fetched.slice.span.map_or(from, |span| span.end.max(from));
+        match &mut self.packer {
+            Packer::Translating(packer) => {
+                for outbound in packer.pack(&batches, from)? {
+                    self.held_bytes += outbound.size_bytes;
+                    self.waiting.push_back(outbound);
+                }
+            }
+            Packer::Preserving(packer) => {
+                let offsets = from..self.fetch_offset;
+                let packed =
+                    packer.pack(&batches, offsets, fetched.leader_epoch, fetched.log.start);
+                if let Some(outbound) = packed? {
+                    self.held_bytes += outbound.size_bytes;
+                    match self.waiting.back_mut() {
+                        Some(last) => last.extend(outbound),
+                        None => self.waiting.push_back(outbound),
+                    }
+                }
+            }
         }
-        self.fetch_offset = self.fetch_offset.max(end);
         self.last_fetch_bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
         Ok(())
     }
 
     /// The next batch, if it may be sent now.
-    pub(super) fn send(&mut self, now: Duration) -> Option<OutboundBatch> {
+    pub(super) fn send(&mut self, now: Duration) -> Option<OutboundRecords> {
         let is_known = self.acknowledged_at.is_some_and(|at| now < at + KNOWN_FOR);
-        let may_send = (is_known && !self.is_compacted) || self.sent.is_empty();
+        let may_send = (is_known && self.is_pipelined) || self.sent.is_empty();
         let outbound = self.waiting.pop_front_if(|_next| may_send)?;
         self.sent.push_back((outbound.clone(), None));
         Some(outbound)
     }
 
     /// Takes the acknowledgement of the batch with this sequence, and tells `learn` where records lie now.
+    /// Returns the number of records that the position has passed.
     pub(super) fn on_written(
         &mut self,
         (base_sequence, base_offset): (i32, Offset),
         now: Duration,
         mut learn: impl FnMut(OffsetRun),
-    ) -> Result<()> {
-        let mut sent = self.sent.iter_mut();
-        if let Some((_, at)) = sent.find(|(it, _)| it.header.base_sequence == base_sequence) {
+    ) -> Result<u64> {
+        let (mut sent, mut record_count) = (self.sent.iter_mut(), 0);
+        if let Some((_, at)) = sent.find(|(it, _)| it.sequence == base_sequence) {
             *at = Some(base_offset);
         }
         while let Some((outbound, Some(at))) = self.sent.pop_front_if(|(_, at)| at.is_some()) {
@@ -112,17 +163,20 @@ impl PartitionCopy {
                 downstream = self.copied.downstream;
                 learn(run);
             }
-            self.held_bytes -= outbound.header.size_in_bytes();
+            self.held_bytes -= outbound.size_bytes;
             self.leader_epoch = outbound.leader_epoch;
             self.acknowledged_at = Some(now);
+            record_count += outbound.record_count;
         }
-        Ok(())
+        Ok(record_count)
     }
 
     /// How far the source is copied, with the markers and aborted records after the last record.
     pub(super) fn position(&self) -> OffsetAnchor {
-        match self.held_bytes {
-            0 => OffsetAnchor::new(self.fetch_offset, self.copied.downstream),
+        match (&self.packer, self.held_bytes) {
+            (Packer::Translating(_), 0) => {
+                OffsetAnchor::new(self.fetch_offset, self.copied.downstream)
+            }
             _ => self.copied,
         }
     }
@@ -142,8 +196,7 @@ impl PartitionCopy {
 
     /// The records that were sent, and that the position does not cover yet.
     pub(super) fn in_flight_record_count(&self) -> u64 {
-        let counts = self.sent.iter().map(|(batch, _)| batch.header.record_count);
-        counts.map(|count| u64::from(count.unsigned_abs())).sum()
+        self.sent.iter().map(|(sent, _)| sent.record_count).sum()
     }
 
     pub(super) fn has_waiting(&self) -> bool {

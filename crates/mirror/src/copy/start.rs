@@ -4,17 +4,19 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use client::IsolationLevel;
-use client::metadata::{Partition, Topic};
+use client::producer::Appender;
 use types::{Offset, TopicPartition};
 
 use super::partition_copy::PartitionCopy;
 use super::resume::{MirrorProducerIds, ResumeInput, ResumePoint, resume};
+use super::same_offset_pack::SameOffsetPacker;
 use crate::anchors::{OffsetAnchor, OffsetAnchors};
-use crate::cluster_client::Appender;
+use crate::continuity::{self, MirroredPartition};
 use crate::flow_state::{FlowState, PartitionCopyState};
 use crate::formats::CopyPosition;
 use crate::logs::PartitionLogs;
-use crate::pair::{is_same_topic, topic_id};
+use crate::mirror_topic::{self, MirrorLink};
+use crate::pair::{PartitionEndpoint, is_same_topic, topic_id};
 use crate::range_reader::LogRangeReader;
 use crate::topics::TopicRoute;
 use crate::{AliasedCluster, ClusterPair, Error, Result};
@@ -28,35 +30,14 @@ pub(super) struct CopyFailureHints {
     pub(super) is_sequence_lost: bool,
 }
 
-/// A partition's topic and leader in one cluster.
-#[derive(Clone, Debug)]
-pub(super) struct PartitionEndpoint {
-    pub(super) topic: Arc<Topic>,
-    pub(super) partition: Partition,
-}
-
-impl PartitionEndpoint {
-    async fn find(side: &AliasedCluster, partition: &TopicPartition) -> Result<Self> {
-        let found = side.topic(&partition.topic).await?.and_then(|topic| {
-            let partition = topic.partition(partition.partition)?.clone();
-            Some(Self { topic, partition })
-        });
-        let lacks = |what| Error::State(format!("{}: {partition} {what}", side.alias));
-        let found = found.ok_or_else(|| lacks("does not exist"))?;
-        match found.partition.has_leader() {
-            true => Ok(found),
-            false => Err(lacks("has no leader")),
-        }
-    }
-}
-
 /// A partition copy that is ready to fetch.
 #[derive(Debug)]
 pub(super) struct StartedCopy {
     pub(super) partition_copy: PartitionCopy,
     pub(super) source: PartitionEndpoint,
     pub(super) target: PartitionEndpoint,
-    pub(super) appender: Appender,
+    /// `None` if the records are sent with `MirrorAppend`.
+    pub(super) appender: Option<Appender>,
     /// Whether the source's log begins after the position.
     pub(super) has_skipped: bool,
     pub(super) position: CopyPosition,
@@ -79,9 +60,12 @@ impl CopyStartAttempt {
     /// `reading` is the source over the connections for records, which learn the partition's leader here.
     pub(super) async fn run(self, reading: &AliasedCluster) -> Result<StartedCopy> {
         let (pair, partition) = (&self.pair, &self.partition);
+        if pair.rules.preserves_offsets {
+            return Box::pin(self.run_with_same_offsets(reading)).await;
+        }
         let remote = pair.remote(partition);
-        let source = PartitionEndpoint::find(reading, partition).await?;
-        let target = PartitionEndpoint::find(&self.writing, &remote).await?;
+        let source = reading.endpoint(partition).await?;
+        let target = self.writing.endpoint(&remote).await?;
         // The target first: all that it has then lies within the source's bounds.
         let there = pair
             .target
@@ -105,7 +89,7 @@ impl CopyStartAttempt {
         self.flow_state.failover.require_none(pair).await?;
         let family = MirrorProducerIds::of(&pair.source.alias);
         // The comparison reads by name. Its result must not be stored under the ID of a topic that it did not read.
-        if PartitionEndpoint::find(reading, partition).await?.topic.id != source.topic.id {
+        if reading.endpoint(partition).await?.topic.id != source.topic.id {
             let alias = &pair.source.alias;
             let message = format!("{alias}: {partition} was recreated during the comparison");
             return Err(Error::State(message));
@@ -171,13 +155,58 @@ impl CopyStartAttempt {
             .appender(target.partition.leader)
             .await;
         Ok(StartedCopy {
-            partition_copy: PartitionCopy::new(resumed, leader_epoch, &self.route),
-            appender: appender.map_err(self.writing.blame())?,
+            partition_copy: PartitionCopy::translating(resumed, leader_epoch, &self.route),
+            appender: Some(appender.map_err(self.writing.blame())?),
             source,
             target,
             has_skipped,
             position,
             found_count: resumed.found_count,
+        })
+    }
+
+    /// The end of the copy is the position, if the source still has the same records before it.
+    async fn run_with_same_offsets(self, reading: &AliasedCluster) -> Result<StartedCopy> {
+        let (pair, partition) = (&self.pair, &self.partition);
+        let both = MirroredPartition {
+            source: reading.endpoint(partition).await?,
+            target: self.writing.endpoint(partition).await?,
+        };
+        let link = MirrorLink::to(&pair.source, &both.source.topic);
+        let Some(end) = mirror_topic::committed_end(&self.writing, &both.target, &link).await?
+        else {
+            let refusal = mirror_topic::refusal(pair, &partition.topic, &link).await?;
+            return Err(refusal
+                .unwrap_or_else(|| mirror_topic::changed_meanwhile(&pair.target, &both.target)));
+        };
+        let stored = self.flow_state.track(partition, |it| it.position.clone());
+        let stored_epoch = stored.and_then(|stored| both.stored_epoch(&stored, end));
+        let source_start = Box::pin(continuity::check(pair, &both, end, stored_epoch)).await?;
+        let MirroredPartition { source, target } = both;
+        let leader_epoch = source.partition.leader_epoch;
+        let mut position = CopyPosition {
+            source_id: topic_id(&source.topic),
+            target_id: topic_id(&target.topic),
+            preserves_offsets: true,
+            ..CopyPosition::default()
+        };
+        if (1..source_start).contains(&end) {
+            let last = source_start - 1;
+            let text =
+                format!("the source has deleted offsets {end} to {last} before they were copied");
+            self.flow_state
+                .report_incident(partition.to_string(), &text);
+        }
+        position.move_to(OffsetAnchor::new(end, end), leader_epoch);
+        let packer = SameOffsetPacker::new(&link, end, leader_epoch);
+        Ok(StartedCopy {
+            partition_copy: PartitionCopy::preserving(packer, end, source_start, leader_epoch),
+            appender: None,
+            source,
+            target,
+            has_skipped: false,
+            position,
+            found_count: 0,
         })
     }
 

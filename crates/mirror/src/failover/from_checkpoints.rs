@@ -45,11 +45,14 @@ pub(super) async fn read(
                 warnings.push(warning);
                 continue;
             }
-            if checkpoint.is_outdated(&existing) && checkpoint.offsets.downstream > 0 {
-                moving.warnings.push(format!(
-                    "group {name} reads {copy} from its start, because it was recreated after the last checkpoint"
-                ));
-                checkpoint.offsets.downstream = 0;
+            if checkpoint.is_outdated(&existing) {
+                checkpoint.target_id = None;
+                if checkpoint.offsets.downstream > 0 {
+                    moving.warnings.push(format!(
+                        "group {name} reads {copy} from its start, because it was recreated after the last checkpoint"
+                    ));
+                    checkpoint.offsets.downstream = 0;
+                }
             }
             moving.checkpoints.push((checkpoint, Some(at_ms)));
         }

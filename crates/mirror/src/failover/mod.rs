@@ -89,6 +89,10 @@ struct GroupMove {
 /// # Errors
 /// The cluster that the groups go to cannot be asked.
 pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
+    if order.flow.preserves_offsets() || order.back.is_some_and(FlowConfig::preserves_offsets) {
+        let message = "the flow preserves offsets, so groups move with their topics; run `kcli mirror promote`";
+        return Err(Error::State(message.to_owned()));
+    }
     let (flow, target) = (
         order.flow,
         AliasedCluster::connect(&order.flow.target).await?,

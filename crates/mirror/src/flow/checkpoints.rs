@@ -81,7 +81,17 @@ impl CheckpointWriter {
         let pair = &self.pair;
         let began_at = Instant::now();
         let is_rewound = |partition| self.flow_state.is_rewound_since(partition, began_at);
-        let survey = groups::survey(&pair.source, &pair.rules.groups).await?;
+        let mut survey = groups::survey(&pair.source, &pair.rules.groups).await?;
+        if pair.rules.preserves_offsets {
+            // A group may have read records with which the source has replaced the copied ones.
+            let source = pair.source.all_topics().await?;
+            for group in &mut survey.groups {
+                group.offsets.retain(|partition, _| {
+                    let topic = source.topics.get(&partition.topic);
+                    topic.is_some_and(|topic| self.flow_state.is_fetching_from(partition, topic))
+                });
+            }
+        }
         let mut outcome = survey.error().map_or(Ok(()), Err);
         self.translator.retain(&survey.groups);
         let (mut newest, mut of_consumers, mut of_shares) =
@@ -214,8 +224,10 @@ impl CheckpointWriter {
             let synced = async {
                 let offsets = fetched.remove(name).transpose()?.unwrap_or_default();
                 let blocking = self.blocking.entry(name.clone()).or_default();
-                for warning in check.limit(&mut checkpoints, &offsets, blocking).await? {
-                    flow_state.warn(warning);
+                if !pair.rules.preserves_offsets {
+                    for warning in check.limit(&mut checkpoints, &offsets, blocking).await? {
+                        flow_state.warn(warning);
+                    }
                 }
                 let is_reached = |checkpoint: &GroupCheckpoint| {
                     let committed = offsets.get(&checkpoint.partition);

@@ -202,6 +202,9 @@ pub struct FlowPlan {
 /// A cluster cannot be reached, or does not tell.
 pub async fn plan(flow: &FlowConfig) -> Result<FlowPlan> {
     let pair = &ClusterPair::connect(flow).await?;
+    if flow.preserves_offsets() {
+        crate::mirror_topic::require_support(&pair.target).await?;
+    }
     let topics = topics::plan(pair).await?;
     let mut groups = match pair.rules.emit_checkpoints {
         Some(_every) => groups::read(&pair.source, &pair.rules.groups).await?,

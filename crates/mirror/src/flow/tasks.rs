@@ -13,7 +13,7 @@ use crate::copy::FlowCopier;
 use crate::flow_state::FlowState;
 use crate::journal::FlowJournal;
 use crate::topics::TopicRoutes;
-use crate::{ClusterPair, Error, Result, acl_sync, topics};
+use crate::{ClusterPair, Error, Result, acl_sync, mirror_topic, topics};
 
 /// After a kill, MirrorMaker 2 would copy the records of this long once more.
 const JOURNAL_EVERY: Duration = Duration::from_secs(1);
@@ -36,6 +36,9 @@ impl FlowTasks {
     /// Reads the state of the flow and starts its tasks. The topic of positions must exist.
     pub(crate) async fn start(pair: &ClusterPair, flow_state: &Arc<FlowState>) -> Result<Self> {
         flow_state.failover.require_none(pair).await?;
+        if pair.rules.preserves_offsets {
+            mirror_topic::require_support(&pair.target).await?;
+        }
         let journal = FlowJournal::open(pair, flow_state).await?;
         let has_run_before = flow_state.has_positions();
         let copier = FlowCopier::connect(pair, flow_state).await?;

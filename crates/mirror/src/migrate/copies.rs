@@ -19,6 +19,7 @@ use crate::copy::MirrorProducerIds;
 use crate::flow_state::FlowState;
 use crate::formats::CopyPosition;
 use crate::groups;
+use crate::mirror_topic::{self, MirrorLink};
 use crate::offset_translator::OffsetTranslator;
 use crate::pair::{is_same_topic, partitions_of};
 use crate::range_reader::LogRangeReader;
@@ -26,7 +27,7 @@ use crate::records::BatchSource as _;
 use crate::settings::NameFilter;
 use crate::topics::{self, TopicToCopy, configs};
 use crate::verify::{VerificationFindings, verify};
-use crate::{ClusterPair, Error, Result, journal};
+use crate::{ClusterPair, Error, Result, continuity, journal, mirror_batch};
 
 /// The pause between two reads of a state that is about to change.
 const POLL_EVERY: Duration = Duration::from_millis(200);
@@ -96,7 +97,10 @@ impl CopyReconciler {
             .iter()
             .filter(|(_, entries)| configs::is_compacted(entries));
         let compacted: HashSet<&str> = compacted.map(|(name, _)| name.as_str()).collect();
-        let mut differences = self.trim((pair, flow_state), snapshot, &compacted).await?;
+        let mut differences = TopicsToRecopy::new();
+        if !pair.rules.preserves_offsets {
+            differences = self.trim((pair, flow_state), snapshot, &compacted).await?;
+        }
         let is_due = |topic: &&TopicToCopy| {
             let name = topic.remote.as_str();
             (self.compares_all || compacted.contains(name))
@@ -330,6 +334,7 @@ impl CopyReconciler {
                 )));
             }
             flow_state.warn(format!("{name} is copied again: {why}"));
+            partitions_of(copy).for_each(|partition| flow_state.on_route_changed(&partition));
             let described = write_block::describe(&pair.target, vec![name.clone()]).await?;
             let own = described
                 .iter()
@@ -347,6 +352,7 @@ impl CopyReconciler {
                 assignment: Vec::new(),
                 configs: own
                     .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                    .chain(topic.link_config(pair))
                     .collect(),
             };
             // This checks only the permission, because the name is in use. The ledger covers other failures.
@@ -367,6 +373,48 @@ impl CopyReconciler {
         }
         Ok(())
     }
+}
+
+/// Turns the topics that the operator has prepared, or that a cut-over has opened, into mirror topics. The plan has checked
+/// that nobody has written to them.
+pub(super) async fn adopt(pair: &ClusterPair) -> Result<()> {
+    if !pair.rules.preserves_offsets {
+        return Ok(());
+    }
+    let listed = topics::list(pair).await?;
+    let links = mirror_topic::links(&pair.target, &topics::remote_names(&listed)).await?;
+    let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+    let mut changes = Vec::new();
+    for topic in &listed {
+        if let (Some(copy), Some(None)) = (&topic.target, links.get(&topic.remote)) {
+            let mut link = MirrorLink::to(&pair.source, &topic.source);
+            // The source may have been recreated since the topic was filled.
+            let first = TopicPartition::new(topic.remote.as_str(), 0);
+            let position = position_in(&positions, copy, &first);
+            if let Some(id) = position.and_then(|it| it.source_id.as_ref()?.parse().ok()) {
+                link.topic_id = id;
+            }
+            changes.push((topic.remote.clone(), Some(link)));
+        }
+    }
+    mirror_topic::set_links(&pair.target, changes).await
+}
+
+/// Opens the mirror topics for writes, once each has the source's start and end. The flow must be stopped.
+pub(super) async fn open(pair: &ClusterPair, snapshot: &SourceSnapshot) -> Result<()> {
+    if !pair.rules.preserves_offsets {
+        return Ok(());
+    }
+    let ends = snapshot.ends.iter().cloned().collect();
+    Box::pin(continuity::require_complete(pair, &snapshot.listed, &ends)).await?;
+    let links = snapshot.listed.iter();
+    let links = links.map(|topic| {
+        (
+            topic.remote.clone(),
+            MirrorLink::to(&pair.source, &topic.source),
+        )
+    });
+    Box::pin(mirror_topic::open(&pair.target, &links.collect())).await
 }
 
 /// Creates a copy that was deleted to be recreated, unless it exists.
@@ -412,7 +460,9 @@ async fn has_foreign_records(
     let mut batches = LogRangeReader::new(target, partition, offsets, all);
     let family = MirrorProducerIds::of(&pair.source.alias);
     while let Some(batch) = batches.next_batch().await? {
-        if !family.has(batch.header.producer_id) {
+        if !family.has(batch.header.producer_id)
+            && mirror_batch::source_epoch(&batch.header).is_none()
+        {
             return Ok(true);
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::copies::{CopyReconciler, TopicsToRecopy};
+use super::copies::{self, CopyReconciler, TopicsToRecopy};
 use super::snapshot::{SourceSnapshot, ids};
 use super::{
     ClusterMigration, MigrationProgress, POLL_INTERVAL, access, offsets, settings, write_block,
@@ -17,8 +17,6 @@ use crate::groups::{self, GroupWithOffsets};
 use crate::offset_translator::OffsetTranslator;
 use crate::{Error, Result, acls, topics};
 
-/// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all reject records.
-const CLOSING_TAKES: Duration = Duration::from_secs(2);
 /// With fewer offsets left, it is the producers that a cut-over waits for, not the copying.
 const BEHIND_MAX: i64 = 100_000;
 /// The subject of warnings about requests that are retried.
@@ -110,6 +108,7 @@ impl ClusterMigration {
             let outcome = tokio::select! {
                 error = running.failed() => return Err(error),
                 never = Box::pin(self.tend_settings(flow_state)) => match never {},
+                diverged = wait_for_divergence(flow_state) => ClosingOutcome::Differs(diverged),
                 outcome = Box::pin(run.close_source()) => outcome?,
             };
             if let Some(work) = work.take() {
@@ -153,6 +152,17 @@ impl ClusterMigration {
                 .is_ok()
         };
         Ok(active.filter(moves).collect())
+    }
+}
+
+/// Returns the copies that cannot be continued, as soon as there are any.
+async fn wait_for_divergence(flow_state: &FlowState) -> TopicsToRecopy {
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let diverged = flow_state.diverged_topics();
+        if !diverged.is_empty() {
+            return diverged;
+        }
     }
 }
 
@@ -225,7 +235,7 @@ impl CutOverRun<'_> {
         let (pair, flow_state) = (&self.migration.pair, self.flow_state);
         while write_block::close_further(pair, &idle.snapshot.listed, flow_state).await? > 0 {
             (self.progress)(MigrationProgress::Waiting("the topics to close".to_owned()));
-            sleep(CLOSING_TAKES).await;
+            sleep(write_block::CLOSING_TAKES).await;
             idle = self.wait_until_idle(Duration::ZERO).await;
         }
         flow_state.notify("the source topics are closed to writes".to_owned());
@@ -248,6 +258,7 @@ impl CutOverRun<'_> {
         // The ACLs may deny the last record. This one keeps a later migration from deleting topics that are in use.
         let names = topics::source_names(&snapshot.listed);
         migration.record_moved(&names, false).await?;
+        Box::pin(copies::open(pair, &snapshot)).await?;
         let mut acl_count = 0;
         if migration.copies_acls {
             let (all, _unknown_count) = access::moving_acls(pair).await?;

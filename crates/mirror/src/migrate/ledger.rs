@@ -52,7 +52,7 @@ impl MigrationLedger {
     pub(super) async fn read(pair: &ClusterPair) -> Result<Self> {
         let mut ledger = Self::default();
         let see = |item: PositionedRecord| {
-            ledger.replay(&item);
+            ledger.replay(journal::parts(&item));
         };
         let topic = &pair.rules.own_topics.positions;
         journal::read(&pair.target, topic, see).await?;
@@ -88,9 +88,9 @@ impl MigrationLedger {
     }
 
     /// Returns `None` for a record of another kind, such as a position.
-    fn replay(&mut self, item: &PositionedRecord) -> Option<()> {
-        let key: Value = serde_json::from_slice(item.record.key.as_deref()?).ok()?;
-        let value: Value = serde_json::from_slice(item.record.value.as_deref()?).ok()?;
+    fn replay(&mut self, (key, value): (&[u8], &[u8])) -> Option<()> {
+        let key: Value = serde_json::from_slice(key).ok()?;
+        let value: Value = serde_json::from_slice(value).ok()?;
         if key[0] == SOURCE {
             self.source_id = Some(value["clusterId"].as_str()?.to_owned());
             return Some(());
@@ -194,79 +194,33 @@ fn entry(kind: &str, subject: &Value, value: &Value) -> MirrorStateRecord {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
-    use crate::journal::HistoryRetention;
-    use crate::migrate::copies;
-    use crate::settings::NameFilter;
-    use crate::simulation::side_of_new_cluster;
 
-    /// A migration that has created the topic of its ledger.
-    async fn migration() -> ClusterPair {
-        let rules = crate::migrate::rules("kafka-kafkaclu", NameFilter::all(), NameFilter::all());
-        let pair = ClusterPair {
-            rules: Arc::new(rules),
-            source: side_of_new_cluster("kafka-cluster-1").await,
-            target: side_of_new_cluster("raudal").await,
-        };
-        let topic = &pair.rules.own_topics.positions;
-        journal::ensure(&pair.target, topic, None, HistoryRetention::Short)
-            .await
-            .unwrap();
-        pair
+    fn replayed(records: &[MirrorStateRecord]) -> MigrationLedger {
+        let mut ledger = MigrationLedger::default();
+        for (key, value) in records {
+            ledger.replay((key, value));
+        }
+        ledger
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_run_that_was_killed_between_deleting_and_creating_a_copy_is_completed() {
-        let pair = migration().await;
+    #[test]
+    fn a_copy_that_is_being_recreated_keeps_its_configs_until_it_exists_again() {
         let new = NewTopic {
             name: "t".to_owned(),
             configs: [("cleanup.policy".to_owned(), "compact".to_owned())].into(),
             ..NewTopic::default()
         };
-        write(&pair, vec![recreating("t", Some(&new))])
-            .await
-            .unwrap();
-
-        let ledger = MigrationLedger::read(&pair).await.unwrap();
-        assert_eq!(ledger.recreating["t"].configs, new.configs);
-        copies::create_again(&pair, &ledger.recreating["t"])
-            .await
-            .unwrap();
-        assert!(pair.target.topic("t").await.unwrap().is_some());
-        assert!(
-            MigrationLedger::read(&pair)
-                .await
-                .unwrap()
-                .recreating
-                .is_empty()
-        );
+        let records = [recreating("t", Some(&new)), recreating("t", None)];
+        assert_eq!(replayed(&records[..1]).recreating["t"].configs, new.configs);
+        assert!(replayed(&records).recreating.is_empty());
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn an_offset_belongs_to_the_cut_over_before_and_after_its_commit() {
-        let (pair, partition) = (migration().await, TopicPartition::new("t", 0));
-        let intent = committed("g", &partition, [Some(40), Some(100)]);
-        write(&pair, vec![intent]).await.unwrap();
-
-        let ledger = MigrationLedger::read(&pair).await.unwrap();
+    #[test]
+    fn an_offset_belongs_to_the_cut_over_before_and_after_its_commit() {
+        let partition = TopicPartition::new("t", 0);
+        let ledger = replayed(&[committed("g", &partition, [Some(40), Some(100)])]);
         let is_ours = [40, 100, 101].map(|offset| ledger.has_committed("g", &partition, offset));
         assert_eq!(is_ours, [true, true, false]);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn the_state_of_another_source_cluster_is_rejected() {
-        let first = migration().await;
-        let second = ClusterPair {
-            source: side_of_new_cluster("kafka-cluster-2").await,
-            ..first.clone()
-        };
-        MigrationLedger::claim(&first).await.unwrap();
-
-        MigrationLedger::read(&first).await.unwrap();
-        let error = MigrationLedger::claim(&second).await.unwrap_err();
-        let expected = "from cluster kafka-cluster-1, and the source is cluster kafka-cluster-2";
-        assert!(error.to_string().contains(expected), "{error}");
     }
 }

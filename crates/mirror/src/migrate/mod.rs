@@ -17,8 +17,9 @@ mod plan;
 mod plugins;
 mod settings;
 mod snapshot;
-mod write_block;
+pub(crate) mod write_block;
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,10 +30,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::flow::{FlowTasks, LeaderElection};
 use crate::flow_state::FlowState;
+use crate::formats::CopyPosition;
 use crate::journal::{self, HistoryRetention};
 use crate::settings::names::{RenamedTopics, ReplicationPolicy};
 use crate::settings::{FlowPolicy, FlowPurpose, NameFilter, NamePatterns, OwnTopics};
-use crate::{AliasedCluster, ClusterPair, Error, FlowNoticeListener, Result, topics};
+use crate::{AliasedCluster, ClusterPair, Error, FlowNoticeListener, Result, mirror_topic, topics};
 pub use cut_over::{CutOver, MigrationSummary};
 use ledger::MigrationLedger;
 pub use plan::MigrationPlan;
@@ -74,6 +76,7 @@ pub struct ClusterMigration {
 pub(crate) fn rules(source_alias: &str, topics: NameFilter, groups: NameFilter) -> FlowPolicy {
     FlowPolicy {
         purpose: FlowPurpose::Migration,
+        preserves_offsets: false,
         naming: ReplicationPolicy {
             renamed: RenamedTopics::None,
             ..ReplicationPolicy::default()
@@ -99,14 +102,17 @@ pub(crate) fn rules(source_alias: &str, topics: NameFilter, groups: NameFilter) 
 }
 
 impl ClusterMigration {
-    /// A move of these topics and groups. Without `copies_acls` the ACLs stay behind.
-    #[must_use]
-    pub fn new(
+    /// A move of these topics and groups. Without `copies_acls` the ACLs stay behind. It preserves offsets if the target
+    /// supports that, unless it has begun with translated offsets.
+    ///
+    /// # Errors
+    /// The target cannot be queried.
+    pub async fn open(
         source: Client,
         target: Client,
         (topics, groups): (NameFilter, NameFilter),
         copies_acls: bool,
-    ) -> Self {
+    ) -> Result<Self> {
         // With the id in the alias, several clusters can move into one.
         let id = source.cluster().cluster_id.clone().unwrap_or_default();
         let id: String = id
@@ -115,12 +121,25 @@ impl ClusterMigration {
             .take(8)
             .collect();
         let alias = format!("kafka-{id}");
-        let pair = ClusterPair {
-            rules: Arc::new(rules(&alias, topics, groups)),
-            source: AliasedCluster::new(&alias, source),
-            target: AliasedCluster::new("raudal", target),
+        let (mut rules, target) = (
+            rules(&alias, topics, groups),
+            AliasedCluster::new("raudal", target),
+        );
+        let positions = match Box::pin(journal::positions(&target, &alias, &rules)).await {
+            // The plan names the missing permission.
+            Err(error) if access::is_denied(&error) => BTreeMap::new(),
+            positions => positions?,
         };
-        Self { pair, copies_acls }
+        let is_translated = |it: &CopyPosition| it.target_end.is_some() && !it.preserves_offsets;
+        rules.preserves_offsets =
+            !positions.values().any(is_translated) && mirror_topic::is_supported(&target).await?;
+        rules.own_topics.has_syncs = !rules.preserves_offsets;
+        let pair = ClusterPair {
+            rules: Arc::new(rules),
+            source: AliasedCluster::new(&alias, source),
+            target,
+        };
+        Ok(Self { pair, copies_acls })
     }
 
     /// Copies until `stop`, or with a `cut_over` until the move is complete; then it returns what has moved. The plan must
@@ -152,6 +171,7 @@ impl ClusterMigration {
                 copies::create_again(&self.pair, empty).await?;
             }
             let moving = async {
+                Box::pin(copies::adopt(&self.pair)).await?;
                 settings::record(&self.pair).await?;
                 if let Some(cut_over) = cut_over {
                     return Box::pin(self.cut_over(cut_over, &mut work, &flow_state, progress))

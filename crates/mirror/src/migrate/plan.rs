@@ -87,6 +87,13 @@ impl ClusterMigration {
                 "{name} was deleted in the target after its cut-over, and is copied again"
             ));
         }
+        if !pair.rules.preserves_offsets {
+            plan.remarks.push(
+                "offsets change, so those that are stored outside Kafka become invalid; only a migration that begins at \
+                 level 14 of raudal.version preserves them"
+                    .to_owned(),
+            );
+        }
         let is_online = self.check_leaders(&mut plan, &listed).await?;
         let is_permitted = self.check_permissions(&mut plan, &listed).await?;
         if moved.is_empty() {
@@ -163,12 +170,13 @@ impl ClusterMigration {
     ) -> Result<bool> {
         let (pair, names) = (&self.pair, topics::source_names(listed));
         let (source, target) = (&pair.source, &pair.target);
-        let own = [
-            pair.rules.own_topics.positions.clone(),
-            pair.offset_syncs().1,
-        ];
-        let is_growing =
-            |topic: &&PlannedTopic| (1..topic.partition_count).contains(&topic.existing_count);
+        let mut own = vec![pair.rules.own_topics.positions.clone()];
+        own.extend((pair.rules.own_topics.has_syncs).then(|| pair.offset_syncs().1));
+        // `MirrorAppend` needs the same permission as adding partitions.
+        let is_growing = |topic: &&PlannedTopic| {
+            pair.rules.preserves_offsets
+                || (1..topic.partition_count).contains(&topic.existing_count)
+        };
         let growing = plan.topics.iter().filter(is_growing);
         let growing: Vec<String> = growing.map(|topic| topic.name.clone()).collect();
         let needs: [(&AliasedCluster, &[String], &[Operation]); 4] = [
@@ -443,9 +451,11 @@ impl ClusterMigration {
             "share groups resume at the first unfinished record of each partition, and receive the finished records after it \
              again: {names}"
         ));
-        plan.remarks.push(
-            "before the cut-over, redrive the dead letters that have no copy of their record: their offsets are not translated".to_owned(),
-        );
+        if !self.pair.rules.preserves_offsets {
+            plan.remarks.push(
+                "before the cut-over, redrive the dead letters that have no copy of their record: their offsets are not translated".to_owned(),
+            );
+        }
         Ok(())
     }
 

@@ -270,7 +270,7 @@ pub(super) async fn record(pair: &ClusterPair) -> Result<()> {
         let mut keys = known.clone();
         keys.extend(configs::own_at(&source, &pair.rules, CopyStage::TakenOver).into_keys());
         entries.extend((keys != known).then(|| ledger::copied_keys(name, &keys)));
-        if write_block::is_closed(&source)
+        if configs::is_closed(&source)
             && topic.target.is_some()
             && !ledger.size_limits.contains_key(name)
         {

@@ -4,18 +4,24 @@
 //! transaction markers, and Kafka's coordinator does not retry them. So the limit is first the size of a marker, until no
 //! transaction is open. The former limit is written to the ledger before the first change.
 
+use std::time::Duration;
+
 use client::admin::{AlterOp, ConfigEntry, ConfigSource};
 use futures_util::{StreamExt as _, stream};
 
 use super::ledger::{self, FormerSizeLimit, MigrationLedger};
 use crate::flow_state::FlowState;
 use crate::settings::NameFilter;
-use crate::topics::configs::{CLOSED, NARROW, NO_SIZE_LIMIT, SIZE_LIMIT, own_value, value};
+use crate::topics::configs::{
+    CLOSED, NARROW, NO_SIZE_LIMIT, SIZE_LIMIT, is_closed, own_value, value,
+};
 use crate::topics::{self, TopicToCopy};
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// Topics whose settings are changed at the same time.
 pub(super) const AT_ONCE: usize = 32;
+/// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all reject records.
+pub(crate) const CLOSING_TAKES: Duration = Duration::from_secs(2);
 
 /// The result of reopening the source's topics for writes.
 #[derive(Clone, Debug, Default)]
@@ -27,7 +33,7 @@ pub struct ReopenedTopics {
 }
 
 /// Narrows the topics that are open; if there is none, closes the narrow ones. Returns how many have changed.
-pub(super) async fn close_further(
+pub(crate) async fn close_further(
     pair: &ClusterPair,
     listed: &[TopicToCopy],
     flow_state: &FlowState,
@@ -51,7 +57,7 @@ pub(super) async fn close_further(
 }
 
 /// The errors that closing these topics would meet. Nothing is changed.
-pub(super) async fn rehearse(source: &AliasedCluster, names: &[String]) -> Vec<Error> {
+pub(crate) async fn rehearse(source: &AliasedCluster, names: &[String]) -> Vec<Error> {
     for limit in [NARROW, CLOSED] {
         let set = |name: &String| (name.clone(), AlterOp::Set(limit.to_owned()));
         let errors = try_alter(source, names.iter().map(set).collect(), true).await;
@@ -63,7 +69,7 @@ pub(super) async fn rehearse(source: &AliasedCluster, names: &[String]) -> Vec<E
 }
 
 /// Makes closed topics narrow again.
-pub(super) async fn admit_markers(pair: &ClusterPair, listed: &[TopicToCopy]) -> Result<usize> {
+pub(crate) async fn admit_markers(pair: &ClusterPair, listed: &[TopicToCopy]) -> Result<usize> {
     let described = describe(&pair.source, topics::source_names(listed))
         .await?
         .into_iter();
@@ -106,10 +112,6 @@ pub(super) async fn open(
         count,
         without_limit,
     })
-}
-
-pub(super) fn is_closed(entries: &[ConfigEntry]) -> bool {
-    matches!(value(entries, SIZE_LIMIT), Some(CLOSED | NARROW))
 }
 
 /// The limit that a closed topic had. Version 0.2.0 kept it only as the limit of the copy.

@@ -32,6 +32,7 @@ const FILTERS: [(&str, &str); 3] = [
         "DefaultConfigPropertyFilter",
     ),
 ];
+const PRESERVE_OFFSETS: &str = "preserve.offsets";
 const TOPICS_EXCLUDED: &str = r"mm2.*\.internal, .*\.replica, __.*";
 const GROUPS_EXCLUDED: &str = "console-consumer-.*, connect-.*, __.*";
 const CONFIGS_EXCLUDED: &str =
@@ -123,7 +124,20 @@ fn flow(
     let group = reader.under(vec![format!("{target}.")]).text("group.id")?;
     own_topics.group = group.unwrap_or(own_topics.group);
     let levels = ["read_uncommitted", "read_committed"];
-    let naming = naming(&keys, [source, target])?;
+    let is_committed = of_consumer.either("isolation.level", levels, true)?;
+    let preserves_offsets = keys.switch(PRESERVE_OFFSETS, false)?;
+    if preserves_offsets && !is_committed {
+        let reason = "copies only committed records; remove consumer.isolation.level";
+        return Err(MirrorKeyError::new(PRESERVE_OFFSETS, reason));
+    }
+    own_topics.has_syncs &= !preserves_offsets;
+    let naming = naming(&keys, [source, target], preserves_offsets)?;
+    // Such a copy takes the place of its original one day.
+    let configs_excluded = if preserves_offsets {
+        ""
+    } else {
+        CONFIGS_EXCLUDED
+    };
     let mut topics = choice(&keys, "topics", TOPICS_EXCLUDED)?;
     // A file that excludes `_schemas` means to keep the registries apart.
     let is_allowed = !topics.excluded.matches(SCHEMAS_TOPIC);
@@ -136,13 +150,14 @@ fn flow(
     }
     let rules = FlowPolicy {
         purpose: FlowPurpose::Mirror,
+        preserves_offsets,
         naming,
         topics,
         groups: choice(&keys, "groups", GROUPS_EXCLUDED)?,
-        configs_excluded: exclusions(&keys, "config.properties", CONFIGS_EXCLUDED)?,
+        configs_excluded: exclusions(&keys, "config.properties", configs_excluded)?,
         copies_defaults: keys.either("use.defaults.from", ["target", "source"], false)?,
         copies_heartbeats: keys.switch("heartbeats.replication.enabled", true)?,
-        isolation_level: match of_consumer.either("isolation.level", levels, true)? {
+        isolation_level: match is_committed {
             true => IsolationLevel::ReadCommitted,
             false => IsolationLevel::ReadUncommitted,
         },
@@ -153,7 +168,7 @@ fn flow(
         sync_acls: keys.interval("sync.topic.acls", (true, 30))?,
         emit_heartbeats: keys.interval("emit.heartbeats", (true, 1))?,
         emit_checkpoints: keys.interval("emit.checkpoints", (true, 5))?,
-        sync_group_offsets: keys.interval("sync.group.offsets", (false, 5))?,
+        sync_group_offsets: keys.interval("sync.group.offsets", (preserves_offsets, 5))?,
     };
     for (key, built_in) in FILTERS {
         keys.get(key, |text| class(text, &[built_in]))?;
@@ -212,10 +227,15 @@ fn exclusions(
 fn naming(
     keys: &MirrorConfigScope<'_>,
     aliases: [&str; 2],
+    preserves_offsets: bool,
 ) -> Result<ReplicationPolicy, MirrorKeyError> {
     const SEPARATOR: &str = "replication.policy.separator";
     let policies = ["DefaultReplicationPolicy", "IdentityReplicationPolicy"];
     let policy = keys.get("replication.policy.class", |text| class(text, &policies))?;
+    if preserves_offsets && policy == Some(0) {
+        let reason = "keeps the names of topics; remove replication.policy.class";
+        return Err(MirrorKeyError::new(PRESERVE_OFFSETS, reason));
+    }
     let separator = keys.get(SEPARATOR, |text| match text {
         "" => Err(EMPTY.to_owned()),
         _ => Ok(text.to_owned()),
@@ -237,6 +257,7 @@ fn naming(
     let is_everywhere = keys.switch("replication.policy.internal.topic.separator.enabled", true)?;
     Ok(ReplicationPolicy {
         renamed: match policy {
+            _ if preserves_offsets => RenamedTopics::None,
             Some(1) => RenamedTopics::Heartbeats,
             _ => RenamedTopics::All,
         },
@@ -347,7 +368,8 @@ fn notes(
     Ok(notes)
 }
 
-/// Topics that keep their names must not be copied in both directions: nothing would tell a copy from an original.
+/// Topics that keep their names must not be copied in both directions: nothing would tell a copy from an original,
+/// unless it is a mirror topic.
 fn refuse_circles(flows: &[FlowConfig]) -> Result<(), MirrorKeyError> {
     let is_plain =
         |flow: &&FlowConfig| flow.is_enabled && flow.rules.naming.renamed != RenamedTopics::All;
@@ -355,6 +377,7 @@ fn refuse_circles(flows: &[FlowConfig]) -> Result<(), MirrorKeyError> {
         let is_back = |back: &FlowConfig| {
             (&back.source.alias, &back.target.alias) == (&there.target.alias, &there.source.alias)
                 && back.rules.topics == there.rules.topics
+                && !(back.preserves_offsets() && there.preserves_offsets())
         };
         if flows.iter().filter(is_plain).any(is_back) {
             let reason = "the same topics keep their names in both directions, and would be copied back and forth \

@@ -52,6 +52,12 @@ impl FlowConfig {
     pub fn name(&self) -> String {
         format!("{}->{}", self.source.alias, self.target.alias)
     }
+
+    /// `preserve.offsets`.
+    #[must_use]
+    pub fn preserves_offsets(&self) -> bool {
+        self.rules.preserves_offsets
+    }
 }
 
 /// What a flow copies, and at which intervals. An interval of `None` means never, or only at the
@@ -59,6 +65,8 @@ impl FlowConfig {
 #[derive(Clone, Debug)]
 pub(crate) struct FlowPolicy {
     pub(crate) purpose: FlowPurpose,
+    /// `preserve.offsets`: the copies are read-only, and have the names and the offsets of their originals.
+    pub(crate) preserves_offsets: bool,
     pub(crate) naming: ReplicationPolicy,
     pub(crate) topics: NameFilter,
     pub(crate) groups: NameFilter,

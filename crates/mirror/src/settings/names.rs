@@ -32,7 +32,7 @@ pub(crate) enum RenamedTopics {
     All,
     /// `IdentityReplicationPolicy`.
     Heartbeats,
-    /// No topic is renamed, as in a migration.
+    /// No topic is renamed, as in a migration or with `preserve.offsets`.
     None,
 }
 

@@ -32,13 +32,14 @@ const NO_LIMIT: &str = "9223372036854775807";
 const IN_SYNC: &str = "min.insync.replicas";
 
 /// The beginnings of keys that are about the source's brokers, disks or version.
-const LOCAL: [&str; 8] = [
+const LOCAL: [&str; 9] = [
     "follower.replication.throttled.",
     "leader.replication.throttled.",
     "local.retention.",
     "message.downconversion.",
     "message.format.",
     "message.timestamp.difference.",
+    config::MIRROR_SOURCE_CONFIG,
     "raudal.remote.",
     "remote.",
 ];
@@ -81,6 +82,11 @@ enum Wish<'a> {
     Any,
 }
 
+/// Whether the copy's checks are lifted, so that it accepts all that its source holds. `MirrorAppend` skips them anyway.
+fn is_relaxed(rules: &FlowPolicy, stage: CopyStage) -> bool {
+    stage == CopyStage::Copying && !rules.preserves_offsets
+}
+
 fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wish<'a> {
     let (name, is_migration) = (entry.name.as_str(), rules.purpose == FlowPurpose::Migration);
     let value = entry.value.as_deref();
@@ -88,7 +94,8 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wis
     else {
         return Wish::Any;
     };
-    let is_copying = stage == CopyStage::Copying;
+    let is_copying = is_relaxed(rules, stage);
+    let is_successor = is_migration || rules.preserves_offsets;
     match entry.source {
         _ if is_copying && is_migration && name == SIZE_LIMIT => Wish::Effective(NO_SIZE_LIMIT),
         _ if name == SIZE_LIMIT && [NARROW, CLOSED].contains(&value) => Wish::Any,
@@ -96,11 +103,11 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wis
         _ if is_copying && is_migration && name == TIME_TYPE => Wish::Effective("CreateTime"),
         _ if is_copying && is_migration && VALIDATION.contains(&name) => Wish::Effective("false"),
         // The schema ids in a mirror's records belong to the source's registry.
-        _ if !is_migration && name.starts_with("confluent.") => Wish::Default,
+        _ if !is_successor && name.starts_with("confluent.") => Wish::Default,
         ConfigSource::Topic => Wish::Own(value),
         _ if rules.copies_defaults => Wish::Effective(value),
-        _ if is_migration && OF_RECORDS.contains(&name) => Wish::Effective(value),
-        _ if is_migration && name == IN_SYNC && value != "1" => Wish::Effective(value),
+        _ if is_successor && OF_RECORDS.contains(&name) => Wish::Effective(value),
+        _ if is_successor && name == IN_SYNC && value != "1" => Wish::Effective(value),
         ConfigSource::DynamicBroker | ConfigSource::DynamicDefaultBroker if !is_migration => {
             Wish::Effective(value)
         }
@@ -193,7 +200,7 @@ pub(crate) fn changes(
 ) -> Vec<(String, AlterOp)> {
     let is_migration = rules.purpose == FlowPurpose::Migration;
     let is_suspended =
-        is_migration && stage == CopyStage::Copying && is_compaction_suspended(source, target);
+        is_migration && is_relaxed(rules, stage) && is_compaction_suspended(source, target);
     let overrides = is_suspended.then(|| without_compaction(source));
     let change = |entry: &ConfigEntry| {
         let mut overrides = overrides.iter().flatten();
@@ -229,7 +236,7 @@ pub(crate) fn changes(
     let is_check =
         |key: &str| TIME_LIMITS.contains(&key) || (is_migration && VALIDATION.contains(&key));
     let target_only = target.iter().filter(|entry| {
-        stage == CopyStage::Copying && is_check(&entry.name) && value(source, &entry.name).is_none()
+        is_relaxed(rules, stage) && is_check(&entry.name) && value(source, &entry.name).is_none()
     });
     source
         .iter()
@@ -259,6 +266,11 @@ pub(crate) fn own(entries: &[ConfigEntry]) -> impl Iterator<Item = (&str, &str)>
         .iter()
         .filter(|entry| entry.source == ConfigSource::Topic);
     own.filter_map(|entry| Some((entry.name.as_str(), entry.value.as_deref()?)))
+}
+
+/// Whether a cut-over or a promotion has closed the topic by its size limit.
+pub(crate) fn is_closed(entries: &[ConfigEntry]) -> bool {
+    matches!(value(entries, SIZE_LIMIT), Some(CLOSED | NARROW))
 }
 
 /// Whether retention deletes records.

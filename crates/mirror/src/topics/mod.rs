@@ -1,6 +1,7 @@
 //! Which topics are copied, and their copies in the target: created, grown and configured.
 
 pub(crate) mod configs;
+pub(crate) mod handed_over;
 mod plan;
 pub(crate) mod retention;
 
@@ -10,14 +11,17 @@ use std::time::Duration;
 
 use client::admin::{AlterOp, ConfigEntry, NewTopic, Resource, ResourceKind};
 use client::metadata::{Cluster, Partition, Topic};
+use config::MIRROR_SOURCE_CONFIG;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Uuid};
 
 use crate::flow_state::FlowState;
 use crate::formats::CopyPosition;
+use crate::mirror_topic::MirrorLink;
 use crate::pair::is_same_topic;
 use crate::settings::FlowPurpose;
+use crate::settings::names::HEARTBEATS;
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 use configs::{CopyStage, SIZE_LIMIT};
 pub use plan::{PlannedTopic, plan};
@@ -106,8 +110,18 @@ impl TopicToCopy {
             partition_count: Some(self.partition_count()),
             replication_factor: Some(pair.rules.replication_factor.unwrap_or(same)),
             assignment: Vec::new(),
-            configs: configs::at_creation(configs, &pair.rules),
+            configs: configs::at_creation(configs, &pair.rules)
+                .into_iter()
+                .chain(self.link_config(pair))
+                .collect(),
         }
+    }
+
+    /// The config that makes the copy a mirror topic, if the flow preserves offsets.
+    pub(crate) fn link_config(&self, pair: &ClusterPair) -> Option<(String, String)> {
+        let link = || MirrorLink::to(&pair.source, &self.source).to_string();
+        let preserves_offsets = pair.rules.preserves_offsets;
+        preserves_offsets.then(|| (MIRROR_SOURCE_CONFIG.to_owned(), link()))
     }
 }
 
@@ -117,6 +131,8 @@ pub(crate) fn is_chosen(pair: &ClusterPair, name: &str) -> bool {
     match rules.purpose {
         // Kafka does not call this topic internal, and its tiered storage stops if it is closed.
         FlowPurpose::Migration => rules.topics.has(name) && name != "__remote_log_metadata",
+        // Each cluster has heartbeats of its own, which a read-only copy would displace.
+        FlowPurpose::Mirror if rules.preserves_offsets && name == HEARTBEATS => false,
         FlowPurpose::Mirror => {
             (rules.topics.has(name) || (rules.copies_heartbeats && naming.is_heartbeats(name)))
                 && !naming.is_internal(name)
@@ -127,6 +143,15 @@ pub(crate) fn is_chosen(pair: &ClusterPair, name: &str) -> bool {
 
 /// The topics that the flow copies, by name.
 pub(crate) async fn list(pair: &ClusterPair) -> Result<Vec<TopicToCopy>> {
+    let listed = list_chosen(pair).await?;
+    if pair.rules.preserves_offsets && pair.rules.purpose == FlowPurpose::Mirror {
+        return Box::pin(handed_over::exclude(pair, listed)).await;
+    }
+    Ok(listed)
+}
+
+/// As [`list`], with the topics that the source has handed over to the target.
+pub(crate) async fn list_chosen(pair: &ClusterPair) -> Result<Vec<TopicToCopy>> {
     let (source, target) = (&pair.source, &pair.target);
     let here = source.all_topics().await?;
     let there = target.all_topics().await?;
@@ -248,11 +273,11 @@ pub(crate) async fn prepare(
             let here = here?;
             let mut there = errors.remove(&topic.remote).map_or(there, Err)?;
             let count = topic.partition_count();
-            if topic
-                .target
-                .as_ref()
-                .is_some_and(|it| it.partitions.len() < topic.source.partitions.len())
-            {
+            // Any other topic of that name stays as it is. Its partitions fail to start, and report why.
+            let is_copy = (topic.link_config(pair))
+                .is_none_or(|(key, link)| configs::value(&there, &key) == Some(&link));
+            let copy = topic.target.as_ref().filter(|_| is_copy);
+            if copy.is_some_and(|it| it.partitions.len() < topic.source.partitions.len()) {
                 let grown = target
                     .admin
                     .create_partitions(&topic.remote, count, false)
@@ -260,7 +285,8 @@ pub(crate) async fn prepare(
                 grown.map_err(target.blame())?;
                 flow_state.notify(format!("{} has {count} partitions now", topic.remote));
             }
-            if let Some(stage) = stage.or(topic.target.is_none().then_some(CopyStage::Copying)) {
+            let stage = stage.or(topic.target.is_none().then_some(CopyStage::Copying));
+            if let Some(stage) = stage.filter(|_| is_copy) {
                 let changes = configs::changes((&here, &there), &pair.rules, stage);
                 alter(pair, flow_state, &topic.remote, changes, &mut there).await?;
             }
@@ -309,7 +335,7 @@ async fn create_missing(
         for topic in &mut plain {
             topic
                 .configs
-                .retain(|key, _| Some(key.as_str()) == kept_key);
+                .retain(|key, _| Some(key.as_str()) == kept_key || key == MIRROR_SOURCE_CONFIG);
         }
         errors.retain(|_name, error| !is_about_configs(error));
         errors.extend(create(&pair.target, &plain, false).await?);
@@ -416,6 +442,7 @@ async fn refresh(
         flow_state.forget_failure(&config_task(&pair.remote_name(&name)));
     }
     shapes.retain(|name, _shape| exists(name));
+    flow_state.on_listed(exists);
     let is_changed = |it: &&TopicToCopy| shapes.get(&it.source.name) != Some(&it.shape());
     let changed: Vec<TopicToCopy> = listed.iter().filter(is_changed).cloned().collect();
     let stage = pair.rules.sync_configs.map(|_every| CopyStage::Copying);

@@ -11,7 +11,7 @@ use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
     OffsetFetchResponse,
 };
-use types::{ErrorCode, Offset, TopicPartition};
+use types::{ErrorCode, Offset, TopicPartition, Uuid};
 
 use super::super::Admin;
 use super::super::by_coordinator::ByKey;
@@ -90,8 +90,28 @@ impl Admin {
         group: &str,
         offsets: &[(TopicPartition, NewOffset)],
     ) -> Result<ByPartition<()>> {
-        let request = commit_request(group, offsets);
-        let results = |response: &OffsetCommitResponse| committed(group, response);
+        self.alter_offsets_by_id(group, offsets, &BTreeMap::new())
+            .await
+    }
+
+    /// As [`Admin::alter_offsets`], but a topic that was recreated and so lacks the ID in `topic_ids` gets
+    /// `UNKNOWN_TOPIC_ID`. The IDs apply only if all topics have one, and if the broker has version 10 of `OffsetCommit`.
+    ///
+    /// # Errors
+    /// The coordinator did not answer within `default.api.timeout.ms`.
+    pub async fn alter_offsets_by_id(
+        &self,
+        group: &str,
+        offsets: &[(TopicPartition, NewOffset)],
+        topic_ids: &BTreeMap<&str, Uuid>,
+    ) -> Result<ByPartition<()>> {
+        let mut request = commit_request(group, offsets);
+        for topic in &mut request.topics {
+            topic.topic_id = topic_ids.get(&*topic.name).copied().unwrap_or_default();
+        }
+        let has_ids = request.topics.iter().all(|topic| !topic.topic_id.is_zero());
+        let version_max = NAMES_UNTIL + i16::from(has_ids && !topic_ids.is_empty());
+        let results = |response: &OffsetCommitResponse| committed(&request, response);
         let check = |response: &OffsetCommitResponse| {
             let all = results(response).into_values();
             all.filter(|result| matches!(result, Err(error) if is_moving(error)))
@@ -99,7 +119,7 @@ impl Admin {
         };
         let make = |_version| request.clone();
         let target = RequestTarget::Coordinator(group);
-        let asked = self.client.request_up_to(NAMES_UNTIL, target, make, check);
+        let asked = self.client.request_up_to(version_max, target, make, check);
         let (_version, response) = asked.await?;
         Ok(results(&response))
     }
@@ -107,7 +127,11 @@ impl Admin {
 
 /// Whether the coordinator may answer differently soon. An unknown topic stays unknown.
 fn is_moving(error: &Error) -> bool {
-    error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition)
+    let is_unknown = matches!(
+        error.code(),
+        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
+    );
+    error.is_retriable() && !is_unknown
 }
 
 fn fetch_requests(
@@ -253,10 +277,14 @@ fn commit_request(group: &str, offsets: &[(TopicPartition, NewOffset)]) -> Offse
     }
 }
 
-fn committed(group: &str, response: &OffsetCommitResponse) -> ByPartition<()> {
+fn committed(request: &OffsetCommitRequest, response: &OffsetCommitResponse) -> ByPartition<()> {
+    let group = &request.group_id;
+    let with_id = request.topics.iter().filter(|it| !it.topic_id.is_zero());
+    let names: HashMap<Uuid, &Str> = with_id.map(|it| (it.topic_id, &it.name)).collect();
     let all = response.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().map(|partition| {
-            let key = TopicPartition::new(&*topic.name, partition.partition_index);
+        let name = names.get(&topic.topic_id).copied().unwrap_or(&topic.name);
+        topic.partitions.iter().map(move |partition| {
+            let key = TopicPartition::new(&**name, partition.partition_index);
             let what = || format!("commit an offset of group {group} in {key}");
             let checked = Error::check(partition.error_code, None, what);
             (key, checked)

@@ -23,12 +23,7 @@ pub(super) async fn connect(
     let choices = choices(live)?;
     let source = kafka(live, context).await?;
     let target = context.client().await?;
-    Ok(ClusterMigration::new(
-        source,
-        target,
-        choices,
-        !live.without_acls,
-    ))
+    Ok(ClusterMigration::open(source, target, choices, !live.without_acls).await?)
 }
 
 /// The topics and the groups that move.
@@ -207,9 +202,8 @@ pub(super) async fn reopen(live: &LiveSourceArgs, context: &CommandContext) -> R
         .await?;
     let reopened = match context.client().await {
         Ok(target) => {
-            ClusterMigration::new(source, target, choices, false)
-                .reopen()
-                .await?
+            let migration = ClusterMigration::open(source, target, choices, false).await?;
+            migration.reopen().await?
         }
         Err(failure) if failure.exit == ExitReason::Unreachable => {
             note(&format!("warning: {failure}"));

@@ -56,6 +56,15 @@ impl MirrorFlowArgs {
         is(&self.from, &flow.source.alias) && is(&self.to, &flow.target.alias)
     }
 
+    /// The one enabled flow that the options ask for.
+    pub(super) fn single<'s>(&self, settings: &'s MirrorSettings) -> Result<&'s FlowConfig> {
+        match self.enabled(settings)?[..] {
+            [flow] => Ok(flow),
+            _ => Err(CommandFailure::usage("the file has several flows")
+                .hint("choose one with --from ALIAS --to ALIAS")),
+        }
+    }
+
     /// The enabled flows that the options ask for; at least one.
     pub(super) fn enabled<'s>(&self, settings: &'s MirrorSettings) -> Result<Vec<&'s FlowConfig>> {
         let enabled = || settings.flows.iter().filter(|flow| flow.is_enabled);

@@ -3,7 +3,10 @@
 mod failover;
 mod file;
 mod plan;
+mod promote;
 mod resume;
+mod resync;
+mod reverse;
 mod run;
 mod status;
 mod verify;
@@ -44,6 +47,19 @@ pub(crate) enum Command {
     /// The records that the source had not handed over are appended after those that applications have
     /// written to the target since. In a compacted topic, they replace the newer values.
     Resume(file::MirrorFlowArgs),
+    /// Move topics with their groups to the target of a flow with preserve.offsets
+    ///
+    /// Stop the topics' consumers first, and keep the mirror running. The command closes the topics in the
+    /// source, waits for their last records, commits the groups' offsets, and opens the copies. Nothing is
+    /// lost. With --force it needs only the target, and groups resume at their last checkpoint.
+    Promote(promote::MirrorPromoteArgs),
+    /// Turn the former source of promoted topics into their copy
+    ///
+    /// Give --from and --to as for the promotion. The opposite flow must be enabled. After a forced
+    /// promotion, the command lists the records that the former source had not handed over.
+    Reverse(reverse::MirrorReverseArgs),
+    /// Delete copies whose source was recreated or has lost records, so that they are copied again
+    Resync(resync::MirrorResyncArgs),
 }
 
 /// Runs a verb.
@@ -55,5 +71,8 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Verify(verify) => verify::run(&verify, context).await,
         Command::Failover(failover) => failover::run(&failover, context).await,
         Command::Resume(flows) => resume::run(&flows, context).await,
+        Command::Promote(promote) => Box::pin(promote::run(&promote, context)).await,
+        Command::Reverse(reverse) => Box::pin(reverse::run(&reverse, context)).await,
+        Command::Resync(resync) => Box::pin(resync::run(&resync, context)).await,
     }
 }

@@ -38,6 +38,20 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
             |done, count| line.show(&format!("{name}: {done} of {count} partitions compared"));
         let pair = ClusterPair::connect(flow).await?;
         let verified = verify(&pair, is_wanted, progress).await?;
+        let stale = verified.iter().filter(|it| {
+            flow.preserves_offsets()
+                && it
+                    .findings
+                    .as_ref()
+                    .is_ok_and(|it| it.is_by_key && it.extra_count > 0)
+        });
+        let stale = stale.map(|it| {
+            format!(
+                "{} has missed tombstones; run `kcli mirror resync`",
+                it.partition
+            )
+        });
+        skipped.push(Ok(stale.collect()));
         let groups = skipping_groups(&pair, is_wanted).await;
         skipped
             .push(groups.map_err(|error| format!("{name}: the groups cannot be checked: {error}")));

@@ -9,6 +9,7 @@ mod load;
 mod migrate;
 mod mirror;
 mod mirror_failover;
+mod mirror_promotion;
 mod mirror_status;
 mod options;
 mod redrive;

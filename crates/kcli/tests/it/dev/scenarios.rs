@@ -225,6 +225,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         mirror_failover::a_standby_reports_skipped_records_and_ignores_a_source_that_returns,
     ),
     (
+        "a_promotion_keeps_all_offsets_and_a_reversal_reports_what_was_left",
+        mirror_promotion::a_promotion_keeps_all_offsets_and_a_reversal_reports_what_was_left,
+    ),
+    (
         "a_migration_moves_everything_once_and_can_be_taken_back",
         mirror::a_migration_moves_everything_once_and_can_be_taken_back,
     ),

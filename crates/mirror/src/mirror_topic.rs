@@ -1,0 +1,295 @@
+//! Mirror topics: read-only topics whose `raudal.mirror.source` names the topic that they copy (ADR 38).
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::admin::{AlterOp, Resource, ResourceKind};
+use client::metadata::Topic;
+use client::mirror_append::{MirrorAppend, MirrorAppendOutcome};
+use config::MIRROR_SOURCE_CONFIG;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use protocol::mirror_append::SINCE_LEVEL;
+use tokio::time::{Instant, sleep};
+use types::{ErrorCode, Offset, Uuid};
+
+use crate::pair::PartitionEndpoint;
+use crate::{AliasedCluster, ClusterPair, Error, Result};
+
+/// Topics or partitions that are worked on at the same time.
+pub(crate) const AT_ONCE: usize = 16;
+const FROZEN_SUFFIX: &str = "/frozen";
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The value of `raudal.mirror.source`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct MirrorLink {
+    pub(crate) cluster_id: String,
+    pub(crate) topic_id: Uuid,
+    /// Mirrors never send a frozen link, so the log ends where it is. Promotions set one.
+    pub(crate) is_frozen: bool,
+}
+
+impl MirrorLink {
+    /// The link of this topic's copies.
+    pub(crate) fn to(side: &AliasedCluster, topic: &Topic) -> Self {
+        Self {
+            cluster_id: side
+                .client()
+                .cluster()
+                .cluster_id
+                .clone()
+                .unwrap_or_default(),
+            topic_id: topic.id,
+            is_frozen: false,
+        }
+    }
+
+    pub(crate) fn with_frozen(&self, is_frozen: bool) -> Self {
+        Self {
+            is_frozen,
+            ..self.clone()
+        }
+    }
+
+    /// A value that no mirror has written counts as a link to an unknown cluster.
+    pub(crate) fn parse(text: &str) -> Self {
+        let link = text.strip_suffix(FROZEN_SUFFIX).unwrap_or(text);
+        let parts = link.rsplit_once('/');
+        let parts = parts.and_then(|(cluster_id, id)| Some((cluster_id, id.parse().ok()?)));
+        let (cluster_id, topic_id) = parts.unwrap_or((link, Uuid::ZERO));
+        Self {
+            cluster_id: cluster_id.to_owned(),
+            topic_id,
+            is_frozen: link != text,
+        }
+    }
+}
+
+impl fmt::Display for MirrorLink {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let suffix = if self.is_frozen { FROZEN_SUFFIX } else { "" };
+        write!(f, "{}/{}{suffix}", self.cluster_id, self.topic_id)
+    }
+}
+
+/// Whether the cluster can have mirror topics.
+pub(crate) async fn is_supported(side: &AliasedCluster) -> Result<bool> {
+    let versions = side.admin.api_versions(None).await.map_err(side.blame())?;
+    let level = versions.finalized_features.get(inspect::RAUDAL_VERSION);
+    Ok(level.is_some_and(|level| *level >= SINCE_LEVEL))
+}
+
+pub(crate) async fn require_support(side: &AliasedCluster) -> Result<()> {
+    if is_supported(side).await? {
+        return Ok(());
+    }
+    Err(Error::State(format!(
+        "{} cannot preserve offsets: it must be Raudal at level {SINCE_LEVEL} of raudal.version; see `kcli cluster upgrade`",
+        side.alias
+    )))
+}
+
+/// The link of each of these topics that exists; `None` for a writable one.
+pub(crate) async fn links(
+    side: &AliasedCluster,
+    names: &[String],
+) -> Result<BTreeMap<String, Option<MirrorLink>>> {
+    let described = side.admin.topic_configs(names, &[MIRROR_SOURCE_CONFIG]);
+    let mut links = BTreeMap::new();
+    for (name, entries) in described.await.map_err(side.blame())? {
+        let entries = match entries {
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => continue,
+            entries => entries.map_err(side.blame())?,
+        };
+        let entry = entries.iter().find(|it| it.name == MIRROR_SOURCE_CONFIG);
+        let value = entry.and_then(|entry| entry.value.as_deref());
+        links.insert(
+            name,
+            value.filter(|it| !it.is_empty()).map(MirrorLink::parse),
+        );
+    }
+    Ok(links)
+}
+
+/// Sets or removes the links of topics.
+pub(crate) async fn set_links(
+    side: &AliasedCluster,
+    links: Vec<(String, Option<MirrorLink>)>,
+) -> Result<()> {
+    let altering = stream::iter(links).map(async |(name, link)| {
+        let kind = ResourceKind::Topic;
+        let operation = link.map_or(AlterOp::Delete, |link| AlterOp::Set(link.to_string()));
+        let change = [(MIRROR_SOURCE_CONFIG.to_owned(), operation)];
+        let resource = Resource { kind, name };
+        let altered = side.admin.alter_configs(&resource, &change, false).await;
+        altered.map_err(side.blame())
+    });
+    altering.buffer_unordered(AT_ONCE).try_collect().await
+}
+
+/// Removes these links, and waits until the leaders accept writes.
+pub(crate) async fn open(
+    side: &AliasedCluster,
+    links: &BTreeMap<String, MirrorLink>,
+) -> Result<()> {
+    set_links(
+        side,
+        links.keys().map(|name| (name.clone(), None)).collect(),
+    )
+    .await?;
+    let deadline = Instant::now() + side.client().config().api_timeout;
+    let cluster = side.all_topics().await?;
+    for (name, link) in links {
+        let topic = cluster.topics.get(name.as_str()).into_iter();
+        // A broker learns of the change for all its partitions at once, and a later leader knows it before its election.
+        let by_leader = topic.flat_map(PartitionEndpoint::all_of);
+        let by_leader = BTreeMap::from_iter(by_leader.map(|it| (it.partition.leader, it)));
+        for endpoint in by_leader.values().filter(|it| it.partition.has_leader()) {
+            while append(side, endpoint, link, 0, AppendContent::Nothing)
+                .await
+                .is_ok_and(|outcome| outcome != MirrorAppendOutcome::NotMirrored)
+            {
+                if Instant::now() >= deadline {
+                    let (alias, id) = (&side.alias, endpoint.partition.leader);
+                    return Err(Error::State(format!(
+                        "{alias}: {name} is open, but broker {id} has not learned of that yet"
+                    )));
+                }
+                sleep(RETRY_INTERVAL).await;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// What [`append`] does if its conditions hold.
+pub(crate) enum AppendContent {
+    Nothing,
+    Batch(Bytes),
+    /// Deletes the records below this offset.
+    LogStart(Offset),
+}
+
+/// One `MirrorAppend` to one partition.
+pub(crate) async fn append(
+    side: &AliasedCluster,
+    endpoint: &PartitionEndpoint,
+    link: &MirrorLink,
+    expected_end: Offset,
+    content: AppendContent,
+) -> Result<MirrorAppendOutcome> {
+    let (batches, log_start_offset) = match content {
+        AppendContent::Nothing => (Vec::new(), None),
+        AppendContent::Batch(batch) => (vec![batch], None),
+        AppendContent::LogStart(start) => (Vec::new(), Some(start)),
+    };
+    let append = MirrorAppend {
+        topic_id: endpoint.topic.id,
+        partition: endpoint.partition.index,
+        source: Arc::from(link.to_string()),
+        expected_end,
+        batches,
+        log_start_offset,
+    };
+    let leader = endpoint.require_leader(side)?;
+    let outcomes = side.client().mirror_append(leader, vec![append]).await;
+    let outcome = outcomes.map_err(side.blame())?.swap_remove(0);
+    outcome.map_err(side.blame())
+}
+
+/// The log end offset of a mirror topic's partition, once it is committed. `None` if its leader knows another link, or none.
+pub(crate) async fn committed_end(
+    side: &AliasedCluster,
+    endpoint: &PartitionEndpoint,
+    link: &MirrorLink,
+) -> Result<Option<Offset>> {
+    let (mut end, mut why) = (0, "is being appended to by another mirror");
+    for _ in 0..2 {
+        match append(side, endpoint, link, end, AppendContent::Nothing).await? {
+            MirrorAppendOutcome::Appended => return Ok(Some(end)),
+            MirrorAppendOutcome::NotMirrored => return Ok(None),
+            MirrorAppendOutcome::OtherEnd(actual) => end = actual,
+            MirrorAppendOutcome::OpenTransaction => why = "has an open transaction",
+        }
+    }
+    let (alias, partition) = (&side.alias, endpoint.name());
+    Err(Error::State(format!("{alias}: {partition} {why}")))
+}
+
+/// As [`committed_end`], for a caller that waits until the leader knows the link.
+pub(crate) async fn require_end(
+    side: &AliasedCluster,
+    endpoint: &PartitionEndpoint,
+    link: &MirrorLink,
+) -> Result<Offset> {
+    let end = committed_end(side, endpoint, link).await?;
+    end.ok_or_else(|| changed_meanwhile(side, endpoint))
+}
+
+/// The error for a `MirrorAppend` whose conditions should have held.
+pub(crate) fn changed_meanwhile(side: &AliasedCluster, endpoint: &PartitionEndpoint) -> Error {
+    let (alias, partition) = (&side.alias, endpoint.name());
+    Error::State(format!(
+        "{alias}: the leader of {partition} has another {MIRROR_SOURCE_CONFIG} or log end than expected"
+    ))
+}
+
+/// Why the target's topic takes no records with the `expected` link. `None` if it does, or does not exist.
+pub(crate) async fn refusal(
+    pair: &ClusterPair,
+    name: &str,
+    expected: &MirrorLink,
+) -> Result<Option<Error>> {
+    let mut links = links(&pair.target, &[name.to_owned()]).await?;
+    let link = links.remove(name);
+    Ok(link.and_then(|link| refusal_by(pair, name, link.as_ref(), expected)))
+}
+
+/// As [`refusal`], for a topic whose link is known.
+pub(crate) fn refusal_by(
+    pair: &ClusterPair,
+    name: &str,
+    link: Option<&MirrorLink>,
+    expected: &MirrorLink,
+) -> Option<Error> {
+    let (source, target) = (&pair.source.alias, &pair.target.alias);
+    Some(match link {
+        Some(link) if link == expected => return None,
+        None => Error::State(format!(
+            "{name} is writable in both {source} and {target}; after a promotion, run `kcli mirror reverse`; otherwise \
+             delete it in {target}, or exclude it"
+        )),
+        Some(link) if link.is_frozen => Error::State(format!(
+            "a promotion has frozen {name} in {target}; run `kcli mirror reverse`, or repeat an interrupted \
+             `kcli mirror promote`"
+        )),
+        Some(link) if link.cluster_id == expected.cluster_id => {
+            Error::Diverged(format!("{name} was recreated in {source}"))
+        }
+        Some(link) => Error::State(format!(
+            "{name} in {target} is a copy from another cluster, {}; exclude it, or replace it with `kcli mirror resync`",
+            link.cluster_id
+        )),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_is_parsed_as_it_is_written() {
+        for (cluster_id, is_frozen) in [("a", false), ("a/b", true), ("", true)] {
+            let link = MirrorLink {
+                cluster_id: cluster_id.to_owned(),
+                topic_id: Uuid::from_bytes([0xff; 16]),
+                is_frozen,
+            };
+            assert_eq!(MirrorLink::parse(&link.to_string()), link);
+        }
+        assert_eq!(MirrorLink::parse("by/hand").cluster_id, "by/hand");
+    }
+}

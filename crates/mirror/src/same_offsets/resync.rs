@@ -1,0 +1,57 @@
+//! Replaces the copies that cannot be continued.
+
+use types::ErrorCode;
+
+use super::{list_named, require_preserving};
+use crate::settings::FlowConfig;
+use crate::topics::handed_over;
+use crate::{AliasedCluster, ClusterPair, Error, Result, mirror_topic};
+
+/// Deletes these mirror topics with their groups' offsets, so that the flow copies them again.
+///
+/// # Errors
+/// A topic is not an ordinary mirror topic of a source that has it, or cannot be deleted.
+pub async fn resync(flow: &FlowConfig, topics: &[String], is_dry_run: bool) -> Result<()> {
+    require_preserving(flow)?;
+    let pair = &ClusterPair::connect(flow).await?;
+    let closed = handed_over::closed_names(pair, &list_named(pair, topics).await?).await?;
+    let links = mirror_topic::links(&pair.target, topics).await?;
+    let target = &pair.target.alias;
+    for (name, link) in &links {
+        let why = match link {
+            None => format!(
+                "it is writable in {target}, and may have records that no other cluster has"
+            ),
+            Some(link) if link.is_frozen => "a promotion has frozen it".to_owned(),
+            Some(_) if closed.contains(name) => {
+                format!("a promotion has closed it in {}", pair.source.alias)
+            }
+            Some(_) => continue,
+        };
+        return Err(Error::State(format!("{name} is not deleted: {why}")));
+    }
+    if is_dry_run {
+        return Ok(());
+    }
+    delete(&pair.target, &Vec::from_iter(links.into_keys())).await
+}
+
+/// Deletes the topics that still exist.
+pub(super) async fn delete(side: &AliasedCluster, names: &[String]) -> Result<()> {
+    if names.is_empty() {
+        return Ok(());
+    }
+    for (_, deleted) in side
+        .admin
+        .delete_topics(names)
+        .await
+        .map_err(side.blame())?
+    {
+        if let Err(error) = deleted
+            && error.code() != Some(ErrorCode::UnknownTopicOrPartition)
+        {
+            return Err(side.blame()(error));
+        }
+    }
+    Ok(())
+}
