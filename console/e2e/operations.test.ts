@@ -112,9 +112,11 @@ test('a mirror is shown as running only while its group has a member, and as unk
   await cluster.produce(topic, [{ key: JSON.stringify(position), value: { offset: 41 } }, report({})]);
   const leave = cluster.join('A-mm2', topic);
   const shows = (state: string) =>
-    expect.poll(() => page.reload().then(() => page.locator('main .badge').textContent())).toBe(state);
+    expect.poll(() => page.reload().then(() => page.locator('main .bar .badge').textContent())).toBe(state);
   await shows('Running');
-  expect(await cells(table(page, `Positions in ${topic}`), 0, 1)()).toEqual([`${MARKUP}/0 | 42`]);
+  expect(await cells(table(page, `Positions in ${topic}`), 0, 1, 2)()).toEqual([
+    `${MARKUP}/0 | 42 | –unknown`,
+  ]);
 
   await cluster.kcli('acl', 'create', 'alicia', 'describe', 'topic', topic);
   const alicia = await pageOf('alicia', '/mirrors');
@@ -128,6 +130,46 @@ test('a mirror is shown as running only while its group has a member, and as unk
   await shows('Stopped');
   await see(page, `topics: ${MARKUP}`);
   await inspect(page, 'mirrors');
+});
+
+test('a mirror with its own group shows the state and the lag of each topic', async () => {
+  const topic = 'mm2-offsets.B.internal';
+  const position = (name: string, fields: object) => ({
+    key: JSON.stringify(['MirrorSourceConnector', { cluster: 'B', partition: 0, topic: name }]),
+    value: { offset: 9, sourceEnd: 15, preservesOffsets: true, ...fields },
+  });
+  await cluster.kcli('topic', 'create', topic, '-p', '1');
+  await cluster.produce(topic, [
+    position('bloqueado', { trouble: MARKUP }),
+    position('borrado', { trouble: 'deleted', isDropped: true }),
+    position('pedidos', { preservesOffsets: false }),
+    // This topic exists without raudal.mirror.source.
+    position('rios', { trouble: 'writable in both clusters' }),
+    {
+      key: JSON.stringify(['RaudalMirror', { cluster: 'B' }]),
+      value: {},
+      headers: { 'raudal.group.id': 'dr' },
+    },
+  ]);
+  const leave = cluster.join('dr', topic);
+  const page = await pageOf('olga', '/mirrors');
+  const topics = cells(table(page, `Topics with positions in ${topic}`), 0, 1, 2, 3, 4);
+  await expect
+    .poll(topics)
+    .toEqual([
+      `bloqueado | stalled ${MARKUP} | preserved | 1 | at least 5`,
+      'borrado | no longer copied | preserved | 1 | ',
+      'pedidos | copying | translated | 1 | 5',
+      'rios | promoted | preserved | 1 | ',
+    ]);
+  await inspect(page, 'mirrors-topics');
+  await page.setViewportSize({ width: 390, height: 800 });
+  await inspect(page, 'mirrors-topics-narrow');
+
+  await leave();
+  await page.reload();
+  await expect.poll(topics).toContain('pedidos | stopped | translated | 1 | at least 5');
+  await see(page, 'the group dr has no members');
 });
 
 test('an open transaction is aborted through its coordinator, and a hanging one in its partition', async () => {

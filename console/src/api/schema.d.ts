@@ -44,6 +44,8 @@ export type TimestampType = 'create' | 'append';
 export type LineChange = 'same' | 'removed' | 'added';
 export type MirrorRunnerView = 'raudal' | 'mirrorMaker' | 'noProcess' | 'unknown';
 export type MirrorStateView = 'running' | 'failing' | 'unresponsive' | 'stopped' | 'unknown';
+export type MirrorTopicStateView =
+  'copying' | 'stalled' | 'frozen' | 'promoted' | 'dropped' | 'stopped' | 'unknown';
 export type Payload =
   | string
   | {
@@ -584,6 +586,7 @@ export interface MirrorListView {
 }
 export interface MirrorView {
   group: string;
+  lag: number | null;
   partitionCount: number | null;
   partitions: MirrorPartitionView[];
   positionTopic: string;
@@ -594,13 +597,26 @@ export interface MirrorView {
   source: string;
   state: MirrorStateView;
   topicCount: number | null;
+  topics: MirrorTopicView[];
+  unknownLagCount: number;
 }
 export interface MirrorPartitionView {
   copiedEnd: number;
+  isDropped: boolean;
+  lag: number | null;
   partition: number;
   storedAtMs: number;
   topic: string;
   trouble: string | null;
+}
+export interface MirrorTopicView {
+  lag: number | null;
+  name: string;
+  partitionCount: number;
+  preservesOffsets: boolean;
+  state: MirrorTopicStateView;
+  trouble: string | null;
+  unknownLagCount: number;
 }
 export interface MorePartitions {
   dryRun?: boolean;

@@ -1,7 +1,7 @@
 export default {
   title: 'Mirrors',
   scope:
-    'These mirrors write into this cluster. Their lag is unknown here, because the console never connects to a source cluster. This command queries both clusters:',
+    'These mirrors write into this cluster. The lag is the one that each mirror last stored, because the console never connects to a source cluster. This command queries both clusters:',
   source: 'Source cluster',
   states: {
     running: 'Running',
@@ -15,6 +15,7 @@ export default {
   unknown: 'unknown',
   lastReport: 'Last report',
   lag: 'Lag',
+  noLag: 'not applicable',
   topics: 'Topics',
   partitions: 'Partitions',
   stopped: (group: string) => `Nothing is being copied: the group ${group} has no members.`,
@@ -26,6 +27,23 @@ export default {
     'A process has joined the mirror’s group, but has not reported its state. MirrorMaker 2, migrations and disabled flows never do.',
   unreadable: (topic: string) => `The topic ${topic} could not be read`,
   problems: 'The mirror reports problems',
+  topicsOf: (topic: string) => `Topics with positions in ${topic}`,
+  topic: 'Source topic',
+  state: 'State',
+  topicStates: {
+    copying: 'copying',
+    stalled: 'stalled',
+    frozen: 'frozen',
+    promoted: 'promoted',
+    dropped: 'no longer copied',
+    stopped: 'stopped',
+    unknown: 'unknown',
+  },
+  offsets: 'Offsets',
+  preserved: 'preserved',
+  translated: 'translated',
+  topicsTruncated: (shown: number, total: number) =>
+    `Showing ${shown} of ${total} topics, stalled ones first.`,
   positionsOf: (topic: string) => `Positions in ${topic}`,
   partition: 'Source partition',
   copiedEnd: 'Copied up to offset',

@@ -4,10 +4,11 @@ import { Facts } from '../../components/Facts.tsx';
 import { Note } from '../../components/notes.tsx';
 import { type Column, counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
-import { Offset, Time } from '../../components/values.tsx';
+import { Offset, Time, Total } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/mirrors.ts';
 import es from '../../messages/es/mirrors.ts';
+import { Lag, MirrorTopics } from './MirrorTopics.tsx';
 
 const TONES = {
   running: 'ok',
@@ -18,9 +19,11 @@ const TONES = {
 } as const;
 const nameOf = (row: MirrorPartitionView) => `${row.topic}/${row.partition}`;
 
-/** One flow: its state, the reasons for that state, and the stored position of each partition. */
+/** One flow: its state, the reasons for that state, its topics, and the stored position of each partition. */
 export function Mirror({ of }: { of: MirrorView }) {
   const t = useTexts({ en, es });
+  const copying = new Set(of.topics.filter(topic => topic.state === 'copying').map(topic => topic.name));
+  const isCurrent = (row: MirrorPartitionView) => of.state === 'running' || copying.has(row.topic);
   const columns: Column<MirrorPartitionView>[] = [
     {
       id: 'partition',
@@ -32,7 +35,11 @@ export function Mirror({ of }: { of: MirrorView }) {
         </span>
       ),
     },
-    counted('copiedEnd', t.copiedEnd, Offset),
+    { ...counted('copiedEnd', t.copiedEnd, Offset), isExtra: true },
+    {
+      ...counted('lag', t.lag),
+      cell: row => !row.isDropped && <Total of={row.lag} isPartial={!isCurrent(row)} />,
+    },
     {
       ...counted('storedAtMs', t.storedAt),
       isExtra: true,
@@ -51,6 +58,10 @@ export function Mirror({ of }: { of: MirrorView }) {
     },
   ];
   const lastReport = of.reportedAtMs === null ? t.unknown : <Time at={of.reportedAtMs} isRelative />;
+  const areAllDropped = of.topics.length > 0 && of.lag === null && of.unknownLagCount === 0;
+  const isLagCurrent =
+    copying.size > 0 && of.topics.every(topic => topic.state === 'copying' || topic.lag === null);
+  const lag = of.lag === null ? t.unknown : <Lag of={of} isCurrent={isLagCurrent} />;
   return (
     <section className="section">
       <div className="bar">
@@ -64,11 +75,12 @@ export function Mirror({ of }: { of: MirrorView }) {
         of={[
           [t.runBy, t.runners[of.runBy]],
           [t.lastReport, lastReport],
-          [t.lag, t.unknown],
+          [t.lag, areAllDropped ? t.noLag : lag],
           [t.topics, of.topicCount ?? t.unknown],
           [t.partitions, of.partitionCount ?? t.unknown],
         ]}
       />
+      {of.topics.length > 0 && <MirrorTopics of={of} />}
       {of.readError === null && (
         <Table
           label={t.positionsOf(of.positionTopic)}

@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::producer::Record;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::FlowMonitor;
@@ -21,6 +22,7 @@ const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Debug)]
 pub(super) struct StatusWriter {
     source_alias: Arc<str>,
+    group: String,
     pen: StateTopicWriter,
 }
 
@@ -28,6 +30,7 @@ impl StatusWriter {
     pub(super) fn new(pair: &ClusterPair) -> Result<Self> {
         Ok(Self {
             source_alias: Arc::clone(&pair.source.alias),
+            group: pair.rules.own_topics.group.clone(),
             pen: StateTopicWriter::new(&pair.target, &pair.rules.own_topics.positions)?,
         })
     }
@@ -54,7 +57,13 @@ impl StatusWriter {
     }
 
     async fn write(&self, problems: Option<&BTreeMap<String, String>>) -> Result<()> {
-        let entry = formats::status_record(&self.source_alias, problems);
-        self.pen.write(vec![entry]).await
+        let (key, value) = formats::status_record(&self.source_alias, problems);
+        let record = Record {
+            key: Some(key),
+            value: Some(value),
+            headers: formats::status_headers(&self.group),
+            ..Record::default()
+        };
+        self.pen.write_records(vec![record]).await
     }
 }

@@ -3,7 +3,8 @@
 use axum::Json;
 use axum::extract::State;
 use mirror::inbound::{
-    FlowMembership, InboundFlow, InboundFlowHealth, InboundPartition, inbound_flows,
+    FlowMembership, InboundFlow, InboundFlowHealth, InboundPartition, InboundTopic,
+    InboundTopicState, inbound_flows,
 };
 use mirror::status::FlowRunner;
 use security::acl::{CLUSTER, Operation, ResourceKind};
@@ -24,7 +25,7 @@ pub(super) struct MirrorListView {
     omitted: usize,
 }
 
-/// A flow into this cluster. Its lag is not included, because only the source knows its end offsets.
+/// A flow into this cluster. Its lag is measured against the end offsets that the mirror last saw in the source.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct MirrorView {
@@ -40,6 +41,13 @@ struct MirrorView {
     reported_at_ms: Option<i64>,
     /// The errors of the mirror's failing tasks; at most 100.
     problems: Vec<String>,
+    /// The sum of the partitions' known lags. Null if no partition has one.
+    #[schema(required)]
+    lag: Option<i64>,
+    /// The number of partitions that are missing from `lag`, other than dropped ones.
+    unknown_lag_count: usize,
+    /// At most 1,000, stalled topics first.
+    topics: Vec<MirrorTopicView>,
     /// At most 1,000, stalled partitions first.
     partitions: Vec<MirrorPartitionView>,
     /// The number of partitions with a stored position. Null if the position topic could not be read.
@@ -79,6 +87,45 @@ enum MirrorRunnerView {
     Unknown,
 }
 
+/// A topic of the source with at least one stored position.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct MirrorTopicView {
+    /// The topic's name in the source.
+    name: String,
+    state: MirrorTopicStateView,
+    /// Why its first stalled partition is not being copied.
+    #[schema(required)]
+    trouble: Option<String>,
+    preserves_offsets: bool,
+    partition_count: usize,
+    /// The sum of the partitions' known lags. Null if no partition has one.
+    #[schema(required)]
+    lag: Option<i64>,
+    /// The number of partitions that are missing from `lag`, other than dropped ones.
+    unknown_lag_count: usize,
+}
+
+/// Whether a topic is being copied.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+enum MirrorTopicStateView {
+    /// The flow is running, and no partition is stalled.
+    Copying,
+    /// The mirror has reported a stalled partition.
+    Stalled,
+    /// A promotion has frozen the copy.
+    Frozen,
+    /// The copy is no longer a mirror topic.
+    Promoted,
+    /// The flow no longer copies the topic, for example because it was deleted or excluded.
+    Dropped,
+    /// No process runs the flow, or the flow cannot start.
+    Stopped,
+    /// It is unknown whether the flow is running.
+    Unknown,
+}
+
 /// The stored position of a partition of the source.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -89,6 +136,11 @@ struct MirrorPartitionView {
     /// The first offset of the source that is not copied.
     copied_end: i64,
     stored_at_ms: i64,
+    /// The offsets that were left to copy at `storedAtMs`. Null if that is unknown, or the partition is dropped.
+    #[schema(required)]
+    lag: Option<i64>,
+    /// Whether the flow no longer copies the topic, because it was promoted, deleted or excluded.
+    is_dropped: bool,
     /// Why the partition is not being copied.
     #[schema(required)]
     trouble: Option<String>,
@@ -136,10 +188,33 @@ fn mirror_view(flow: InboundFlow) -> MirrorView {
         },
         reported_at_ms: flow.reported_at_ms,
         problems: flow.problems,
+        lag: flow.lag.known,
+        unknown_lag_count: flow.lag.unknown_count,
+        topics: flow.topics.into_iter().map(topic_view).collect(),
         partitions: flow.partitions.into_iter().map(partition_view).collect(),
         partition_count: is_read.then_some(flow.partition_count),
         topic_count: is_read.then_some(flow.topic_count),
         read_error: flow.read_error.as_ref().map(ToString::to_string),
+    }
+}
+
+fn topic_view(topic: InboundTopic) -> MirrorTopicView {
+    MirrorTopicView {
+        name: topic.name.to_string(),
+        state: match topic.state {
+            InboundTopicState::Copying => MirrorTopicStateView::Copying,
+            InboundTopicState::Stalled => MirrorTopicStateView::Stalled,
+            InboundTopicState::Frozen => MirrorTopicStateView::Frozen,
+            InboundTopicState::Promoted => MirrorTopicStateView::Promoted,
+            InboundTopicState::Dropped => MirrorTopicStateView::Dropped,
+            InboundTopicState::Stopped => MirrorTopicStateView::Stopped,
+            InboundTopicState::Unknown => MirrorTopicStateView::Unknown,
+        },
+        trouble: topic.trouble,
+        preserves_offsets: topic.preserves_offsets,
+        partition_count: topic.partition_count,
+        lag: topic.lag.known,
+        unknown_lag_count: topic.lag.unknown_count,
     }
 }
 
@@ -149,6 +224,8 @@ fn partition_view(stored: InboundPartition) -> MirrorPartitionView {
         partition: stored.partition.partition,
         copied_end: stored.copied_end,
         stored_at_ms: stored.stored_at_ms,
+        lag: stored.lag,
+        is_dropped: stored.is_dropped,
         trouble: stored.trouble,
     }
 }
