@@ -11,6 +11,7 @@ use net::tls::{ReloadingTlsConnector, why_closed};
 use protocol::broker_query::{BrokerQuery, BrokerQueryResponse};
 use protocol::frame::{self, RequestHeader};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use protocol::mirror_append::{MirrorAppendPartition, MirrorAppendRequest, MirrorAppendResponse};
 use protocol::wire::Reader;
 use protocol::{ApiKey, Request, Str};
 use tokio::time::Instant;
@@ -276,6 +277,29 @@ impl BrokerConnection {
         };
         let response = asked.await;
         response.map_err(|error| self.error_of("a Raudal request", &error))
+    }
+
+    /// Sends `MirrorAppend`, and waits for the response. A broker that does not know it closes the connection.
+    pub(crate) async fn mirror_append(
+        &self,
+        client_id: Str,
+        timeout_ms: i32,
+        partitions: Vec<MirrorAppendPartition>,
+    ) -> Result<MirrorAppendResponse> {
+        let request = MirrorAppendRequest {
+            correlation_id: NEGOTIATION_CORRELATION_ID,
+            client_id: Some(client_id),
+            timeout_ms,
+            partitions,
+        };
+        let sent = async {
+            let message = request.encode()?;
+            self.connection.ready().await?;
+            let response = self.connection.send_raw(message, request.correlation_id)?;
+            Ok(MirrorAppendResponse::decode(response.await?)?)
+        };
+        let response = sent.await;
+        response.map_err(|error| self.error_of("MirrorAppend", &error))
     }
 
     /// Converts an error of the crate `net`. After a disconnect, other brokers are preferred as the source of metadata.

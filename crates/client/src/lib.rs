@@ -27,6 +27,7 @@ mod local_route;
 mod login;
 mod lookup;
 pub mod metadata;
+pub mod mirror_append;
 pub mod partitioner;
 pub mod producer;
 mod request;

@@ -23,8 +23,13 @@ pub struct BrokerVersions {
 impl BrokerVersions {
     /// Whether the broker answers Raudal's own questions; `None` if it is not Raudal.
     pub(crate) fn question_support(&self) -> Option<bool> {
+        Some(self.raudal_level()? >= protocol::broker_query::SINCE_LEVEL)
+    }
+
+    /// The highest level of `raudal.version` that the broker supports; `None` if it is not Raudal.
+    pub(crate) fn raudal_level(&self) -> Option<i16> {
         let (_, max) = self.supported_features.get("raudal.version")?;
-        Some(*max >= protocol::broker_query::SINCE_LEVEL)
+        Some(*max)
     }
 
     pub(crate) fn from_response(response: &ApiVersionsResponse) -> Self {

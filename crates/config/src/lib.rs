@@ -60,6 +60,7 @@ pub use key::{ConfigKey, ConfigKeyScope, UpdateMode};
 pub use layers::{ConfigLayers, ValueSource};
 pub use properties::Properties;
 pub use table::{key, keys};
+pub use topic::MIRROR_SOURCE_CONFIG;
 pub use validator::ConfigValidator;
 pub use value::{ConfigType, ConfigValue, items};
 

@@ -11,6 +11,9 @@ use crate::properties::Properties;
 use crate::table;
 use crate::value::ConfigValue;
 
+/// The topic config that makes a topic a read-only mirror. Only a request that names it changes or removes it.
+pub const MIRROR_SOURCE_CONFIG: &str = "raudal.mirror.source";
+
 /// The codec in which the leader stores batches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CompressionType {
@@ -97,6 +100,8 @@ pub struct TopicConfig {
     pub min_compaction_lag_ms: i64,
     /// `min.insync.replicas` as it was set; see [`TopicConfig::min_insync_replicas`] for the effective value.
     pub min_insync_replicas_set: Option<i32>,
+    /// `raudal.mirror.source`, which is set while the topic is a read-only mirror.
+    pub mirror_source: Option<String>,
     /// Whether segment files get their full size when they are created.
     pub preallocate: bool,
     /// Tiered storage.
@@ -189,6 +194,7 @@ pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
         min_cleanable_dirty_ratio: read.double("min.cleanable.dirty.ratio"),
         min_compaction_lag_ms: read.long("min.compaction.lag.ms"),
         min_insync_replicas_set: read.int_if_set("min.insync.replicas"),
+        mirror_source: read.text_if_set(MIRROR_SOURCE_CONFIG),
         preallocate: read.boolean("preallocate"),
         remote: RemoteTopicConfig::read(&read),
         retention_bytes: limit(read.long("retention.bytes")),
@@ -263,6 +269,14 @@ impl TopicConfigReader<'_, '_> {
             .set_value(ConfigKeyScope::Topic, Self::key(name))
         {
             Some((ConfigValue::Whole(n), _)) => i32::try_from(n).ok(),
+            _ => None,
+        }
+    }
+
+    fn text_if_set(&self, name: &str) -> Option<String> {
+        let key = Self::key(name);
+        match self.layers.set_value(ConfigKeyScope::Topic, key) {
+            Some((ConfigValue::Text(text), _)) => Some(text),
             _ => None,
         }
     }

@@ -110,7 +110,7 @@ impl BrokerQueryResponse {
     }
 }
 
-fn begin_frame() -> Writer {
+pub(crate) fn begin_frame() -> Writer {
     let mut w = Writer::with_capacity(64);
     w.set_flexible(false);
     w.i32(0);

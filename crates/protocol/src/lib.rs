@@ -25,6 +25,7 @@ pub mod data;
 pub mod frame;
 mod message;
 pub mod messages;
+pub mod mirror_append;
 pub mod records;
 pub mod wire;
 

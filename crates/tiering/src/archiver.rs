@@ -513,6 +513,8 @@ impl PartitionArchiver {
         let mut merged = *segments.split_off_first()?;
         while let Some((next, rest)) = segments.split_first()
             && merged.bytes + next.bytes <= policy.merged_bytes_max
+            // A download turns it into one local segment, whose offsets have 31 bits.
+            && next.end_offset - merged.base_offset <= i64::from(i32::MAX)
         {
             merged.bytes += next.bytes;
             merged.end_offset = next.end_offset;

@@ -3,7 +3,7 @@
 //! Each kind of line has a rate limit of its own, so a client that is denied in a loop cannot hide a deletion.
 
 use std::collections::{HashMap, HashSet};
-use std::fmt::Debug;
+use std::fmt::{Debug, Display};
 use std::hash::BuildHasher as _;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -59,7 +59,7 @@ impl AuditLog {
         &self,
         now: Duration,
         (principal, host): (&Principal, IpAddr),
-        api: ApiKey,
+        api: impl Display,
         (operation, resource, name): (Operation, ResourceKind, &str),
     ) {
         self.denied.increment();

@@ -18,7 +18,7 @@ use futures_util::future::join_all;
 use metadata::MetadataImage;
 use net::server::ServiceReply;
 use protocol::messages::delete_records::{
-    DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
+    DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,
     DeleteRecordsTopicResult,
 };
 use security::acl::Operation;
@@ -43,50 +43,140 @@ const OWN_DISK_MIN: Duration = Duration::from_secs(5);
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: DeleteRecordsRequest) -> ServiceReply {
     let image = ctx.image();
-    let mut deletion = Deletion {
-        ctx,
-        image: &image,
-        wait: Arc::default(),
-        unfinished: Vec::new(),
-    };
-    let topics = request.topics.into_iter().enumerate();
-    let topics = topics.map(|(index, topic)| deletion.topic(index, topic));
-    let mut answer = DeleteRecordsResponse {
-        throttle_time_ms: 0,
-        topics: topics.collect(),
-    };
-    let Deletion {
-        wait, unfinished, ..
-    } = deletion;
-    if unfinished.is_empty() {
+    let mut deletion = RecordDeletion::default();
+    // The index of each partition's topic in the response, and its own index within that.
+    let mut positions = Vec::new();
+    let mut answer = DeleteRecordsResponse::default();
+    for topic in request.topics {
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for asked in &topic.partitions {
+            let before = (asked.offset != TO_HIGH_WATERMARK).then_some(asked.offset);
+            let added = find(ctx, &image, &topic.name, asked.partition_index)
+                .and_then(|found| deletion.add(&image, positions.len(), found, None, before));
+            positions.push((answer.topics.len(), partitions.len()));
+            partitions.push(DeleteRecordsPartitionResult {
+                partition_index: asked.partition_index,
+                low_watermark: NO_OFFSET,
+                error_code: added.err().unwrap_or(ErrorCode::None).to_wire(),
+            });
+        }
+        let name = topic.name;
+        answer
+            .topics
+            .push(DeleteRecordsTopicResult { name, partitions });
+    }
+    if deletion.is_empty() {
         return ctx.respond(&answer);
     }
-    let cuts = unfinished.iter().map(|one| {
-        format!(
-            "{} before {}",
-            one.partition().topic_partition(),
-            one.before
-        )
-    });
-    ctx.auditor("deleted records")(&cuts.collect::<Vec<_>>());
+    ctx.auditor("deleted records")(&deletion.describe());
     let time = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
-    let deadline = PurgatoryGuard::new(&ctx.state.timers, time, Arc::clone(&wait) as _);
-    let (state, own_time) = (Arc::clone(ctx.state), time.max(OWN_DISK_MIN));
-    let (uncommitted, local) = unfinished.into_iter().partition(|one| one.needs_commit);
-    let local = LogStartCheckpoint::begin(&state, local);
+    let results = deletion.finish(ctx.state, time);
     ctx.respond_later(async move {
-        let committed = commit(&state, uncommitted, own_time, &mut answer).await;
-        let mut unfinished = Vec::new();
-        for checkpoint in local
-            .into_iter()
-            .chain(LogStartCheckpoint::begin(&state, committed))
-        {
-            unfinished.extend(checkpoint.finish(own_time, &mut answer).await);
+        for result in results.await {
+            let (topic, partition) = positions[result.position];
+            let partition = &mut answer.topics[topic].partitions[partition];
+            partition.error_code = result.code.to_wire();
+            partition.low_watermark = result.low_watermark;
         }
-        wait_for_replicas(&state, &wait, &mut unfinished, &mut answer).await;
-        drop(deadline);
         answer
     })
+}
+
+fn find(
+    ctx: &RequestContext<'_>,
+    image: &MetadataImage,
+    topic: &str,
+    index: i32,
+) -> Result<Arc<Partition>, ErrorCode> {
+    if !ctx.authorize_topic(Operation::Delete, topic) {
+        return Err(ErrorCode::TopicAuthorizationFailed);
+    }
+    if is_internal_topic(topic) {
+        return Err(ErrorCode::InvalidTopicException);
+    }
+    lookup::find(ctx.state, image, TopicRef::Name(topic), index)
+}
+
+/// The deletions of one `DeleteRecords` or `MirrorAppend` request.
+#[derive(Default)]
+pub(super) struct RecordDeletion {
+    wait: Arc<DeletionWait>,
+    unfinished: Vec<Unfinished>,
+}
+
+/// The result for a partition that [`RecordDeletion::add`] has accepted.
+pub(super) struct RecordDeletionResult {
+    pub(super) position: usize,
+    pub(super) code: ErrorCode,
+    low_watermark: Offset,
+}
+
+impl RecordDeletion {
+    /// Deletes the records on this broker, unless that needs the controller's commit. `position` identifies the result.
+    /// `source` must be the topic's `raudal.mirror.source`.
+    pub(super) fn add(
+        &mut self,
+        image: &MetadataImage,
+        position: usize,
+        partition: Arc<Partition>,
+        source: Option<Arc<str>>,
+        before: Option<Offset>,
+    ) -> Result<(), ErrorCode> {
+        let needs_commit = tiered::needs_commit(image, &partition);
+        let checked = if needs_commit {
+            partition.check_deletion(source.as_deref(), before)
+        } else {
+            partition.delete_for_source(source.as_deref(), before)
+        };
+        self.unfinished.push(Unfinished {
+            position,
+            before: checked.map_err(|failure| code_of(&partition, failure))?,
+            source,
+            needs_commit,
+            there: DeletionWaitGuard::new(partition, &self.wait),
+        });
+        Ok(())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.unfinished.is_empty()
+    }
+
+    /// The deletions, for the audit log.
+    pub(super) fn describe(&self) -> Vec<String> {
+        let describe = |one: &Unfinished| {
+            let name = one.partition().topic_partition();
+            format!("{name} before {}", one.before)
+        };
+        self.unfinished.iter().map(describe).collect()
+    }
+
+    /// Makes the deletions durable, and waits for the other replicas for at most `time`.
+    pub(super) fn finish(
+        self,
+        state: &Arc<BrokerState>,
+        time: Duration,
+    ) -> impl Future<Output = Vec<RecordDeletionResult>> + Send + use<> {
+        let Self { wait, unfinished } = self;
+        let deadline = PurgatoryGuard::new(&state.timers, time, Arc::clone(&wait) as _);
+        let (state, own_time) = (Arc::clone(state), time.max(OWN_DISK_MIN));
+        let (uncommitted, local) = unfinished.into_iter().partition(|one| one.needs_commit);
+        let local = LogStartCheckpoint::begin(&state, local);
+        async move {
+            let mut results = Vec::new();
+            let committed = commit(&state, uncommitted, own_time, &mut results).await;
+            let mut unfinished = Vec::new();
+            for checkpoint in local
+                .into_iter()
+                .chain(LogStartCheckpoint::begin(&state, committed))
+            {
+                unfinished.extend(checkpoint.finish(own_time, &mut results).await);
+            }
+            wait_for_replicas(&state, &wait, &mut unfinished, &mut results).await;
+            drop(deadline);
+            results
+        }
+    }
 }
 
 /// Deletes the records of tiered partitions. Returns those that have succeeded, and fills in the errors of the others.
@@ -94,12 +184,12 @@ async fn commit(
     state: &BrokerState,
     uncommitted: Vec<Unfinished>,
     time: Duration,
-    answer: &mut DeleteRecordsResponse,
+    results: &mut Vec<RecordDeletionResult>,
 ) -> Vec<Unfinished> {
     let deletions = uncommitted.into_iter().map(|one| async move {
         let result = timeout(
             time,
-            tiered::delete_before(state, one.partition(), one.before),
+            tiered::delete_before(state, one.partition(), one.source.as_deref(), one.before),
         )
         .await;
         (one, result.unwrap_or(Err(ErrorCode::RequestTimedOut)))
@@ -108,7 +198,7 @@ async fn commit(
     for (one, result) in join_all(deletions).await {
         match result {
             Ok(()) => committed.push(one),
-            Err(code) => one.finish(answer, code, NO_OFFSET),
+            Err(code) => one.finish(results, code, NO_OFFSET),
         }
     }
     committed
@@ -142,7 +232,11 @@ impl LogStartCheckpoint {
     }
 
     /// Returns the partitions if their offsets are durable, and otherwise fills in their errors.
-    async fn finish(self, time: Duration, answer: &mut DeleteRecordsResponse) -> Vec<Unfinished> {
+    async fn finish(
+        self,
+        time: Duration,
+        results: &mut Vec<RecordDeletionResult>,
+    ) -> Vec<Unfinished> {
         let code = match timeout(time, async { self.written?.await.ok() }).await {
             Ok(Some(Ok(()))) => return self.partitions,
             Ok(Some(Err(error))) => {
@@ -154,7 +248,7 @@ impl LogStartCheckpoint {
         };
         // What was deleted may come back after a restart.
         for one in &self.partitions {
-            one.finish(answer, code, NO_OFFSET);
+            one.finish(results, code, NO_OFFSET);
         }
         Vec::new()
     }
@@ -166,12 +260,12 @@ impl DelayedOperation for DeletionWait {
     }
 }
 
-/// Fills the answer in for each partition, once it is known what became of its deletion.
+/// Adds the result of each partition, once it is known what became of its deletion.
 async fn wait_for_replicas(
     state: &BrokerState,
     wait: &DeletionWait,
     unfinished: &mut Vec<Unfinished>,
-    answer: &mut DeleteRecordsResponse,
+    results: &mut Vec<RecordDeletionResult>,
 ) {
     let mut metadata_cache = state.metadata_cache.offsets();
     loop {
@@ -180,7 +274,7 @@ async fn wait_for_replicas(
         let image = Arc::clone(&state.image());
         unfinished.retain(|one| match one.look(state, &image, is_over) {
             Some((code, low_watermark)) => {
-                one.finish(answer, code, low_watermark);
+                one.finish(results, code, low_watermark);
                 false
             }
             None => true,
@@ -198,8 +292,8 @@ async fn wait_for_replicas(
 
 /// A partition whose records are deleted here, and perhaps not on its other replicas.
 struct Unfinished {
-    /// Its topic's place in the response, and its own within that.
-    position: (usize, usize),
+    position: usize,
+    source: Option<Arc<str>>,
     /// The offset below which everything is to be gone.
     before: Offset,
     /// Whether the partition is tiered, so that nothing is deleted before the controller's commit.
@@ -249,77 +343,17 @@ impl Unfinished {
         }
     }
 
-    fn finish(&self, answer: &mut DeleteRecordsResponse, code: ErrorCode, low_watermark: Offset) {
-        let topic = answer.topics.get_mut(self.position.0);
-        if let Some(partition) = topic.and_then(|topic| topic.partitions.get_mut(self.position.1)) {
-            partition.error_code = code.to_wire();
-            partition.low_watermark = low_watermark;
-        }
-    }
-}
-
-/// One request on its way through its partitions.
-struct Deletion<'a> {
-    ctx: &'a RequestContext<'a>,
-    image: &'a MetadataImage,
-    wait: Arc<DeletionWait>,
-    unfinished: Vec<Unfinished>,
-}
-
-impl Deletion<'_> {
-    fn topic(&mut self, index: usize, topic: DeleteRecordsTopic) -> DeleteRecordsTopicResult {
-        let partitions = topic.partitions.iter().enumerate();
-        let partitions = partitions.map(|(partition_place, asked)| {
-            let before = (asked.offset != TO_HIGH_WATERMARK).then_some(asked.offset);
-            let error = match self.delete(&topic.name, asked.partition_index, before) {
-                Ok((partition, before, needs_commit)) => {
-                    self.unfinished.push(Unfinished {
-                        position: (index, partition_place),
-                        before,
-                        needs_commit,
-                        there: DeletionWaitGuard::new(partition, &self.wait),
-                    });
-                    ErrorCode::None
-                }
-                Err(error) => error,
-            };
-            DeleteRecordsPartitionResult {
-                partition_index: asked.partition_index,
-                low_watermark: NO_OFFSET,
-                error_code: error.to_wire(),
-            }
-        });
-        DeleteRecordsTopicResult {
-            partitions: partitions.collect(),
-            name: topic.name,
-        }
-    }
-
-    /// Returns the offset below which the records are to be gone everywhere, and whether that needs a commit. If not, they
-    /// are already deleted here.
-    fn delete(
+    fn finish(
         &self,
-        topic: &str,
-        index: i32,
-        before: Option<Offset>,
-    ) -> Result<(Arc<Partition>, Offset, bool), ErrorCode> {
-        if !self.ctx.authorize_topic(Operation::Delete, topic) {
-            return Err(ErrorCode::TopicAuthorizationFailed);
-        }
-        if is_internal_topic(topic) {
-            return Err(ErrorCode::InvalidTopicException);
-        }
-        let partition = lookup::find(self.ctx.state, self.image, TopicRef::Name(topic), index)?;
-        let needs_commit = tiered::needs_commit(self.image, &partition);
-        let checked = if needs_commit {
-            partition.check_deletion(before)
-        } else {
-            partition.delete_before(before)
-        };
-        match checked {
-            Ok(before) => Ok((partition, before, needs_commit)),
-            Err(failure) => Err(code_of(&partition, failure)),
-        }
+        results: &mut Vec<RecordDeletionResult>,
+        code: ErrorCode,
+        low_watermark: Offset,
+    ) {
+        results.push(RecordDeletionResult {
+            position: self.position,
+            code,
+            low_watermark,
+        });
     }
 }
 
@@ -327,6 +361,7 @@ fn code_of(partition: &Partition, failure: DeleteRecordsError) -> ErrorCode {
     match failure {
         DeleteRecordsError::Denied(denied) => lookup::code_of(denied),
         DeleteRecordsError::OnlyCompacted => ErrorCode::PolicyViolation,
+        DeleteRecordsError::OtherSource => ErrorCode::InvalidTopicException,
         DeleteRecordsError::OutOfRange => ErrorCode::OffsetOutOfRange,
         DeleteRecordsError::Log(error) => {
             warn!(partition = %partition.topic_partition(), %error, "records cannot be deleted");

@@ -31,6 +31,7 @@ mod list_config_resources;
 mod list_offsets;
 mod lookup;
 mod metadata;
+mod mirror_append;
 mod offset_for_leader_epoch;
 mod partial_forward;
 mod produce;
@@ -215,6 +216,11 @@ impl RequestService for KafkaService {
     fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> ServiceReply {
         if protocol::broker_query::BrokerQuery::is_in(&frame) {
             return ask::handle(&self.state, connection, frame);
+        }
+        if protocol::mirror_append::MirrorAppendRequest::is_in(&frame) {
+            let handle = || mirror_append::handle(&self.state, connection, frame);
+            let redirection = &self.state.redirection;
+            return redirection.dispatch(connection, ApiKey::Produce, handle);
         }
         let bytes = frame.len();
         let mut reader = Reader::new(frame);

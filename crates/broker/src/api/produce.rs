@@ -32,6 +32,7 @@ use super::RequestContext;
 use super::lookup::{self, TopicRef};
 use crate::coordinators::transaction::VerificationError;
 use crate::partition::{Partition, VerificationGuard};
+pub(super) use failure::code_of;
 use schema_validation::ValidationResult;
 
 /// The first version in which batches may be compressed with zstd.

@@ -18,7 +18,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use config::client_racks::ClientRackSources;
-use config::{ConfigLayers, ConfigValue};
+use config::{ConfigLayers, ConfigValue, MIRROR_SOURCE_CONFIG};
 use metadata::{ChangeKind, ConfigResourceType, MetadataDelta, MetadataImage, TopicImage};
 use rpc::ReplicaDamage;
 use tracing::{error, info, warn};
@@ -131,7 +131,7 @@ impl BrokerState {
             let Some(topic) = image.topic_by_id(*topic_id) else {
                 continue;
             };
-            // Only a new replica needs them.
+            // Few replicas need them.
             let settings = LazyCell::new(|| self.topic_settings(image, topic.name()));
             let taking_up = ReplicaOpenContext {
                 settings: &|| Arc::clone(&settings),
@@ -184,6 +184,18 @@ impl BrokerState {
         // Reporting another directory would give up the records on the missing disk.
         if !image.awaits_disk(registration, local) {
             self.reconcile_directory(&partition, registration.directory_of(local));
+        }
+        // Other configs follow the assignment. A leader must know this one first, or a producer could move a log end
+        // that the former leader has confirmed to a mirror.
+        if registration.leader == Some(local)
+            && partition.settings().config.mirror_source.as_deref()
+                != image.config(
+                    ConfigResourceType::Topic,
+                    topic.name(),
+                    MIRROR_SOURCE_CONFIG,
+                )
+        {
+            partition.set_settings((taking_up.settings)());
         }
         let replica_count = registration.replication_factor();
         let assignment = LocalPartitionAssignment {

@@ -28,6 +28,8 @@ pub(crate) enum DeleteRecordsError {
     Denied(PartitionAccessError),
     /// The topic is only compacted: its records are deleted by newer ones.
     OnlyCompacted,
+    /// Only the mirror that `raudal.mirror.source` names deletes records of a mirror topic, and of no other topic.
+    OtherSource,
     /// Beyond what is committed, or negative.
     OutOfRange,
     Log(storage::Error),
@@ -68,8 +70,21 @@ impl Partition {
         &self,
         before: Option<Offset>,
     ) -> Result<Offset, DeleteRecordsError> {
+        self.delete_for_source(None, before)
+    }
+
+    /// As [`delete_before`](Self::delete_before), if `source` is the topic's `raudal.mirror.source`. A mirror also
+    /// trims a topic that is only compacted.
+    ///
+    /// # Errors
+    /// See [`DeleteRecordsError`].
+    pub(crate) fn delete_for_source(
+        &self,
+        source: Option<&str>,
+        before: Option<Offset>,
+    ) -> Result<Offset, DeleteRecordsError> {
         let state = self.state.lock();
-        let before = self.deletion_end(&state, before)?;
+        let before = self.deletion_end(&state, source, before)?;
         let mut log = self.log.lock();
         log.increment_log_start(before.min(state.replica.high_watermark()))
             .map_err(DeleteRecordsError::Log)?;
@@ -78,26 +93,32 @@ impl Partition {
         Ok(before)
     }
 
-    /// What [`delete_before`](Self::delete_before) would return, without deleting anything.
+    /// What [`delete_for_source`](Self::delete_for_source) would return, without deleting anything.
     ///
     /// # Errors
     /// See [`DeleteRecordsError`].
     pub(crate) fn check_deletion(
         &self,
+        source: Option<&str>,
         before: Option<Offset>,
     ) -> Result<Offset, DeleteRecordsError> {
-        self.deletion_end(&self.state.lock(), before)
+        self.deletion_end(&self.state.lock(), source, before)
     }
 
     fn deletion_end(
         &self,
         state: &State,
+        source: Option<&str>,
         before: Option<Offset>,
     ) -> Result<Offset, DeleteRecordsError> {
-        if !self.settings().may_delete_records() {
+        let settings = self.settings();
+        if source.is_none() && !settings.may_delete_records() {
             return Err(DeleteRecordsError::OnlyCompacted);
         }
         state.leader().map_err(DeleteRecordsError::Denied)?;
+        if settings.config.mirror_source.as_deref() != source {
+            return Err(DeleteRecordsError::OtherSource);
+        }
         // The high watermark of a new leader may be below a start offset that its predecessor has committed.
         let committed_end = state.replica.high_watermark().max(self.visible_start(0));
         let before = before.unwrap_or(committed_end);

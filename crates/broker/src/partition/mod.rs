@@ -33,6 +33,7 @@ mod gaps;
 mod health;
 mod leader;
 pub(crate) mod map;
+mod mirror;
 mod produce;
 mod scan;
 mod settings;

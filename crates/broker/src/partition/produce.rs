@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::records::{
-    AcceptedBatch, Batch, BatchValidationError, CompressionLevels, patched_prefix,
+    AcceptedBatch, Batch, BatchHeader, BatchValidationError, CompressionLevels, patched_prefix,
     validate_for_append,
 };
 use replication::ReplicaRole;
@@ -34,6 +34,8 @@ pub(crate) enum PartitionAppendError {
     TooFewInSync,
     /// The batch is part of a transaction, and the request has no transactional id that the client may use.
     Transactional,
+    /// The topic has `raudal.mirror.source`, so only a mirror may append.
+    Mirrored,
     /// The batch failed validation.
     Invalid(BatchValidationError),
     /// The log rejected the batch.
@@ -41,6 +43,15 @@ pub(crate) enum PartitionAppendError {
         error: AppendError,
         log_start_offset: Offset,
     },
+}
+
+impl From<PartitionAccessError> for PartitionAppendError {
+    fn from(denied: PartitionAccessError) -> Self {
+        match denied {
+            PartitionAccessError::Stopped => Self::Stopped,
+            _ => Self::NotLeader,
+        }
+    }
 }
 
 /// The result of an append. Kafka: `LogAppendInfo`.
@@ -149,6 +160,10 @@ impl Partition {
             ReplicaRole::Stopped(_) => return Err(PartitionAppendError::Stopped),
         };
         let leader_epoch = leading.leader.leader_epoch();
+        let is_mirrored = self.is_mirrored();
+        if is_mirrored && !batch.header().is_control() {
+            return Err(PartitionAppendError::Mirrored);
+        }
         if elected_epoch.is_known() && elected_epoch != leading.since() {
             return Err(PartitionAppendError::NotLeader);
         }
@@ -157,6 +172,11 @@ impl Partition {
         }
         let (info, log_end_offset, recovery_point) = {
             let mut log = self.log.lock();
+            // A marker that ends nothing must not move a mirror's log end. It still waits for the high watermark,
+            // because it may be the retry of one that is not committed yet.
+            if is_mirrored && !log.has_open_transaction(batch.header().producer_id) {
+                return Ok(self.info_at_end(&state, &log, leader_epoch));
+            }
             let info = match log.append_as_leader(std::slice::from_ref(batch), leader_epoch) {
                 Ok(info) => info,
                 Err(error) => {
@@ -174,7 +194,11 @@ impl Partition {
         let is_new = !info.duplicate;
         let moved = state.replica.on_append(log_end_offset, is_new, &mut wakes);
         if is_new {
-            state.keep_for_followers(batch, info.base_offset, leader_epoch);
+            let header = BatchHeader {
+                base_offset: info.base_offset,
+                ..*batch.header()
+            };
+            state.keep_for_followers(info.base_offset, &header, batch.bytes(), leader_epoch);
             state.watchers.on_append(batch.bytes().len());
         }
         let effects = state.effects(moved, wakes);
@@ -265,26 +289,27 @@ impl Partition {
 }
 
 impl State {
-    /// A batch was appended at `base_offset`: the followers that follow closely need no read for it.
-    fn keep_for_followers(
+    /// A batch was appended at the offsets in `header`: the followers that follow closely need no read for it. Their
+    /// logs end at `previous_end`, which is below the batch if a mirror has left a gap.
+    pub(super) fn keep_for_followers(
         &mut self,
-        batch: &ValidatedBatch,
-        base_offset: Offset,
+        previous_end: Offset,
+        header: &BatchHeader,
+        bytes: &Bytes,
         leader_epoch: LeaderEpoch,
     ) {
         let Some(leading) = self.replica.leading() else {
             return;
         };
-        let end_offset = leading.leader.log_end_offset();
-        let bytes = batch.bytes();
+        let end_offset = header.next_offset();
         self.tail.on_append(bytes.len(), end_offset);
         if !leading.is_followed() {
             self.tail.clear();
             return;
         }
-        let prefix = patched_prefix(batch.header(), base_offset, leader_epoch);
+        let prefix = patched_prefix(header, header.base_offset, leader_epoch);
         self.tail
-            .keep(CachedAppend::new(base_offset..end_offset, &prefix, bytes));
+            .keep(CachedAppend::new(previous_end..end_offset, &prefix, bytes));
     }
 }
 

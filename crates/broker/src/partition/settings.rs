@@ -107,14 +107,19 @@ fn tiering_mode(name: &str, config: &TopicConfig) -> Option<TieringMode> {
 }
 
 fn log_config(config: &TopicConfig, producer_id_expiration: Duration) -> LogConfig {
+    // The mirror trims its topics to the start of their source.
+    let has_retention = config.mirror_source.is_none();
     LogConfig {
         segment_bytes: unsigned(config.segment_bytes.into()),
         segment_ms: config.segment_ms,
         segment_jitter_ms: config.segment_jitter_ms,
         segment_index_bytes: unsigned(config.segment_index_bytes.into()),
         index_interval_bytes: unsigned(config.index_interval_bytes.into()),
-        retention_ms: config.retention_ms,
-        retention_bytes: config.retention_bytes.map(unsigned),
+        retention_ms: config.retention_ms.filter(|_| has_retention),
+        retention_bytes: config
+            .retention_bytes
+            .filter(|_| has_retention)
+            .map(unsigned),
         delete: config.cleanup_delete,
         compact: config.cleanup_compact,
         min_cleanable_dirty_ratio: config.min_cleanable_dirty_ratio,

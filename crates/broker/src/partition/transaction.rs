@@ -68,16 +68,18 @@ impl Partition {
     /// Notes the state that the coordinator's confirmation will apply to.
     ///
     /// # Errors
-    /// The guard, if no verification is needed: the transaction is open here, the producer is fenced, or this broker
-    /// does not lead.
+    /// The guard, if no verification is needed: the transaction is open here, the producer is fenced, this broker
+    /// does not lead, or the topic is a mirror.
     pub(crate) fn start_verification(
         &self,
         producer: ProducerIdAndEpoch,
     ) -> Result<UnverifiedPartition, VerificationGuard> {
         let state = self.state.lock();
+        // A mirror topic drops markers, so nothing would revoke a guard that outlasts its promotion.
         let elected_epoch = state
             .replica
             .leading()
+            .filter(|_| !self.is_mirrored())
             .ok_or(VerificationGuard::NOT_LED)?
             .since();
         let log = self.log.lock();

@@ -28,7 +28,7 @@ pub(super) fn of_partition(
         // it has written the snapshots that replace them.
         roll = roll.min(config.backup_interval);
     }
-    let retention = if topic.cleanup_delete {
+    let retention = if topic.cleanup_delete && topic.mirror_source.is_none() {
         limits(topic.retention_ms, topic.retention_bytes)
     } else {
         RetentionLimits::default()
@@ -66,4 +66,29 @@ fn limits(ms: Option<i64>, bytes: Option<i64>) -> RetentionLimits {
 
 fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::{TestBroker, server_config};
+
+    #[tokio::test]
+    async fn a_mirror_topic_has_only_local_retention() {
+        let server = server_config(&[("raudal.remote.url", "file:///bucket")]);
+        let remote = server.remote.expect("a bucket");
+        let broker = TestBroker::start().await;
+        let id = broker.create_replicated("t", &[1]).await;
+        let partition = broker.state.partitions.get(id, 0).expect("there");
+        let policy = || of_partition(&partition, &remote, Duration::ZERO);
+        broker
+            .set_topic_config("t", "local.retention.ms", "5")
+            .await;
+        assert!(policy().retention.ms.is_some());
+        broker
+            .set_topic_config("t", config::MIRROR_SOURCE_CONFIG, "c/t")
+            .await;
+        assert_eq!(policy().retention, RetentionLimits::default());
+        assert_eq!(policy().local_retention.ms, Some(5));
+    }
 }

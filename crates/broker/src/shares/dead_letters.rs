@@ -78,6 +78,7 @@ fn rejection(code: ErrorCode) -> String {
         }
         ErrorCode::RequestTimedOut => "its replicas did not acknowledge the write in time",
         ErrorCode::KafkaStorageError => "its leader's disk is full or has failed",
+        ErrorCode::InvalidTopicException => "it is a read-only mirror (raudal.mirror.source)",
         ErrorCode::NotLeaderOrFollower => "its leader has changed",
         ErrorCode::UnknownTopicOrPartition | ErrorCode::TopicAuthorizationFailed => {
             "its leader does not know it as a dead-letter topic"
@@ -371,6 +372,7 @@ fn append(
     let appended = appended.map_err(|error| match error {
         PartitionAppendError::NotLeader => ErrorCode::NotLeaderOrFollower,
         PartitionAppendError::TooFewInSync => ErrorCode::NotEnoughReplicas,
+        PartitionAppendError::Mirrored => ErrorCode::InvalidTopicException,
         PartitionAppendError::Transactional | PartitionAppendError::Invalid(_) => {
             ErrorCode::InvalidRecord
         }

@@ -18,7 +18,7 @@ use security::Principal;
 use super::*;
 use crate::lifecycle::inter_broker::{InterBrokerAcceptor, InterBrokerAccess};
 
-const AUTHORIZER: (&str, &str) = (
+pub(super) const AUTHORIZER: (&str, &str) = (
     "authorizer.class.name",
     "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 );
@@ -27,7 +27,7 @@ const AUTHORIZER: (&str, &str) = (
 const EVERYONE: (&str, &str) = ("super.users", "User:ANONYMOUS");
 
 /// Lets a user do something with a topic.
-fn acl(user: &str, topic: &str, operation: i32) -> MetadataRecord {
+pub(super) fn acl(user: &str, topic: &str, operation: i32) -> MetadataRecord {
     v1::Acl {
         resource_name: topic.to_owned(),
         ..acl_record(user, operation)

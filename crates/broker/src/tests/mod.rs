@@ -23,6 +23,7 @@ mod housekeeping;
 mod life;
 mod long_poll;
 mod measured;
+mod mirror_append;
 mod missing;
 mod nearest;
 mod offline_log;
@@ -222,7 +223,7 @@ impl TestBroker {
         id
     }
 
-    async fn set_topic_config(&self, name: &str, key: &str, value: &str) {
+    pub(crate) async fn set_topic_config(&self, name: &str, key: &str, value: &str) {
         let config = v1::Config {
             resource_type: v1::ResourceType::Topic.into(),
             resource_name: name.to_owned(),

@@ -7,5 +7,6 @@ mod hung_broker;
 mod logins;
 mod lost_answers;
 mod members;
+mod mirror_append;
 mod reassignments;
 mod silent_connection;

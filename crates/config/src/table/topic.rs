@@ -48,6 +48,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     boolean("preallocate").default("false").synonyms(&["log.preallocate"]),
     boolean("raudal.balance.enable").default("true").hidden().since(11),
     list("raudal.leader.racks").default("").hidden().since(11),
+    string("raudal.mirror.source").non_empty().hidden().since(14),
     boolean("raudal.remote.download.on.disable").default("false").hidden().since(13),
     boolean("raudal.remote.replication.enable").default("false").hidden().since(14),
     long("remote.copy.lag.bytes").default("-1").at_least(-1).synonyms(&["log.remote.copy.lag.bytes"]).since(2),

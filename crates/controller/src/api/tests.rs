@@ -10,6 +10,7 @@ mod delete_topics;
 mod elections;
 mod features;
 mod matrix;
+mod mirror_source;
 mod quotas;
 mod reassignments;
 mod subscriptions;

@@ -3,10 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use config::{ConfigError, ConfigKeyScope};
+use config::layers::ValueLookup;
+use config::{ConfigError, ConfigKeyScope, MIRROR_SOURCE_CONFIG};
 use metadata::{ConfigResourceType, MetadataImage, MetadataRecord, feature, v1};
 use protocol::Str;
-use types::{NodeId, SHARE_STATE_TOPIC};
+use types::{NodeId, SHARE_STATE_TOPIC, is_internal_topic};
 
 use super::alter_configs::{AlterConfigsError, ConfigResourceEdits};
 use super::effective::inherited_text;
@@ -68,7 +69,7 @@ impl ConfigOwner {
     }
 
     /// The configs that outlast a request which replaces all of them. Its client does not know of those that the
-    /// controller has added.
+    /// controller or a mirror has added.
     pub(super) fn kept_by_replacement(
         &self,
         image: &MetadataImage,
@@ -76,7 +77,9 @@ impl ConfigOwner {
     ) -> ConfigTexts {
         let is_added = tiered_configs::tiers_new_topics(image, settings);
         let mut kept = self.current(image);
-        kept.retain(|key, _| is_added && key == tiered_configs::STORAGE_ENABLE);
+        kept.retain(|key, _| {
+            key == MIRROR_SOURCE_CONFIG || (is_added && key == tiered_configs::STORAGE_ENABLE)
+        });
         kept
     }
 
@@ -138,6 +141,7 @@ impl ConfigOwner {
                 let texts = next.iter().map(|(key, value)| (&**key, &**value));
                 config::topic::check(texts).map_err(AlterConfigsError::Invalid)?;
                 let overrides = |key: &str| next.get(key).map(String::as_str);
+                check_mirror_source(&self.name, &overrides).map_err(AlterConfigsError::Invalid)?;
                 tiered_configs::check_topic(image, settings, &self.name, &overrides)
                     .map_err(AlterConfigsError::Invalid)
             }
@@ -224,6 +228,19 @@ fn changed<'t>(
     next.iter()
         .filter(move |(key, value)| current.get(*key) != Some(*value))
         .map(|(key, value)| (&**key, &**value))
+}
+
+/// Brokers write to internal topics, so these cannot be read-only. The schema registry's topic can, during a migration.
+pub(super) fn check_mirror_source(
+    name: &str,
+    overrides: ValueLookup<'_>,
+) -> Result<(), ConfigError> {
+    if is_internal_topic(name) && overrides(MIRROR_SOURCE_CONFIG).is_some() {
+        return Err(ConfigError::Conflict(format!(
+            "{MIRROR_SOURCE_CONFIG} cannot be set on the internal topic {name}."
+        )));
+    }
+    Ok(())
 }
 
 fn find_topic(image: &MetadataImage, name: &Str) -> Result<(), AlterConfigsError> {

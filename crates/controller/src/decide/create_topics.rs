@@ -206,6 +206,7 @@ fn create_topic(
         overrides.keys().map(|key| &**key),
     )?;
     let lookup = |key: &str| overrides.get(key).map(|value| &**value);
+    super::config_owner::check_mirror_source(&topic.name, &lookup)?;
     tiered_configs::check_topic(image, settings, &topic.name, &lookup)?;
     let assignment = if topic.assignments.is_empty() {
         automatic(image, settings, random, topic)?

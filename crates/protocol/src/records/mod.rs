@@ -49,8 +49,9 @@ pub use pieces::{PiecedBatch, PiecedBatches, joined, split_pieces};
 pub use record::{Record, RecordHeader, RecordIter};
 pub use rewrite::{RecompressError, header_for_producer, recompress, with_log_append_time};
 pub use validate::{
-    AcceptedBatch, BatchValidationError, BatchValidationRules, RECORD_ERRORS_MAX,
-    RecordValidationError, TopicCompression, validate_for_append,
+    AcceptedBatch, BatchValidationError, BatchValidationRules, MirroredBatchError,
+    RECORD_ERRORS_MAX, RecordValidationError, TopicCompression, validate_for_append,
+    validate_mirrored,
 };
 pub use walk::{FoundRecord, RecordShape, RecordWalk};
 

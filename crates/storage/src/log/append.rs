@@ -22,13 +22,16 @@ use crate::epochs::LeaderEpochCache;
 use crate::producers::{AppendDecision, producer_of};
 use crate::{AppendError, AppendOrigin, Error};
 
+/// The largest distance of an offset from its segment's base offset, which an index entry has to hold.
+pub(super) const RELATIVE_OFFSET_MAX: i64 = i32::MAX as i64;
+
 /// A batch with the header that it gets in the log.
-struct Placed<'a> {
+pub(super) struct Placed<'a> {
     /// Its bytes, in order.
-    pieces: &'a [Bytes],
-    header: BatchHeader,
+    pub(super) pieces: &'a [Bytes],
+    pub(super) header: BatchHeader,
     /// Replaces the batch's first 16 bytes, if the header is not the one it came with.
-    prefix: Option<[u8; 16]>,
+    pub(super) prefix: Option<[u8; 16]>,
 }
 
 impl Placed<'_> {
@@ -69,14 +72,7 @@ impl Log {
         batches: &[ValidatedBatch],
         leader_epoch: LeaderEpoch,
     ) -> Result<AppendInfo, AppendError> {
-        self.check_online()?;
-        let latest = self.epochs.latest();
-        if leader_epoch < latest {
-            return Err(AppendError::StaleLeaderEpoch {
-                epoch: leader_epoch,
-                latest,
-            });
-        }
+        self.check_leader_epoch(leader_epoch)?;
         let placed = self.assign_offsets(batches, leader_epoch)?;
         self.check_markers(batches)?;
         if let Some(duplicate) = self.find_duplicate(batches, &placed)? {
@@ -103,6 +99,16 @@ impl Log {
             is_new_producer: self.producers.len() > producer_count,
             ..self.info(&placed, false)?
         })
+    }
+
+    /// Checks that the log is online, and has seen no later leader.
+    pub(super) fn check_leader_epoch(&self, epoch: LeaderEpoch) -> Result<(), AppendError> {
+        self.check_online()?;
+        let latest = self.epochs.latest();
+        if epoch < latest {
+            return Err(AppendError::StaleLeaderEpoch { epoch, latest });
+        }
+        Ok(())
     }
 
     /// Rejects a client's first batch in this log while the broker has too many producers.
@@ -296,7 +302,7 @@ impl Log {
 
     /// How many of the batches, at least one, go into one segment: the active one, or the next one if not even the
     /// first batch fits into the active one.
-    fn fits_segment(&self, placed: &[Placed<'_>]) -> usize {
+    pub(super) fn fits_segment(&self, placed: &[Placed<'_>]) -> usize {
         let active_bytes = self.active_segment().size_bytes();
         let fits_first = placed
             .first()
@@ -308,7 +314,9 @@ impl Log {
         let mut count = 0;
         for batch in placed {
             let size = batch.size_bytes();
-            if size > room {
+            // A new segment begins at the log end, and has to reach all of them.
+            let distance = batch.header.last_offset() - self.log_end_offset;
+            if size > room || distance > RELATIVE_OFFSET_MAX {
                 break;
             }
             room -= size;
@@ -318,7 +326,7 @@ impl Log {
     }
 
     /// Writes batches into one segment and updates the log's state.
-    fn write(&mut self, placed: &[Placed<'_>]) -> Result<(), Error> {
+    pub(super) fn write(&mut self, placed: &[Placed<'_>]) -> Result<(), Error> {
         let (Some(first), Some(last)) = (placed.first(), placed.last()) else {
             return Ok(());
         };

@@ -15,6 +15,7 @@ use bytes::Bytes;
 use protocol::records::split_batches;
 use types::{LeaderEpoch, Offset, TimestampMs};
 
+use super::append::RELATIVE_OFFSET_MAX;
 use super::swap::beside;
 use super::tiered::{gap_batch, invalid};
 use super::{CleanedFiles, Log};
@@ -58,6 +59,9 @@ impl BackfillSegment {
                     header.base_offset, self.next_offset, self.offsets.end
                 )));
             }
+            if header.last_offset() - self.offsets.start > RELATIVE_OFFSET_MAX {
+                return Err(invalid("a downloaded segment has more than 2^31 offsets"));
+            }
             if i32::try_from(position + batch.bytes.len() as u64).is_err() {
                 return Err(invalid("a downloaded segment is larger than 2 GiB"));
             }
@@ -82,7 +86,8 @@ impl BackfillSegment {
     /// # Errors
     /// If the disk returns an error.
     pub fn finish(&mut self) -> Result<(), Error> {
-        if self.next_offset < self.offsets.end {
+        // Recovery accepts a gap that is wider than a segment can be.
+        if (1..=RELATIVE_OFFSET_MAX).contains(&(self.offsets.end - self.next_offset)) {
             self.write(&gap_batch(
                 self.offsets.end,
                 self.last_epoch,
@@ -113,7 +118,7 @@ impl Log {
         needed_bytes: u64,
     ) -> Result<BackfillSegment, Error> {
         let offsets = base_offset..self.first_base_offset();
-        if offsets.is_empty() || i32::try_from(offsets.end - offsets.start).is_err() {
+        if offsets.is_empty() {
             return Err(invalid(format!(
                 "no segment can have the offsets {offsets:?}"
             )));
@@ -165,7 +170,7 @@ impl Log {
         indexes.times.trust(&backfill.indexes.times);
         let (size, modified_ms) = (backfill.size_bytes, backfill.modified_ms);
         let segment = LogSegment::new(self.disk(), &self.dir, base, size, modified_ms, indexes);
-        segment.set_known_end(end);
+        segment.set_known_end(backfill.next_offset);
         self.change_segments(|segments| segments.insert(0, Arc::new(segment)));
         self.forget_missing(base..end);
         self.note_segments();

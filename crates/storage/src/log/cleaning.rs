@@ -313,7 +313,11 @@ impl CleaningView {
         }
         let scan = segment.scan(0, segment.base_offset());
         let mut scan = scan.map_err(|e| segment.corrupt(e.into()))?;
-        let first = scan.next().map_err(|stop| segment.corrupt(stop))?;
+        let mut first = scan.next().map_err(|stop| segment.corrupt(stop))?;
+        // The empty batch in a mirror's gap has no timestamp.
+        while first.is_some_and(|scanned| scanned.header.record_count == 0) {
+            first = scan.next().map_err(|stop| segment.corrupt(stop))?;
+        }
         let timestamp = first.map_or(-1, |scanned| scanned.header.max_timestamp);
         let timestamp = if timestamp > now_ms {
             segment.modified_ms()

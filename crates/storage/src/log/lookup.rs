@@ -98,7 +98,7 @@ impl LogReader {
         }
     }
 
-    /// The largest timestamp of the batch that a fetch at `offset` gets first, or at the log's start if that is later.
+    /// The largest timestamp of the first batch with records from `offset` on, or from the log's start if that is later.
     /// Decompresses nothing. Blocks for the disk.
     ///
     /// # Errors

@@ -30,6 +30,7 @@ mod known_segments;
 mod listing;
 mod lookup;
 mod lowered_offsets;
+mod mirrored;
 mod missing_files;
 mod model;
 mod open;

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use protocol::records::split_batches;
 use types::{LeaderEpoch, Offset};
 
+use super::append::RELATIVE_OFFSET_MAX;
 use super::{Log, ReadResult};
 use crate::dir_state::DirState;
 use crate::epochs::LeaderEpochCache;
@@ -272,7 +273,8 @@ impl LogReader {
     ) -> Result<ReadResult, ReadError> {
         let mut wanted =
             self.request(mode, offset, max_bytes, max_offset_exclusive, min_one_batch)?;
-        for (skipped_count, (segment, end)) in self.segments_from(offset).enumerate() {
+        let mut has_skipped = false;
+        for (segment, end) in self.segments_from(offset) {
             if segment.base_offset() >= wanted.max_offset_exclusive {
                 break;
             }
@@ -282,7 +284,7 @@ impl LogReader {
                 .map_err(|error| self.on_segment_error(segment, error))?;
             if let Some(found) = found {
                 // Without compaction each segment reaches to the next one.
-                if skipped_count > 0 && !self.may_have_gaps {
+                if has_skipped && !self.may_have_gaps {
                     log_gap(segment, offset);
                 }
                 return Ok(ReadResult {
@@ -291,6 +293,8 @@ impl LogReader {
                     next_offset: found.next_offset,
                 });
             }
+            // A mirror leaves a gap where the next batch is beyond the reach of a segment.
+            has_skipped |= end - segment.base_offset() <= RELATIVE_OFFSET_MAX;
         }
         Ok(ReadResult {
             bytes: Bytes::new(),

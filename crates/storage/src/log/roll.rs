@@ -28,7 +28,9 @@ impl Log {
         }
         // A time in the future comes from a wrong clock, and would keep the segment open until then.
         self.active.created_ms = self.active.created_ms.min(now_ms);
-        let first_ms = self.first_timestamp()?.filter(|ms| *ms <= now_ms);
+        let first_ms = self
+            .first_timestamp()?
+            .filter(|ms| (0..=now_ms).contains(ms));
         let first_ms = first_ms.unwrap_or(self.active.created_ms);
         if now_ms.saturating_sub(first_ms) <= self.segment_ms_max() {
             return Ok(false);

@@ -20,6 +20,7 @@ mod disk;
 mod flush;
 mod follower;
 mod many_segments;
+mod mirrored;
 mod missing;
 mod power_loss;
 mod producer_expiry;

@@ -20,6 +20,13 @@ impl Log {
         self.producers.producer_status(producer)
     }
 
+    /// Whether the producer has an open transaction in this log, in any of its epochs.
+    #[must_use]
+    pub fn has_open_transaction(&self, producer_id: types::ProducerId) -> bool {
+        let producer = self.producers.get(producer_id);
+        producer.is_some_and(|producer| producer.transaction_start.is_some())
+    }
+
     /// Notes that the coordinator has not confirmed the batch with this first sequence. Later batches of the
     /// epoch are out of order until that one is appended, a marker comes, or `producer.id.expiration.ms` has passed.
     pub fn on_unverified(&mut self, producer: ProducerIdAndEpoch, base_sequence: i32) {

@@ -88,11 +88,11 @@ impl LogSegment {
         Ok(None)
     }
 
-    /// The largest timestamp of the first batch that reaches `offset`. Looks at headers only.
+    /// The largest timestamp of the first batch with records that reaches `offset`. Looks at headers only.
     pub(crate) fn batch_timestamp(&self, offset: Offset) -> Result<Option<TimestampMs>, ReadError> {
         let mut scan = self.scan_near(offset.max(self.base_offset()))?;
         while let Some(scanned) = scan.next().map_err(|stop| self.corrupt(stop))? {
-            if scanned.header.last_offset() >= offset {
+            if scanned.header.last_offset() >= offset && scanned.header.record_count > 0 {
                 return Ok(Some(scanned.header.max_timestamp));
             }
         }

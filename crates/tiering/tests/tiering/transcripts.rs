@@ -52,6 +52,14 @@ fn uploads_merge_segments_and_stop_at_the_last_stable_offset() {
 }
 
 #[test]
+fn uploads_merge_no_more_offsets_than_a_local_segment_can_have() {
+    let mut leader = TestLeader::new(&[1 << 30, 1 << 30]);
+    leader.policy.merged_bytes_max = u64::MAX;
+    let transcript = leader.run();
+    assert!(transcript.contains("upload 0..1073741824,"), "{transcript}");
+}
+
+#[test]
 fn retention_does_not_count_bytes_twice_after_an_election() {
     let mut leader = TestLeader::settled(&[10, 10]);
     leader.reelect(1);

@@ -27,6 +27,7 @@ pub(super) fn needs_commit(image: &MetadataImage, partition: &Partition) -> bool
 pub(super) async fn delete_before(
     state: &BrokerState,
     partition: &Partition,
+    source: Option<&str>,
     before: Offset,
 ) -> Result<(), ErrorCode> {
     let code_of = |failure| super::code_of(partition, failure);
@@ -35,7 +36,9 @@ pub(super) async fn delete_before(
             .readable(LeaderEpoch::NONE)
             .map_err(lookup::code_of)?;
         // The log may have been truncated since the last attempt.
-        partition.check_deletion(Some(before)).map_err(code_of)?;
+        partition
+            .check_deletion(source, Some(before))
+            .map_err(code_of)?;
         let next = match partition.tiered_state() {
             Some(current) if current.mode == TieringMode::Tiered => {
                 if before <= current.start_offset {
@@ -74,7 +77,7 @@ pub(super) async fn delete_before(
         }
     }
     partition
-        .delete_before(Some(before))
+        .delete_for_source(source, Some(before))
         .map(drop)
         .map_err(code_of)
 }

@@ -1,5 +1,6 @@
 //! Maps the errors of the stages and of the log to the error codes of a `Produce` response.
 
+use config::MIRROR_SOURCE_CONFIG;
 use protocol::Str;
 use protocol::messages::produce::{BatchIndexAndErrorMessage, PartitionProduceResponse};
 use protocol::records::BatchValidationError;
@@ -138,12 +139,25 @@ pub(super) fn of(partition: &Partition, failure: PartitionAppendError) -> Produc
             ProducePartitionError::at(ErrorCode::NotEnoughReplicas, log_start_of(partition))
         }
         PartitionAppendError::Transactional => ErrorCode::TransactionalIdAuthorizationFailed.into(),
+        PartitionAppendError::Mirrored => ProducePartitionError {
+            message: Some(format!(
+                "Topic {} is a read-only mirror, because it has {MIRROR_SOURCE_CONFIG}. To make it \
+                 writable, run: kcli mirror promote",
+                name.topic
+            )),
+            ..ErrorCode::InvalidTopicException.into()
+        },
         PartitionAppendError::Invalid(invalid) => of_invalid(partition, &invalid),
         PartitionAppendError::Log {
             error,
             log_start_offset,
         } => of_log(partition, &error, log_start_offset),
     }
+}
+
+/// As [`of`], for another request that appends.
+pub(in crate::api) fn code_of(partition: &Partition, failure: PartitionAppendError) -> ErrorCode {
+    of(partition, failure).code
 }
 
 fn of_invalid(partition: &Partition, invalid: &BatchValidationError) -> ProducePartitionError {

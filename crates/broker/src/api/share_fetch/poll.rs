@@ -211,6 +211,11 @@ fn turn_of<'a>(
     partition: &'a mut FetchedPartition,
 ) -> Result<&'a mut FetchTurn, ErrorCode> {
     let (topic_id, index) = partition.id;
+    // The mirror sets the start offsets of share groups, which acknowledgements must not move.
+    let replica = state.partitions.get(topic_id, index);
+    if replica.is_some_and(|replica| replica.is_mirrored()) {
+        return Err(ErrorCode::InvalidTopicException);
+    }
     match &mut partition.turn {
         Some(turn) => Ok(turn),
         vacant => {

@@ -71,6 +71,12 @@ impl ShareResponder {
         for partition in fetched {
             let data = partitions.entry(partition.id).or_default();
             data.error_code = partition.error.unwrap_or(ErrorCode::None).to_wire();
+            if partition.error == Some(ErrorCode::InvalidTopicException) {
+                data.error_message = message(
+                    "The topic is a read-only mirror, because it has raudal.mirror.source. Share \
+                     groups can consume it after: kcli mirror promote",
+                );
+            }
             for slice in partition.acquired.slices {
                 record_bytes += slice.len();
                 data.records

@@ -15,11 +15,11 @@ const DISABLE: Edit<'_> = ("remote.storage.enable", SET, Some("false"));
 const CONSENT: Edit<'_> = ("remote.log.delete.on.disable", SET, Some("true"));
 const COMPACT: Edit<'_> = ("cleanup.policy", SET, Some("compact,delete"));
 
-fn alter(cluster: &mut Cluster, edits: &[Edit<'_>]) -> Answer {
+pub(super) fn alter(cluster: &mut Cluster, edits: &[Edit<'_>]) -> Answer {
     tell(cluster, &[(TOPIC, "t", edits)]).remove(0)
 }
 
-fn create(cluster: &mut Cluster, name: &str, configs: &[Edit<'_>]) -> Answer {
+pub(super) fn create(cluster: &mut Cluster, name: &str, configs: &[Edit<'_>]) -> Answer {
     let configs = configs.iter().map(|(name, _, value)| CreatableTopicConfig {
         name: Str::from(*name),
         value: value.map(Str::from),
@@ -108,7 +108,7 @@ fn the_default_tiers_only_new_topics_that_can_be_tiered_and_do_not_decline() {
 }
 
 #[track_caller]
-fn assert_refused((_, message): Answer, reason: &str) {
+pub(super) fn assert_refused((_, message): Answer, reason: &str) {
     let message = message.expect("a refusal");
     assert!(message.contains(reason), "{message}");
 }

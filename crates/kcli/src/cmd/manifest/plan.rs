@@ -354,7 +354,11 @@ mod tests {
     fn pruning_keeps_sensitive_configs_and_throttles_and_names_them() {
         let throttle = "leader.replication.throttled.replicas";
         let topic = ExistingTopic {
-            configs: overrides(&[(throttle, Some("0:1")), ("retention.ms", Some("5"))]),
+            configs: overrides(&[
+                (throttle, Some("0:1")),
+                (config::MIRROR_SOURCE_CONFIG, Some("c/t")),
+                ("retention.ms", Some("5")),
+            ]),
             ..ExistingTopic::default()
         };
         let cluster = ClusterResources {

@@ -46,6 +46,8 @@ impl ConfigOverrides {
         self.0.iter().map(|(key, value)| {
             let value = if [LEADERS, FOLLOWERS].contains(&key.as_str()) {
                 Err("it belongs to a throttled reassignment")
+            } else if key == config::MIRROR_SOURCE_CONFIG {
+                Err("it belongs to a mirror, and `kcli mirror promote` removes it")
             } else {
                 value.as_deref().ok_or("brokers do not return its value")
             };

@@ -12,7 +12,7 @@ use crate::records::walk::RecordShape;
 
 /// Larger batches are not decompressed into memory to check their format. Producers send a megabyte or less by default,
 /// and other requests wait meanwhile. If the topic's rules need the records, they are read in constant memory.
-const SCANNED_BYTES_MAX: usize = 16 << 20;
+pub(super) const SCANNED_BYTES_MAX: usize = 16 << 20;
 
 pub(super) struct RecordCheckResults {
     errors: Vec<RecordValidationError>,

@@ -15,6 +15,7 @@
 //! - An unknown codec is an invalid record, not an unknown server error.
 
 mod findings;
+mod mirrored;
 #[cfg(test)]
 mod tests;
 mod validation_error;
@@ -28,6 +29,7 @@ use super::error::BatchError;
 use super::header::{BatchHeader, TimestampType};
 use super::rewrite::{self, RecompressError};
 use findings::RecordCheckResults;
+pub use mirrored::{MirroredBatchError, validate_mirrored};
 pub use validation_error::{BatchValidationError, RECORD_ERRORS_MAX, RecordValidationError};
 
 /// The codec with which a topic stores its batches.
