@@ -67,7 +67,9 @@ pub(crate) async fn plan(pair: &ClusterPair) -> Result<Option<AclPlan>> {
             "{alias} has {count} ACLs of an unknown kind, so no ACLs are copied"
         )));
     }
-    let listed = topics::list(pair).await?;
+    let mut listed = topics::list(pair).await?;
+    // A topic that has only the same name must not be opened to the source's users.
+    listed.retain(|topic| matches!(topic.refusal, None | Some(Error::Diverged(_))));
     let names: Vec<_> = listed
         .iter()
         .map(|it| (&*it.source.name, &*it.remote))

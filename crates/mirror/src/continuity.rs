@@ -7,6 +7,7 @@ use client::consumer::SliceRequest;
 use client::mirror_append::MirrorAppendOutcome;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use protocol::records::Batch;
+use tokio::sync::OnceCell;
 use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::formats::CopyPosition;
@@ -121,9 +122,11 @@ impl LogContent {
 fn differ(original: &LogContent, copy: &LogContent, offset: Offset) -> Result<bool> {
     Ok(match (original.record(offset)?, copy.record(offset)?) {
         (Some(original), Some(copy)) => !copy.is_copy_of(&original),
-        (Some(original), None) => {
-            original.record.value.is_some() && !matches!(copy, LogContent::Removed)
-        }
+        (Some(_), None) => match copy {
+            LogContent::Batch(batch) => mirror_batch::is_gap(&batch.header),
+            LogContent::Hidden => true,
+            LogContent::Removed => false,
+        },
         (None, Some(_)) => matches!(original, LogContent::Hidden),
         (None, None) => false,
     })
@@ -141,20 +144,38 @@ pub(crate) async fn check(
 ) -> Result<Offset> {
     let (side, source, name) = (&pair.source, &partition.source, partition.source.name());
     let diverged = |what: String| Err(Error::Diverged(format!("{name} in {} {what}", side.alias)));
-    let leader = &source.partition;
+    let (leader, alias) = (&source.partition, &side.alias);
     source.require_leader(side)?;
     let bounds = side.bounds(&name, IsolationLevel::ReadUncommitted).await?;
     if bounds.start >= end {
         return Ok(bounds.start);
     }
+    let copy = LogContent::read(&pair.target, &partition.target, end - 1).await?;
+    let batch_epoch = copy.source_epoch().filter(|epoch| *epoch != NO_EPOCH);
+    let epoch = batch_epoch.or(stored_epoch).or(copy.source_epoch());
+    let require_current_leader = || {
+        if epoch.is_some_and(|epoch| (0..epoch).contains(&leader.leader_epoch)) {
+            return Err(Error::State(format!(
+                "{alias}: {name} has an older leader epoch than its copy; if {alias} was restored, run `kcli mirror resync`"
+            )));
+        }
+        Ok(())
+    };
     if bounds.end < end {
+        // A deposed leader, or a new one whose high watermark lags, proves nothing.
+        require_current_leader()?;
+        let log_end = epoch_end(side, source, leader.leader_epoch).await?;
+        if log_end.is_some_and(|(_, log_end)| log_end >= end) {
+            return Err(Error::State(format!(
+                "{alias}: {name} is not committed up to offset {end} yet"
+            )));
+        }
         return diverged(format!(
             "ends at offset {}, and its copy at {end}",
             bounds.end
         ));
     }
     let original = LogContent::read(side, source, end - 1).await?;
-    let copy = LogContent::read(&pair.target, &partition.target, end - 1).await?;
     if differ(&original, &copy, end - 1)? {
         return diverged(format!("differs from its copy at offset {}", end - 1));
     }
@@ -162,8 +183,8 @@ pub(crate) async fn check(
     if original.source_epoch().is_some() {
         return Ok(bounds.start);
     }
-    let batch_epoch = copy.source_epoch().filter(|epoch| *epoch != NO_EPOCH);
-    let Some(epoch) = batch_epoch.or(stored_epoch).or(copy.source_epoch()) else {
+    require_current_leader()?;
+    let Some(epoch) = epoch else {
         return match (original, copy) {
             (LogContent::Removed, LogContent::Batch(_) | LogContent::Hidden) => Ok(bounds.start),
             _ => diverged(format!(
@@ -171,23 +192,32 @@ pub(crate) async fn check(
             )),
         };
     };
-    if (0..epoch).contains(&leader.leader_epoch) {
-        let alias = &side.alias;
-        return Err(Error::State(format!(
-            "{alias}: {name} has an older leader epoch than its copy; if {alias} was restored, run `kcli mirror resync`"
-        )));
-    }
-    if (0..leader.leader_epoch).contains(&epoch) {
-        let (found, epoch_end) = match side.client().epoch_and_end(&name, leader, epoch).await {
-            Err(client::Error::Unsupported { .. }) => return Ok(bounds.start),
-            ended => ended.map_err(side.blame())?,
-        };
-        let lacks_epoch = batch_epoch.is_some() && (0..epoch).contains(&found);
-        if (0..end).contains(&epoch_end) || lacks_epoch {
-            return diverged("has lost records that its copy has".to_owned());
-        }
+    if epoch < leader.leader_epoch
+        && let Some((found, found_end)) = epoch_end(side, source, epoch).await?
+        && (found_end < end || (batch_epoch.is_some() && (0..epoch).contains(&found)))
+    {
+        return diverged("has lost records that its copy has".to_owned());
     }
     Ok(bounds.start)
+}
+
+/// The leader's last epoch up to this one, and where it ends. `None` if the leader does not know that.
+async fn epoch_end(
+    side: &AliasedCluster,
+    source: &PartitionEndpoint,
+    epoch: i32,
+) -> Result<Option<(i32, Offset)>> {
+    if epoch < 0 {
+        return Ok(None);
+    }
+    match side
+        .client()
+        .epoch_and_end(&source.name(), &source.partition, epoch)
+        .await
+    {
+        Err(client::Error::Unsupported { .. }) => Ok(None),
+        ended => Ok(Some(ended.map_err(side.blame())?).filter(|(_, end)| *end >= 0)),
+    }
 }
 
 /// Fails unless each copy has all records of a source that ends at these offsets. Trims the copies to the source's start.
@@ -196,11 +226,12 @@ pub(crate) async fn require_complete(
     topics: &[TopicToCopy],
     ends: &BTreeMap<TopicPartition, Offset>,
 ) -> Result<()> {
+    let positions = &LazyPositions::new();
     let checks = stream::iter(MirroredPartition::all_of(pair, topics)?).map(async |partition| {
         let (target, name) = (&partition.target, partition.source.name());
         let link = MirrorLink::to(&pair.source, &partition.source.topic);
         let end = mirror_topic::require_end(&pair.target, target, &link).await?;
-        let start = check_stored(pair, &partition, end).await?;
+        let start = check_stored(pair, &partition, end, positions).await?;
         let trim = AppendContent::LogStart(start);
         if ends.get(&name) != Some(&end)
             || mirror_topic::append(&pair.target, target, &link, end, trim).await?
@@ -215,17 +246,28 @@ pub(crate) async fn require_complete(
     checks.buffer_unordered(AT_ONCE).try_collect().await
 }
 
+/// A flow's stored positions, which are read when they are first needed.
+pub(crate) type LazyPositions = OnceCell<BTreeMap<TopicPartition, CopyPosition>>;
+
 /// As [`check`], for a caller that does not run the flow. The position topic is read only if the logs prove nothing.
 pub(crate) async fn check_stored(
     pair: &ClusterPair,
     partition: &MirroredPartition,
     end: Offset,
+    positions: &LazyPositions,
 ) -> Result<Offset> {
     let checked = Box::pin(check(pair, partition, end, None)).await;
     if !matches!(checked, Err(Error::Diverged(_))) {
         return checked;
     }
-    let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+    let read = || {
+        Box::pin(journal::positions(
+            &pair.target,
+            &pair.source.alias,
+            &pair.rules,
+        ))
+    };
+    let positions = positions.get_or_try_init(read).await?;
     let position = positions.get(&partition.source.name());
     match position.and_then(|position| partition.stored_epoch(position, end)) {
         Some(epoch) => Box::pin(check(pair, partition, end, Some(epoch))).await,

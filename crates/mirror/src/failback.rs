@@ -3,8 +3,8 @@
 //! No flow copies a remote topic back. A failback therefore appends the redriven records to the original partition, and fails
 //! if other records would stay behind.
 
-use client::{Producer, ProducerConfig};
 use client::producer::{Compression, Record};
+use client::{Producer, ProducerConfig};
 
 use crate::anchors::OffsetAnchor;
 use crate::dead_letters::REDRIVE_PRODUCER_IDS;

@@ -172,6 +172,7 @@ impl PartitionCopyState {
 
     pub(crate) fn on_source_start(&mut self, start: Offset) {
         if let Some(position) = &mut self.position
+            && !position.preserves_offsets
             && position.source_start.unwrap_or(0) < start
         {
             (position.source_start, self.is_changed) = (Some(start), true);

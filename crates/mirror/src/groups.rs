@@ -336,6 +336,8 @@ pub(crate) async fn add_new_partitions(
 pub(crate) enum ExistingOffsetPolicy {
     /// A later offset is kept if it is within the log: the group has read that far in this cluster.
     KeptIfLater,
+    /// As `KeptIfLater`, for an offset with a leader epoch. A consumer has committed it then, and not a mirror.
+    KeptIfConsumed,
     /// The existing offset is always replaced.
     Replaced,
 }
@@ -373,14 +375,17 @@ pub(crate) async fn commit(
                 side.alias, checkpoint.partition
             )));
         }
-        let had = committed.get(&checkpoint.partition).map(|it| it.offset);
-        let is_kept = |had: &Offset| match existing {
-            ExistingOffsetPolicy::KeptIfLater => {
-                (wanted..=end.unwrap_or(Offset::MAX)).contains(had)
-            }
-            ExistingOffsetPolicy::Replaced => *had == wanted,
+        let is_kept = |had: &&CommittedOffset| {
+            let is_later = (wanted..=end.unwrap_or(Offset::MAX)).contains(&had.offset);
+            had.offset == wanted
+                || match existing {
+                    ExistingOffsetPolicy::KeptIfLater => is_later,
+                    ExistingOffsetPolicy::KeptIfConsumed => is_later && had.leader_epoch >= 0,
+                    ExistingOffsetPolicy::Replaced => false,
+                }
         };
-        let kept = had.filter(is_kept);
+        let had = committed.get(&checkpoint.partition);
+        let kept = had.filter(is_kept).map(|had| had.offset);
         offsets.push(kept.unwrap_or(wanted));
         if kept.is_none() {
             let offset = NewOffset {

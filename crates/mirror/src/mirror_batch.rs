@@ -41,6 +41,12 @@ pub(crate) fn gap(end: Offset, source_epoch: i32) -> Bytes {
     Bytes::copy_from_slice(&bytes)
 }
 
+/// Whether [`gap`] has made the batch. One that compaction has emptied keeps its timestamp.
+pub(crate) fn is_gap(header: &BatchHeader) -> bool {
+    source_epoch(header).is_some()
+        && (header.record_count, header.max_timestamp) == (0, NO_TIMESTAMP)
+}
+
 /// The leader epoch of a mirrored batch in its source. `None` for a producer's batch.
 pub(crate) fn source_epoch(header: &BatchHeader) -> Option<i32> {
     let is_mirrored = (header.producer_id, header.producer_epoch) == (MIRRORED.id, MIRRORED.epoch);

@@ -20,7 +20,6 @@ use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// Topics or partitions that are worked on at the same time.
 pub(crate) const AT_ONCE: usize = 16;
-const FROZEN_SUFFIX: &str = "/frozen";
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The value of `raudal.mirror.source`.
@@ -28,8 +27,27 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) struct MirrorLink {
     pub(crate) cluster_id: String,
     pub(crate) topic_id: Uuid,
-    /// Mirrors never send a frozen link, so the log ends where it is. Promotions set one.
-    pub(crate) is_frozen: bool,
+    pub(crate) state: LinkState,
+}
+
+/// Mirrors send only active links, so under any other the log ends where it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LinkState {
+    Active,
+    /// The topic is the former source of a promotion.
+    Frozen,
+    /// The topic is being promoted by force.
+    Promoting,
+}
+
+impl LinkState {
+    const fn suffix(self) -> &'static str {
+        match self {
+            Self::Active => "",
+            Self::Frozen => "/frozen",
+            Self::Promoting => "/promoting",
+        }
+    }
 }
 
 impl MirrorLink {
@@ -43,34 +61,46 @@ impl MirrorLink {
                 .clone()
                 .unwrap_or_default(),
             topic_id: topic.id,
-            is_frozen: false,
+            state: LinkState::Active,
         }
     }
 
-    pub(crate) fn with_frozen(&self, is_frozen: bool) -> Self {
+    /// Whether it names a topic of this cluster.
+    pub(crate) fn is_to(&self, side: &AliasedCluster) -> bool {
+        side.client()
+            .cluster()
+            .cluster_id
+            .as_deref()
+            .unwrap_or_default()
+            == self.cluster_id
+    }
+
+    pub(crate) fn with_state(&self, state: LinkState) -> Self {
         Self {
-            is_frozen,
+            state,
             ..self.clone()
         }
     }
 
     /// A value that no mirror has written counts as a link to an unknown cluster.
     pub(crate) fn parse(text: &str) -> Self {
-        let link = text.strip_suffix(FROZEN_SUFFIX).unwrap_or(text);
+        let mut states = [LinkState::Frozen, LinkState::Promoting].into_iter();
+        let suffixed = states.find_map(|state| Some((text.strip_suffix(state.suffix())?, state)));
+        let (link, state) = suffixed.unwrap_or((text, LinkState::Active));
         let parts = link.rsplit_once('/');
         let parts = parts.and_then(|(cluster_id, id)| Some((cluster_id, id.parse().ok()?)));
         let (cluster_id, topic_id) = parts.unwrap_or((link, Uuid::ZERO));
         Self {
             cluster_id: cluster_id.to_owned(),
             topic_id,
-            is_frozen: link != text,
+            state,
         }
     }
 }
 
 impl fmt::Display for MirrorLink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let suffix = if self.is_frozen { FROZEN_SUFFIX } else { "" };
+        let suffix = self.state.suffix();
         write!(f, "{}/{}{suffix}", self.cluster_id, self.topic_id)
     }
 }
@@ -97,21 +127,28 @@ pub(crate) async fn links(
     side: &AliasedCluster,
     names: &[String],
 ) -> Result<BTreeMap<String, Option<MirrorLink>>> {
+    let each = link_results(side, names).await?.into_iter();
+    each.map(|(name, link)| Ok((name, link?))).collect()
+}
+
+/// As [`links`], with a result for each topic.
+pub(crate) async fn link_results(
+    side: &AliasedCluster,
+    names: &[String],
+) -> Result<BTreeMap<String, Result<Option<MirrorLink>>>> {
     let described = side.admin.topic_configs(names, &[MIRROR_SOURCE_CONFIG]);
-    let mut links = BTreeMap::new();
-    for (name, entries) in described.await.map_err(side.blame())? {
-        let entries = match entries {
-            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => continue,
-            entries => entries.map_err(side.blame())?,
-        };
-        let entry = entries.iter().find(|it| it.name == MIRROR_SOURCE_CONFIG);
-        let value = entry.and_then(|entry| entry.value.as_deref());
-        links.insert(
-            name,
-            value.filter(|it| !it.is_empty()).map(MirrorLink::parse),
-        );
-    }
-    Ok(links)
+    let described = described.await.map_err(side.blame())?.into_iter();
+    let links = described.filter_map(|(name, entries)| match entries {
+        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => None,
+        Err(error) => Some((name, Err(side.blame()(error)))),
+        Ok(entries) => {
+            let entry = entries.iter().find(|it| it.name == MIRROR_SOURCE_CONFIG);
+            let value = entry.and_then(|entry| entry.value.as_deref());
+            let link = value.filter(|it| !it.is_empty()).map(MirrorLink::parse);
+            Some((name, Ok(link)))
+        }
+    });
+    Ok(links.collect())
 }
 
 /// Sets or removes the links of topics.
@@ -262,9 +299,11 @@ pub(crate) fn refusal_by(
             "{name} is writable in both {source} and {target}; after a promotion, run `kcli mirror reverse`; otherwise \
              delete it in {target}, or exclude it"
         )),
-        Some(link) if link.is_frozen => Error::State(format!(
-            "a promotion has frozen {name} in {target}; run `kcli mirror reverse`, or repeat an interrupted \
-             `kcli mirror promote`"
+        Some(link) if link.state == LinkState::Frozen => Error::State(format!(
+            "a promotion has closed {name} in {target}; once it is complete, run `kcli mirror reverse --from {target}`"
+        )),
+        Some(link) if link.state == LinkState::Promoting => Error::State(format!(
+            "the promotion of {name} in {target} is not complete; repeat `kcli mirror promote --force`"
         )),
         Some(link) if link.cluster_id == expected.cluster_id => {
             Error::Diverged(format!("{name} was recreated in {source}"))
@@ -282,11 +321,15 @@ mod tests {
 
     #[test]
     fn a_link_is_parsed_as_it_is_written() {
-        for (cluster_id, is_frozen) in [("a", false), ("a/b", true), ("", true)] {
+        for (cluster_id, state) in [
+            ("a", LinkState::Active),
+            ("a/b", LinkState::Frozen),
+            ("", LinkState::Promoting),
+        ] {
             let link = MirrorLink {
                 cluster_id: cluster_id.to_owned(),
                 topic_id: Uuid::from_bytes([0xff; 16]),
-                is_frozen,
+                state,
             };
             assert_eq!(MirrorLink::parse(&link.to_string()), link);
         }

@@ -210,7 +210,9 @@ async fn compare_logs(
         let lost_count = end.map(|end| (expected - end).max(0));
         let lag = source.lag(copied_end);
         let mut status = source.status(flow, position, lost_count, runner);
-        if copied_end.is_some() && status.trouble.is_none() {
+        if let Some(refusal) = &topic.refusal {
+            (status.trouble, status.lag) = (Some(refusal.to_string()), None);
+        } else if copied_end.is_some() && status.trouble.is_none() {
             (status.copied_end, status.lag) = (copied_end, lag);
         }
         status

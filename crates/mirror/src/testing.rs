@@ -13,6 +13,7 @@ pub(crate) const fn route(is_compacted: bool, batch_bytes_max: usize) -> TopicRo
         partition_count: 1,
         is_compacted,
         batch_bytes_max,
+        is_refused: false,
     }
 }
 

@@ -11,12 +11,13 @@ use types::{Offset, TopicPartition};
 
 use crate::anchors::OffsetAnchor;
 use crate::compare::{LogComparison, TargetRemainder, compare};
+use crate::continuity::{self, LazyPositions, MirroredPartition};
 use crate::formats::CopyPosition;
 use crate::pair::partitions_of;
 use crate::range_reader::LogRangeReader;
-use crate::records::RecordCursor;
-use crate::topics::{self, configs};
-use crate::{ClusterPair, Error, Result, journal, skipped_records};
+use crate::records::{BatchSource as _, RecordCursor};
+use crate::topics::{self, TopicToCopy, configs};
+use crate::{ClusterPair, Error, Result, journal, mirror_batch, skipped_records};
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 4;
@@ -78,13 +79,22 @@ pub async fn verify(
             let position = positions.get(&partition);
             let position =
                 position.filter(|it| it.source_id.as_ref().is_none_or(|id| *id == source_id));
-            checks.push((partition, position, policy));
+            checks.push((topic, partition, position, policy));
         }
     }
-    let count = checks.len();
+    let (count, stored) = (
+        checks.len(),
+        &LazyPositions::new_with(Some(positions.clone())),
+    );
     let mut checking = stream::iter(checks)
-        .map(async |(partition, position, policy)| {
-            let findings = Box::pin(check_at_rest(pair, &partition, position, policy)).await;
+        .map(async |(topic, partition, position, policy)| {
+            let findings = async {
+                if pair.rules.preserves_offsets && topic.has_partition(partition.partition) {
+                    Box::pin(require_same_history(pair, topic, &partition, stored)).await?;
+                }
+                Box::pin(check_at_rest(pair, &partition, position, policy)).await
+            };
+            let findings = findings.await;
             let remote = pair.remote_name(&partition.topic);
             VerifiedPartition {
                 partition,
@@ -116,6 +126,24 @@ pub async fn skipping_groups(
     let checkpoints = journal::checkpoints(&pair.target, &pair.source.alias, &pair.rules).await?;
     let skipped = skipped_records::of_checkpoints(pair, &listed, &positions, checkpoints);
     Box::pin(skipped).await
+}
+
+/// The comparison reads only the offsets that the source has, so it would miss what the copy has beyond them.
+async fn require_same_history(
+    pair: &ClusterPair,
+    topic: &TopicToCopy,
+    partition: &TopicPartition,
+    positions: &LazyPositions,
+) -> Result<()> {
+    topic.refusal.clone().map_or(Ok(()), Err)?;
+    let end = pair.copy_bounds(partition).await?.end;
+    let both = MirroredPartition {
+        source: pair.source.endpoint(partition).await?,
+        target: pair.target.endpoint(partition).await?,
+    };
+    continuity::check_stored(pair, &both, end, positions)
+        .await
+        .map(drop)
 }
 
 /// A difference counts only if retention has deleted nothing while the logs were read.
@@ -235,20 +263,42 @@ impl Logs<'_> {
         let mut copies =
             self.copies(offsets.start.max(self.there.start)..offsets.end.min(self.there.end));
         let (mut findings, mut copy) = (VerificationFindings::default(), copies.next().await?);
+        let mut gap_end = 0;
         while let Some(original) = originals.next().await? {
             while copy.as_ref().is_some_and(|it| it.offset < original.offset) {
                 findings.extra_count += 1;
                 copy = copies.next().await?;
             }
-            if !copy.is_some_and(|it| it.offset == original.offset && it.is_copy_of(&original)) {
-                findings.missing = Some(original.offset);
-                return Ok(findings);
+            if copy
+                .as_ref()
+                .is_some_and(|it| it.offset == original.offset && it.is_copy_of(&original))
+            {
+                findings.same_count += 1;
+                copy = copies.next().await?;
+            } else if original.offset >= gap_end {
+                let Some(end) = self.promotion_gap_end(original.offset).await? else {
+                    findings.missing = Some(original.offset);
+                    return Ok(findings);
+                };
+                gap_end = end;
             }
-            findings.same_count += 1;
-            copy = copies.next().await?;
         }
         findings.extra_count += u64::from(copy.is_some()) + copies.count().await?;
         Ok(findings)
+    }
+
+    /// Where the gap of a forced promotion ends, if the offset is in one. After a failback, the source has records there
+    /// that the reversal has reported.
+    async fn promotion_gap_end(&self, offset: Offset) -> Result<Option<Offset>> {
+        let offsets = offset..self.there.end;
+        let next = LogRangeReader::of_copy(self.pair, self.partition, offsets)
+            .next_batch()
+            .await?;
+        let gap = next.map(|batch| batch.header).filter(|header| {
+            mirror_batch::is_gap(header)
+                && mirror_batch::source_epoch(header) == Some(mirror_batch::NO_EPOCH)
+        });
+        Ok(gap.map(|header| header.next_offset()))
     }
 
     /// Every record of the source has to be in the copy, in order, unless the target's retention has deleted it.

@@ -11,6 +11,7 @@ use client::producer::Appender;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
+use protocol::ApiKey;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -43,6 +44,10 @@ const BACKOFF: ExponentialBackoff = ExponentialBackoff::from_millis(50, 2000);
 const REFUSALS_MAX: u32 = 64;
 /// How long batches are read back after records were skipped: twice the time after which a late request has failed.
 const READ_BACK_FOR: Duration = Duration::from_mins(1);
+/// After a longer pause between two fetches by name, the source's topic may be a recreated one that has reached the position.
+const BY_NAME_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The first version of `Fetch` with topic IDs, that of Kafka 3.1.
+const FETCH_BY_ID_SINCE: i16 = 13;
 /// How long a stop waits for acknowledgements.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 
@@ -67,6 +72,8 @@ pub(crate) struct FlowCopier {
     last_ticket: Ticket,
     held_bytes: usize,
     begun: Instant,
+    /// Whether the copies have the same offsets, and the source cannot check topic IDs.
+    needs_steady_fetches: bool,
 }
 
 /// A partition that is to be copied.
@@ -83,6 +90,7 @@ struct Running {
     started: StartedCopy,
     is_compacted: bool,
     since: Instant,
+    fetched_at: Instant,
     sent_batch_count: usize,
 }
 
@@ -119,7 +127,12 @@ enum Answer {
 
 impl FlowCopier {
     pub(crate) async fn connect(pair: &ClusterPair, flow_state: &Arc<FlowState>) -> Result<Self> {
+        let versions = pair.source.admin.api_versions(None).await;
+        let ranges = versions.map_err(pair.source.blame())?.ranges;
+        let fetch_versions = ranges.get(&ApiKey::Fetch.to_wire());
         Ok(Self {
+            needs_steady_fetches: pair.rules.preserves_offsets
+                && fetch_versions.is_none_or(|(_, newest)| *newest < FETCH_BY_ID_SINCE),
             pair: pair.clone(),
             reading: pair.source.again().await?,
             writing: pair.target.again().await?,
@@ -252,6 +265,7 @@ impl FlowCopier {
             started,
             is_compacted: slot.route.is_compacted,
             since: Instant::now(),
+            fetched_at: Instant::now(),
             sent_batch_count: 0,
         };
         self.partition_copies.insert(ticket, running);
@@ -471,7 +485,10 @@ impl FlowCopier {
     /// Passes a response to a partition copy and records the result in the flow state.
     fn step(&mut self, ticket: Ticket, step: Step) {
         let Some(Running {
-            partition, started, ..
+            partition,
+            started,
+            fetched_at,
+            ..
         }) = self.partition_copies.get_mut(&ticket)
         else {
             return;
@@ -481,6 +498,12 @@ impl FlowCopier {
         // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
         let has_progress = match step {
             Step::Fetched(fetched) => fetched.and_then(|fetched| {
+                let pause = std::mem::replace(fetched_at, Instant::now()).elapsed();
+                if self.needs_steady_fetches && pause > BY_NAME_PAUSE_MAX {
+                    return Err(Error::State(
+                        "the source is checked again after a pause".to_owned(),
+                    ));
+                }
                 self.flow_state
                     .track(partition, |it| it.on_source_end(fetched.log.end));
                 partition_copy.on_fetched(fetched)?;

@@ -180,20 +180,30 @@ impl CopyStartAttempt {
                 .unwrap_or_else(|| mirror_topic::changed_meanwhile(&pair.target, &both.target)));
         };
         let stored = self.flow_state.track(partition, |it| it.position.clone());
-        let stored_epoch = stored.and_then(|stored| both.stored_epoch(&stored, end));
+        let stored_epoch = stored.as_ref().and_then(|it| both.stored_epoch(it, end));
         let source_start = Box::pin(continuity::check(pair, &both, end, stored_epoch)).await?;
         let MirroredPartition { source, target } = both;
         let leader_epoch = source.partition.leader_epoch;
         let mut position = CopyPosition {
             source_id: topic_id(&source.topic),
             target_id: topic_id(&target.topic),
+            source_start: Some(source_start),
             preserves_offsets: true,
             ..CopyPosition::default()
         };
-        if (1..source_start).contains(&end) {
+        // A new copy begins where its source does.
+        let first_start = stored
+            .filter(|_| stored_epoch.is_some())
+            .and_then(|it| it.source_start);
+        let first = if end > 0 {
+            end
+        } else {
+            first_start.unwrap_or(source_start)
+        };
+        if first < source_start {
             let last = source_start - 1;
             let text =
-                format!("the source has deleted offsets {end} to {last} before they were copied");
+                format!("the source has deleted offsets {first} to {last} before they were copied");
             self.flow_state
                 .report_incident(partition.to_string(), &text);
         }

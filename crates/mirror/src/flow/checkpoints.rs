@@ -84,10 +84,13 @@ impl CheckpointWriter {
         let mut survey = groups::survey(&pair.source, &pair.rules.groups).await?;
         if pair.rules.preserves_offsets {
             // A group may have read records with which the source has replaced the copied ones.
-            let source = pair.source.all_topics().await?;
+            let listed = Box::pin(crate::topics::list(pair)).await?;
+            let mirrored = listed.iter().filter(|topic| topic.is_mirror_topic());
+            let sources =
+                HashMap::<_, _>::from_iter(mirrored.map(|it| (&it.source.name, &it.source)));
             for group in &mut survey.groups {
                 group.offsets.retain(|partition, _| {
-                    let topic = source.topics.get(&partition.topic);
+                    let topic = sources.get(&partition.topic);
                     topic.is_some_and(|topic| self.flow_state.is_fetching_from(partition, topic))
                 });
             }

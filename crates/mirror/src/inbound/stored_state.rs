@@ -14,6 +14,7 @@ use super::{
 };
 use crate::flow_state::FLOW_SUBJECT;
 use crate::formats::{self, CopyPosition};
+use crate::mirror_topic::LinkState;
 use crate::settings::OwnTopics;
 use crate::status::{FlowRunner, reported_problems};
 use crate::{Error, Result};
@@ -203,7 +204,7 @@ impl StoredFlowState {
         let trouble = partitions().find_map(|partition| partition.trouble.clone());
         let state = match links.get(&**name) {
             Some(None) => InboundTopicState::Promoted,
-            Some(Some(link)) if link.is_frozen => InboundTopicState::Frozen,
+            Some(Some(link)) if link.state != LinkState::Active => InboundTopicState::Frozen,
             _ if partitions().all(|partition| partition.is_dropped) => InboundTopicState::Dropped,
             _ if trouble.is_some() => InboundTopicState::Stalled,
             _ => usual_state,

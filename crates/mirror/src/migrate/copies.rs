@@ -141,6 +141,10 @@ impl CopyReconciler {
         for verified in verify(pair, |name| names.contains(name), progress).await? {
             let partition = &verified.partition;
             let findings = match verified.findings {
+                Err(Error::Diverged(why)) => {
+                    differences.insert(verified.remote, why);
+                    continue;
+                }
                 Err(Error::State(why)) if !self.compares_all => {
                     flow_state.warn(format!(
                         "{partition} was not checked for deleted keys: {why}"
@@ -224,7 +228,7 @@ impl CopyReconciler {
                 {
                     Some(first) if first <= copy_start => {}
                     Some(first) if is_trimmable => {
-                        if has_foreign_records(pair, &partition, 0..first).await? {
+                        if has_foreign_records(pair, &partition, 0..first, false).await? {
                             let why =
                                 format!("the copy of {partition} begins with different records");
                             differences.insert(name.clone(), why);
@@ -311,6 +315,7 @@ impl CopyReconciler {
         (pair, flow_state): (&ClusterPair, &FlowState),
         differences: TopicsToRecopy,
     ) -> Result<()> {
+        let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
         for topic in topics::list(pair).await? {
             let name = &topic.remote;
             let (Some(why), Some(copy)) = (differences.get(name), &topic.target) else {
@@ -321,7 +326,7 @@ impl CopyReconciler {
                     "{name} still differs after it was copied again: {why}; leave it out with --exclude-topics"
                 )));
             }
-            if is_shared(pair, copy).await? {
+            if is_shared(pair, &positions, copy).await? {
                 return Err(Error::State(format!(
                     "{name} differs, and other producers have written to it in the target: {why}; delete it there, or \
                      leave it out with --exclude-topics"
@@ -414,7 +419,21 @@ pub(super) async fn open(pair: &ClusterPair, snapshot: &SourceSnapshot) -> Resul
             MirrorLink::to(&pair.source, &topic.source),
         )
     });
-    Box::pin(mirror_topic::open(&pair.target, &links.collect())).await
+    let mut links: BTreeMap<_, _> = links.collect();
+    // No later cut-over would open a copy that has outlived its original.
+    let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+    let others = positions
+        .keys()
+        .filter(|key| key.partition == 0 && !links.contains_key(&*key.topic));
+    let others = Vec::from_iter(others.map(|key| key.topic.to_string()));
+    for (name, link) in mirror_topic::links(&pair.target, &others).await? {
+        if let Some(link) = link.filter(|link| link.is_to(&pair.source))
+            && matches!(pair.source.topic(&name).await, Ok(None))
+        {
+            links.insert(name, link);
+        }
+    }
+    Box::pin(mirror_topic::open(&pair.target, &links)).await
 }
 
 /// Creates a copy that was deleted to be recreated, unless it exists.
@@ -453,6 +472,7 @@ async fn has_foreign_records(
     pair: &ClusterPair,
     partition: &TopicPartition,
     offsets: Range<Offset>,
+    owns_mirrored: bool,
 ) -> Result<bool> {
     let (target, all) = (&pair.target, IsolationLevel::ReadUncommitted);
     let bounds = target.bounds(partition, all).await?;
@@ -460,9 +480,8 @@ async fn has_foreign_records(
     let mut batches = LogRangeReader::new(target, partition, offsets, all);
     let family = MirrorProducerIds::of(&pair.source.alias);
     while let Some(batch) = batches.next_batch().await? {
-        if !family.has(batch.header.producer_id)
-            && mirror_batch::source_epoch(&batch.header).is_none()
-        {
+        let is_mirrored = mirror_batch::source_epoch(&batch.header).is_some();
+        if !(family.has(batch.header.producer_id) || (is_mirrored && owns_mirrored)) {
             return Ok(true);
         }
     }
@@ -485,10 +504,30 @@ pub(super) async fn is_in_use(
     positions: &CopyPositions,
     copy: &Topic,
 ) -> Result<bool> {
+    has_other_writers(pair, positions, copy, |position| position.target_end).await
+}
+
+/// Searches each partition for foreign records, from the offset that `start` finds in its position.
+async fn has_other_writers(
+    pair: &ClusterPair,
+    positions: &CopyPositions,
+    copy: &Topic,
+    start: fn(&CopyPosition) -> Option<Offset>,
+) -> Result<bool> {
+    // A mirrored batch does not name its source.
+    let mut links = mirror_topic::links(&pair.target, &[copy.name.to_string()]).await?;
+    let is_linked = links
+        .pop_first()
+        .and_then(|(_, link)| link)
+        .map(|link| link.is_to(&pair.source));
+    if is_linked == Some(false) {
+        return Ok(true);
+    }
     for partition in partitions_of(copy) {
         let position = position_in(positions, copy, &partition);
-        let from = position.and_then(|position| position.target_end);
-        if has_foreign_records(pair, &partition, from.unwrap_or(0)..Offset::MAX).await? {
+        let offsets = position.and_then(start).unwrap_or(0)..Offset::MAX;
+        let owns_mirrored = is_linked.is_some() || position.is_some();
+        if has_foreign_records(pair, &partition, offsets, owns_mirrored).await? {
             return Ok(true);
         }
     }
@@ -509,8 +548,8 @@ async fn group_with_own_offsets(pair: &ClusterPair, topic: &str) -> Result<Optio
 }
 
 /// Whether other producers have written any record of a copy.
-async fn is_shared(pair: &ClusterPair, copy: &Topic) -> Result<bool> {
-    is_in_use(pair, &CopyPositions::new(), copy).await
+async fn is_shared(pair: &ClusterPair, positions: &CopyPositions, copy: &Topic) -> Result<bool> {
+    has_other_writers(pair, positions, copy, |_| None).await
 }
 
 /// The copies whose topic was deleted in the source: those that the cut-over deletes, and those that it keeps because
@@ -539,7 +578,7 @@ pub(super) async fn orphans(
         {
             continue;
         }
-        if ledger.moved.contains_key(name) || is_shared(pair, copy).await? {
+        if ledger.moved.contains_key(name) || is_shared(pair, positions, copy).await? {
             kept.push(name.to_owned());
         } else {
             deleted.push(name.to_owned());

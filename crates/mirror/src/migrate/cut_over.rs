@@ -50,6 +50,8 @@ pub struct MigrationSummary {
     pub acl_count: usize,
     /// The number of quota limits.
     pub quota_count: usize,
+    /// Whether the records have kept their offsets.
+    pub preserves_offsets: bool,
 }
 
 /// The source without active clients, and wholly copied.
@@ -108,7 +110,7 @@ impl ClusterMigration {
             let outcome = tokio::select! {
                 error = running.failed() => return Err(error),
                 never = Box::pin(self.tend_settings(flow_state)) => match never {},
-                diverged = wait_for_divergence(flow_state) => ClosingOutcome::Differs(diverged),
+                diverged = Box::pin(self.wait_for_divergence(flow_state)) => ClosingOutcome::Differs(diverged),
                 outcome = Box::pin(run.close_source()) => outcome?,
             };
             if let Some(work) = work.take() {
@@ -125,6 +127,26 @@ impl ClusterMigration {
                 }
             }
         }
+    }
+
+    /// Returns the copies that cannot be continued, as soon as there are any and no moving group has members in the target.
+    async fn wait_for_divergence(&self, flow_state: &FlowState) -> TopicsToRecopy {
+        loop {
+            sleep(POLL_INTERVAL).await;
+            if !flow_state.diverged_topics().is_empty()
+                && matches!(self.is_target_idle().await, Ok(true))
+            {
+                return flow_state.diverged_topics();
+            }
+        }
+    }
+
+    async fn is_target_idle(&self) -> Result<bool> {
+        let groups = groups::read(&self.pair.source, &self.pair.rules.groups).await?;
+        Ok(self
+            .active_in_target(&self.moving_groups(groups))
+            .await?
+            .is_empty())
     }
 
     /// Keeps the offsets in the topics that move, and the groups that have any.
@@ -155,17 +177,6 @@ impl ClusterMigration {
     }
 }
 
-/// Returns the copies that cannot be continued, as soon as there are any.
-async fn wait_for_divergence(flow_state: &FlowState) -> TopicsToRecopy {
-    loop {
-        sleep(POLL_INTERVAL).await;
-        let diverged = flow_state.diverged_topics();
-        if !diverged.is_empty() {
-            return diverged;
-        }
-    }
-}
-
 impl CutOverRun<'_> {
     /// Brings the records and the offsets of the groups to the target, and closes the source if it is to be closed.
     async fn close_source(&mut self) -> Result<ClosingOutcome> {
@@ -174,7 +185,7 @@ impl CutOverRun<'_> {
         // in the target must not lose their topic, though.
         let snapshot = self.wait_for_copies().await;
         let differences = self.reconcile(&snapshot).await?;
-        if !differences.is_empty() && self.target_is_idle().await? {
+        if !differences.is_empty() && migration.is_target_idle().await? {
             return Ok(ClosingOutcome::Differs(differences));
         }
         let mut idle = self.wait_until_idle(self.how.quiet_for).await;
@@ -281,6 +292,7 @@ impl CutOverRun<'_> {
             group_count: groups.len(),
             acl_count,
             quota_count: quotas.quotas.iter().count(),
+            preserves_offsets: pair.rules.preserves_offsets,
         })
     }
 
@@ -292,11 +304,6 @@ impl CutOverRun<'_> {
             SourceSnapshot::take(pair).await?,
             self.migration.moving_groups(groups),
         ))
-    }
-
-    async fn target_is_idle(&self) -> Result<bool> {
-        let (_snapshot, groups) = self.read_source().await?;
-        Ok(self.migration.active_in_target(&groups).await?.is_empty())
     }
 
     /// Waits until all is copied, or nearly all while producers are active.

@@ -25,12 +25,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Client, IsolationLevel};
+use security::acl::Operation;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::flow::{FlowTasks, LeaderElection};
 use crate::flow_state::FlowState;
-use crate::formats::CopyPosition;
 use crate::journal::{self, HistoryRetention};
 use crate::settings::names::{RenamedTopics, ReplicationPolicy};
 use crate::settings::{FlowPolicy, FlowPurpose, NameFilter, NamePatterns, OwnTopics};
@@ -106,7 +106,7 @@ impl ClusterMigration {
     /// supports that, unless it has begun with translated offsets.
     ///
     /// # Errors
-    /// The target cannot be queried.
+    /// A cluster cannot be queried.
     pub async fn open(
         source: Client,
         target: Client,
@@ -121,24 +121,15 @@ impl ClusterMigration {
             .take(8)
             .collect();
         let alias = format!("kafka-{id}");
-        let (mut rules, target) = (
-            rules(&alias, topics, groups),
-            AliasedCluster::new("raudal", target),
-        );
-        let positions = match Box::pin(journal::positions(&target, &alias, &rules)).await {
-            // The plan names the missing permission.
-            Err(error) if access::is_denied(&error) => BTreeMap::new(),
-            positions => positions?,
-        };
-        let is_translated = |it: &CopyPosition| it.target_end.is_some() && !it.preserves_offsets;
-        rules.preserves_offsets =
-            !positions.values().any(is_translated) && mirror_topic::is_supported(&target).await?;
-        rules.own_topics.has_syncs = !rules.preserves_offsets;
-        let pair = ClusterPair {
-            rules: Arc::new(rules),
+        let mut pair = ClusterPair {
+            rules: Arc::new(rules(&alias, topics, groups)),
             source: AliasedCluster::new(&alias, source),
-            target,
+            target: AliasedCluster::new("raudal", target),
         };
+        if Box::pin(can_preserve_offsets(&pair)).await? {
+            let rules = Arc::make_mut(&mut pair.rules);
+            (rules.preserves_offsets, rules.own_topics.has_syncs) = (true, false);
+        }
         Ok(Self { pair, copies_acls })
     }
 
@@ -270,6 +261,24 @@ impl ClusterMigration {
         let entries = topics.iter().map(|topic| ledger::moved(topic, has_moved));
         ledger::write(&self.pair, entries.collect()).await
     }
+}
+
+/// A migration stays in the mode in which it has begun. Without `Alter`, which `MirrorAppend` needs, a new one translates.
+async fn can_preserve_offsets(pair: &ClusterPair) -> Result<bool> {
+    if !mirror_topic::is_supported(&pair.target).await? {
+        return Ok(false);
+    }
+    let positions = match journal::positions(&pair.target, &pair.source.alias, &pair.rules).await {
+        // The plan names the missing permission.
+        Err(error) if access::is_denied(&error) => BTreeMap::new(),
+        positions => positions?,
+    };
+    if let Some(position) = positions.values().find(|it| it.target_end.is_some()) {
+        return Ok(position.preserves_offsets);
+    }
+    let names = topics::remote_names(&topics::list(pair).await?);
+    let missing = access::missing_on_topics(&pair.target, &names, &[Operation::Alter]).await?;
+    Ok(missing.is_empty())
 }
 
 /// Opens the source's topics while the target cannot be asked, which knows their former limits.

@@ -90,7 +90,7 @@ impl ClusterMigration {
         if !pair.rules.preserves_offsets {
             plan.remarks.push(
                 "offsets change, so those that are stored outside Kafka become invalid; only a migration that begins at \
-                 level 14 of raudal.version preserves them"
+                 level 14 of raudal.version, and with ALTER on the target's topics, preserves them"
                     .to_owned(),
             );
         }

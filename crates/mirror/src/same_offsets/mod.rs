@@ -3,7 +3,7 @@
 //! ```text
 //!                        topic in A      topic in B
 //! mirroring              writable    ─▶  mirror topic
-//! during `promote`       frozen      ─▶  mirror topic      with --force: writable, and frozen
+//! during `promote`       frozen      ─▶  mirror topic      with --force: writable, and promoting
 //! promoted               frozen          writable          with --force: both writable
 //! after `reverse`        mirror topic ◀─ writable
 //! ```
@@ -15,7 +15,7 @@ mod record;
 mod resync;
 mod reverse;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -52,7 +52,7 @@ pub struct Promotion {
     pub groups: Vec<String>,
     /// The time from closing the source's topics to opening their copies. `None` for a forced promotion.
     pub pause: Option<Duration>,
-    /// The groups that a forced promotion could not give their last checkpoint. They may skip records.
+    /// The groups that a forced promotion could not give their last checkpoint. They may skip records until it is repeated.
     pub problems: Vec<String>,
     /// What the operator has to know otherwise.
     pub warnings: Vec<String>,
@@ -71,9 +71,9 @@ fn require_preserving(flow: &FlowConfig) -> Result<()> {
 /// The named topics of the flow as both clusters describe them now, or all its topics if none is named.
 async fn list_named(pair: &ClusterPair, names: &[String]) -> Result<Vec<TopicToCopy>> {
     let mut listed = topics::list_chosen(pair).await?;
-    listed.retain(|topic| names.is_empty() || names.contains(&topic.remote));
-    let is_listed = |name: &&String| listed.iter().any(|topic| topic.remote == **name);
-    match names.iter().find(|name| !is_listed(name)) {
+    let mut unlisted = BTreeSet::from_iter(names);
+    listed.retain(|topic| unlisted.remove(&topic.remote) || names.is_empty());
+    match unlisted.first() {
         Some(name) => Err(Error::State(format!(
             "{} has no topic {name} that the flow selects",
             pair.source.alias

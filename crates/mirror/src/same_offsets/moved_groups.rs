@@ -1,14 +1,17 @@
 //! Gives groups their offsets in the topics that are promoted.
 
-use std::collections::BTreeMap;
+use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, HashMap};
 
 use client::admin::ListedGroup;
+use futures_util::{StreamExt as _, stream};
 use types::{Offset, TopicPartition};
 
 use super::Promotion;
 use crate::anchors::OffsetAnchor;
 use crate::formats::GroupCheckpoint;
 use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets};
+use crate::mirror_topic::AT_ONCE;
 use crate::pair::topic_id;
 use crate::topics::TopicToCopy;
 use crate::{AliasedCluster, ClusterPair, Error, Result};
@@ -49,7 +52,7 @@ pub(super) async fn checkpoints(
     topics: &[TopicToCopy],
     groups: &[GroupWithOffsets],
 ) -> Result<CheckpointsByGroup> {
-    let mut all = CheckpointsByGroup::new();
+    let (mut all, mut epoch_ends) = (CheckpointsByGroup::new(), HashMap::new());
     for group in groups {
         for (partition, committed) in &group.offsets {
             let topic = find(topics, partition);
@@ -58,12 +61,15 @@ pub(super) async fn checkpoints(
                 continue;
             };
             // An unclean election may have replaced the records before the committed offset.
-            let epoch_end = pair
-                .source
-                .epoch_end(partition, leader, committed.leader_epoch);
-            let offset = committed
-                .offset
-                .min(epoch_end.await?.unwrap_or(Offset::MAX));
+            let epoch_end = match epoch_ends.entry((partition, committed.leader_epoch)) {
+                Entry::Occupied(known) => *known.get(),
+                Entry::Vacant(unknown) => *unknown.insert(
+                    pair.source
+                        .epoch_end(partition, leader, committed.leader_epoch)
+                        .await?,
+                ),
+            };
+            let offset = committed.offset.min(epoch_end.unwrap_or(Offset::MAX));
             all.entry(group.name.clone())
                 .or_default()
                 .push(GroupCheckpoint {
@@ -79,48 +85,82 @@ pub(super) async fn checkpoints(
     Ok(all)
 }
 
-/// Commits the checkpoints up to the `ends` of their partitions. Without `ends`, it only checks that it could.
+/// Commits the checkpoints up to the `ends` of their partitions. Without `ends`, it only checks that it could. Sets the groups
+/// of the promotion, and returns those that have failed.
 pub(super) async fn commit(
     target: &AliasedCluster,
     all: CheckpointsByGroup,
     ends: Option<&BTreeMap<TopicPartition, Offset>>,
     promotion: &mut Promotion,
-) -> Result<()> {
-    let listed = groups::list(target).await?;
-    let (mut names, mut warnings) = (Vec::new(), Vec::new());
-    for (name, mut checkpoints) in all {
-        let existing = listed.iter().find(|group| group.group_id == name);
-        if !needs_commit(target, existing, &checkpoints).await? {
-            continue;
-        }
-        if let Some(ends) = ends {
-            for checkpoint in &mut checkpoints {
-                let end = ends.get(&checkpoint.partition).copied().unwrap_or(0);
-                checkpoint.offsets.downstream = checkpoint.offsets.downstream.min(end);
-            }
-            groups::add_new_partitions(target, &mut checkpoints).await?;
-            // A share group cannot have read a mirror topic.
-            let policy = if groups::are_share(&checkpoints) {
-                ExistingOffsetPolicy::Replaced
-            } else {
-                ExistingOffsetPolicy::KeptIfLater
-            };
-            let offsets = groups::commit(target, &checkpoints, policy, false).await?;
-            let mut both = checkpoints.iter().zip(offsets);
-            if let Some((checkpoint, offset)) =
-                both.find(|(it, offset)| *offset > it.offsets.downstream)
-            {
-                let (partition, wanted) = (&checkpoint.partition, checkpoint.offsets.downstream);
-                warnings.push(format!(
-                    "group {name} resumes {partition} at offset {offset}, not at {wanted}"
-                ));
-            }
-        }
-        names.push(name);
+) -> Result<Vec<(String, Error)>> {
+    if all.is_empty() {
+        return Ok(Vec::new());
     }
-    promotion.groups = names;
-    promotion.warnings.extend(warnings);
-    Ok(())
+    let listed = groups::list(target).await?;
+    let listed: &HashMap<_, _> = &listed
+        .iter()
+        .map(|group| (&group.group_id, group))
+        .collect();
+    let commits = stream::iter(all).map(async |(name, checkpoints)| {
+        let result = async {
+            if !needs_commit(target, listed.get(&name).copied(), &checkpoints).await? {
+                return Ok(None);
+            }
+            match ends {
+                Some(ends) => Box::pin(commit_group(target, checkpoints, ends))
+                    .await
+                    .map(Some),
+                None => Ok(Some(None)),
+            }
+        };
+        let result = result.await;
+        (name, result)
+    });
+    let (results, mut failures): (Vec<_>, _) =
+        (commits.buffered(AT_ONCE).collect().await, Vec::new());
+    promotion.groups.clear();
+    for (name, result) in results {
+        match result {
+            Ok(Some(warning)) => {
+                promotion.groups.push(name);
+                promotion.warnings.extend(warning);
+            }
+            Ok(None) => {}
+            Err(error) => failures.push((name, error)),
+        }
+    }
+    Ok(failures)
+}
+
+/// Returns a warning if the group does not resume at its checkpoints.
+async fn commit_group(
+    target: &AliasedCluster,
+    mut checkpoints: Vec<GroupCheckpoint>,
+    ends: &BTreeMap<TopicPartition, Offset>,
+) -> Result<Option<String>> {
+    for checkpoint in &mut checkpoints {
+        let end = ends.get(&checkpoint.partition).copied().unwrap_or(0);
+        checkpoint.offsets.downstream = checkpoint.offsets.downstream.min(end);
+    }
+    groups::add_new_partitions(target, &mut checkpoints).await?;
+    // The offset sync does not follow a reset to an earlier offset.
+    let offsets = groups::commit(
+        target,
+        &checkpoints,
+        ExistingOffsetPolicy::KeptIfConsumed,
+        false,
+    )
+    .await?;
+    let mut both = checkpoints.iter().zip(offsets);
+    let later = both.find(|(checkpoint, offset)| *offset > checkpoint.offsets.downstream);
+    Ok(later.map(|(checkpoint, offset)| {
+        let (group, partition, wanted) = (
+            &checkpoint.group,
+            &checkpoint.partition,
+            checkpoint.offsets.downstream,
+        );
+        format!("group {group} resumes {partition} at offset {offset}, not at {wanted}")
+    }))
 }
 
 /// A group that already consumes the copies keeps its own offsets.

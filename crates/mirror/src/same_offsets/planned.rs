@@ -11,10 +11,11 @@ use types::{Offset, TopicPartition};
 
 use super::record::{self, PromotionRecord};
 use super::{PromoteOptions, Promotion, list_named, moved_groups, require_preserving, retry};
-use crate::continuity::{self, MirroredPartition};
+use crate::continuity::{self, LazyPositions, MirroredPartition};
 use crate::flow_state::FlowState;
+use crate::groups::GroupWithOffsets;
 use crate::migrate::write_block;
-use crate::mirror_topic::{self, AT_ONCE, MirrorLink};
+use crate::mirror_topic::{self, AT_ONCE, LinkState, MirrorLink};
 use crate::pair::partitions_of;
 use crate::settings::FlowConfig;
 use crate::topics::{self, TopicToCopy, configs, handed_over};
@@ -61,9 +62,15 @@ pub async fn promote(
     }
     let closed_at = Instant::now();
     if let Err(error) = Box::pin(run.hand_over(&mut promotion)).await {
-        let source = &pair.source.alias;
+        let (source, target) = (&pair.source.alias, &pair.target.alias);
+        let key = if run.is_source_freezable {
+            config::MIRROR_SOURCE_CONFIG
+        } else {
+            configs::SIZE_LIMIT
+        };
         return Err(Error::State(format!(
-            "{error}; the topics may be closed in {source}, so run the promotion again"
+            "{error}; the topics may be closed in {source}, so run the promotion again, or reset {key} there for those that \
+             {target} has not opened"
         )));
     }
     promotion.pause = Some(closed_at.elapsed());
@@ -81,14 +88,14 @@ async fn select(pair: &ClusterPair, names: &[String]) -> Result<BTreeMap<String,
     let own_links = mirror_topic::links(&pair.source, &all).await?;
     let mut selected = BTreeMap::new();
     for topic in &listed {
-        let (name, expected) = (&topic.remote, MirrorLink::to(&pair.source, &topic.source));
-        let is_closed = closed.contains(name);
+        let (name, is_closed) = (&topic.remote, closed.contains(&topic.remote));
         let was_promoted = is_closed && links.get(name) == Some(&None);
-        let refusal = links.get(name).filter(|_| !was_promoted);
-        if let Some(error) =
-            refusal.and_then(|link| mirror_topic::refusal_by(pair, name, link.as_ref(), &expected))
-        {
-            return Err(error);
+        if let Some(refusal) = topic.refusal.clone().filter(|_| !was_promoted) {
+            // The copies of the opposite flow are among all topics.
+            if names.is_empty() && is_closed {
+                continue;
+            }
+            return Err(refusal);
         }
         if !is_closed && own_links.get(name).is_some_and(Option::is_some) {
             let source = &pair.source.alias;
@@ -129,9 +136,7 @@ impl PromotionRun<'_> {
         let mut first_ends = None;
         let groups = self.retry(async || {
             let listed = self.list().await?;
-            let groups = moved_groups::read(pair, &listed).await?;
-            let checkpoints = moved_groups::checkpoints(pair, &listed, &groups).await?;
-            moved_groups::commit(&pair.target, checkpoints, None, promotion).await?;
+            let groups = Box::pin(self.move_groups(&listed, None, promotion)).await?;
             let ends = match &first_ends {
                 Some(ends) => ends,
                 None => first_ends
@@ -145,6 +150,22 @@ impl PromotionRun<'_> {
         let warnings = group_configs::copy(pair, &groups, self.options.is_dry_run).await;
         promotion.warnings.extend(warnings);
         Ok(())
+    }
+
+    /// Commits the offsets of the topics' groups up to `ends`, or without them checks that it could.
+    async fn move_groups(
+        &self,
+        listed: &[TopicToCopy],
+        ends: Option<&PartitionEnds>,
+        promotion: &mut Promotion,
+    ) -> Result<Vec<GroupWithOffsets>> {
+        let groups = moved_groups::read(self.pair, listed).await?;
+        let checkpoints = moved_groups::checkpoints(self.pair, listed, &groups).await?;
+        let failures = moved_groups::commit(&self.pair.target, checkpoints, ends, promotion);
+        failures
+            .await?
+            .pop()
+            .map_or(Ok(groups), |(_, error)| Err(error))
     }
 
     /// Fails if the principal could not close the source.
@@ -199,10 +220,11 @@ impl PromotionRun<'_> {
         let pair = self.pair;
         let partitions = MirroredPartition::all_of(pair, listed)?;
         let copy_ends = &ends(&pair.target, listed, IsolationLevel::ReadUncommitted).await?;
+        let positions = &LazyPositions::new();
         let checks = stream::iter(partitions).map(async |partition| {
             let name = partition.source.name();
             let [end, source_end] = [copy_ends, source_ends].map(|ends| ends.get(&name).copied().unwrap_or(0));
-            continuity::check_stored(pair, &partition, end).await?;
+            continuity::check_stored(pair, &partition, end, positions).await?;
             if end < source_end {
                 return Err(Error::State(format!(
                     "{name} is copied only up to offset {end} of {source_end}; see `kcli mirror status`"
@@ -244,15 +266,7 @@ impl PromotionRun<'_> {
                 let ends = self.final_ends(&listed).await?;
                 Box::pin(continuity::require_complete(pair, &listed, &ends)).await?;
                 self.require_schemas().await?;
-                let groups = moved_groups::read(pair, &listed).await?;
-                let checkpoints = moved_groups::checkpoints(pair, &listed, &groups).await?;
-                Box::pin(moved_groups::commit(
-                    target,
-                    checkpoints,
-                    Some(&ends),
-                    promotion,
-                ))
-                .await?;
+                Box::pin(self.move_groups(&listed, Some(&ends), promotion)).await?;
                 Ok((listed, ends))
             })
             .await?;
@@ -290,7 +304,10 @@ impl PromotionRun<'_> {
         let listed = self.list().await?;
         let links = listed.iter().filter_map(|topic| {
             let link = MirrorLink::to(&self.pair.target, topic.target.as_ref()?);
-            Some((topic.remote.clone(), Some(link.with_frozen(true))))
+            Some((
+                topic.remote.clone(),
+                Some(link.with_state(LinkState::Frozen)),
+            ))
         });
         mirror_topic::set_links(&self.pair.source, links.collect()).await
     }
@@ -331,8 +348,8 @@ impl PromotionRun<'_> {
         if self.is_source_freezable {
             let probes =
                 stream::iter(MirroredPartition::all_of(pair, listed)?).map(async |partition| {
-                    let link =
-                        MirrorLink::to(&pair.target, &partition.target.topic).with_frozen(true);
+                    let link = MirrorLink::to(&pair.target, &partition.target.topic)
+                        .with_state(LinkState::Frozen);
                     let end = mirror_topic::require_end(source, &partition.source, &link).await?;
                     Ok((partition.source.name(), end))
                 });

@@ -3,9 +3,10 @@
 use types::ErrorCode;
 
 use super::{list_named, require_preserving};
+use crate::mirror_topic::{self, LinkState};
 use crate::settings::FlowConfig;
 use crate::topics::handed_over;
-use crate::{AliasedCluster, ClusterPair, Error, Result, mirror_topic};
+use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// Deletes these mirror topics with their groups' offsets, so that the flow copies them again.
 ///
@@ -22,7 +23,7 @@ pub async fn resync(flow: &FlowConfig, topics: &[String], is_dry_run: bool) -> R
             None => format!(
                 "it is writable in {target}, and may have records that no other cluster has"
             ),
-            Some(link) if link.is_frozen => "a promotion has frozen it".to_owned(),
+            Some(link) if link.state != LinkState::Active => "a promotion has frozen it".to_owned(),
             Some(_) if closed.contains(name) => {
                 format!("a promotion has closed it in {}", pair.source.alias)
             }

@@ -8,9 +8,9 @@ use types::Offset;
 
 use super::record::{self, PromotionRecord};
 use super::{PromoteOptions, require_preserving, resync, retry};
-use crate::continuity::{self, MirroredPartition};
+use crate::continuity::{self, LazyPositions, MirroredPartition};
 use crate::mirror_batch::{self, NO_EPOCH};
-use crate::mirror_topic::{self, AppendContent, MirrorLink};
+use crate::mirror_topic::{self, AppendContent, LinkState, MirrorLink};
 use crate::pair::PartitionEndpoint;
 use crate::range_reader::LogRangeReader;
 use crate::settings::FlowConfig;
@@ -60,10 +60,11 @@ pub async fn reverse(
     let pair = &ClusterPair::connect(flow).await?;
     mirror_topic::require_support(&pair.source).await?;
     let (timeout, progress) = (options.timeout, &drop::<String>);
-    let mut reversals = Vec::new();
+    let (positions, mut reversals) = (LazyPositions::new(), Vec::new());
     for (name, record, link) in Box::pin(select(flow, back, pair, &options.topics)).await? {
         let mut reversal = TopicReversal {
             pair,
+            positions: &positions,
             result: ReversedTopic {
                 name,
                 ..ReversedTopic::default()
@@ -143,6 +144,7 @@ async fn select(
 struct TopicReversal<'a> {
     /// The flow in its former direction.
     pair: &'a ClusterPair,
+    positions: &'a LazyPositions,
     record: PromotionRecord,
     link: MirrorLink,
     result: ReversedTopic,
@@ -161,7 +163,10 @@ impl TopicReversal<'_> {
         let own_link = mirror_topic::links(source, std::slice::from_ref(&name))
             .await?
             .remove(&name);
-        let (frozen, topic) = (self.link.with_frozen(true), source.topic(&name).await?);
+        let (frozen, topic) = (
+            self.link.with_state(LinkState::Frozen),
+            source.topic(&name).await?,
+        );
         self.is_done = own_link
             .as_ref()
             .is_none_or(|own| own.as_ref() == Some(&self.link));
@@ -258,7 +263,7 @@ impl TopicReversal<'_> {
                 .start
                 < shared_end
         {
-            match continuity::check_stored(pair, &partition, shared_end).await {
+            match continuity::check_stored(pair, &partition, shared_end, self.positions).await {
                 Err(Error::Diverged(why)) => self.note_recopy(why),
                 checked => drop(checked?),
             }
@@ -281,7 +286,7 @@ impl TopicReversal<'_> {
         if self.result.recopy_reason.is_some() {
             return resync::delete(source, &[name]).await;
         }
-        let frozen = self.link.with_frozen(true);
+        let frozen = self.link.with_state(LinkState::Frozen);
         while let Some((endpoint, gap)) = self.gaps_to_append.last() {
             let endpoint = source.endpoint(&endpoint.name()).await?;
             let content = AppendContent::Batch(mirror_batch::gap(gap.end, NO_EPOCH));

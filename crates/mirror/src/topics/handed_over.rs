@@ -7,26 +7,10 @@ use config::MIRROR_SOURCE_CONFIG;
 
 use super::configs::{self, SIZE_LIMIT};
 use super::{TopicToCopy, source_names};
-use crate::mirror_topic::{self, MirrorLink};
+use crate::mirror_topic::MirrorLink;
 use crate::{ClusterPair, Result};
 
-/// Removes the topics that were promoted, and the copies that the opposite flow has made. A topic stays during its promotion,
-/// so that its last records are copied.
-pub(super) async fn exclude(
-    pair: &ClusterPair,
-    mut listed: Vec<TopicToCopy>,
-) -> Result<Vec<TopicToCopy>> {
-    let closed = closed_names(pair, &listed).await?;
-    let links = mirror_topic::links(&pair.target, &Vec::from_iter(closed.iter().cloned())).await?;
-    listed.retain(|topic| {
-        let link = links.get(&topic.remote).and_then(Option::as_ref);
-        !closed.contains(&topic.remote)
-            || link == Some(&MirrorLink::to(&pair.source, &topic.source))
-    });
-    Ok(listed)
-}
-
-/// The topics that are closed in the source in favor of the target. One that cannot be described counts as open.
+/// The topics that a promotion has closed in the source, and the copies that the opposite flow has made there. One that cannot be described counts as open.
 pub(crate) async fn closed_names(
     pair: &ClusterPair,
     listed: &[TopicToCopy],

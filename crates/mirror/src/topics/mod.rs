@@ -18,7 +18,7 @@ use types::{ErrorCode, Uuid};
 
 use crate::flow_state::FlowState;
 use crate::formats::CopyPosition;
-use crate::mirror_topic::MirrorLink;
+use crate::mirror_topic::{self, MirrorLink};
 use crate::pair::is_same_topic;
 use crate::settings::FlowPurpose;
 use crate::settings::names::HEARTBEATS;
@@ -47,6 +47,8 @@ pub(crate) struct TopicRoute {
     pub(crate) partition_count: i32,
     pub(crate) is_compacted: bool,
     pub(crate) batch_bytes_max: usize,
+    /// Whether the copy has a [refusal](TopicToCopy::refusal). Idle partitions would not notice a promotion otherwise.
+    pub(crate) is_refused: bool,
 }
 
 /// A topic that is to be copied.
@@ -56,7 +58,12 @@ pub(crate) struct TopicToCopy {
     pub(crate) remote: String,
     /// `None` if the copy does not exist.
     pub(crate) target: Option<Arc<Topic>>,
+    /// With preserved offsets, why the target's topic is no mirror topic of this source.
+    pub(crate) refusal: Option<Error>,
 }
+
+/// While this stays the same, a copy needs no work.
+type TopicShape = (Uuid, i32, Option<Uuid>, bool);
 
 impl TopicToCopy {
     /// Whether both clusters have this partition.
@@ -80,14 +87,23 @@ impl TopicToCopy {
                 .is_some_and(|copy| is_same_topic(copy, position.target_id.as_ref()) != Some(false))
     }
 
+    /// For a flow that preserves offsets: whether the copy exists and takes its records.
+    pub(crate) const fn is_mirror_topic(&self) -> bool {
+        self.target.is_some() && self.refusal.is_none()
+    }
+
     fn partition_count(&self) -> i32 {
         i32::try_from(self.source.partitions.len()).unwrap_or(i32::MAX)
     }
 
-    /// While this stays the same, the copy needs no work.
-    fn shape(&self) -> (Uuid, i32, Option<Uuid>) {
+    fn shape(&self) -> TopicShape {
         let target_id = self.target.as_ref().map(|it| it.id);
-        (self.source.id, self.partition_count(), target_id)
+        (
+            self.source.id,
+            self.partition_count(),
+            target_id,
+            self.refusal.is_some(),
+        )
     }
 
     fn new_topic(
@@ -143,9 +159,11 @@ pub(crate) fn is_chosen(pair: &ClusterPair, name: &str) -> bool {
 
 /// The topics that the flow copies, by name.
 pub(crate) async fn list(pair: &ClusterPair) -> Result<Vec<TopicToCopy>> {
-    let listed = list_chosen(pair).await?;
+    let mut listed = list_chosen(pair).await?;
     if pair.rules.preserves_offsets && pair.rules.purpose == FlowPurpose::Mirror {
-        return Box::pin(handed_over::exclude(pair, listed)).await;
+        // A topic stays during its promotion, so that its last records are copied.
+        let closed = Box::pin(handed_over::closed_names(pair, &listed)).await?;
+        listed.retain(|topic| topic.is_mirror_topic() || !closed.contains(&topic.remote));
     }
     Ok(listed)
 }
@@ -169,10 +187,24 @@ pub(crate) async fn list_chosen(pair: &ClusterPair) -> Result<Vec<TopicToCopy>> 
             source: Arc::clone(topic),
             target: there.topics.get(remote.as_str()).cloned(),
             remote,
+            refusal: None,
         }
     });
     let mut listed: Vec<TopicToCopy> = listed.collect();
     listed.sort_by(|a, b| a.source.name.cmp(&b.source.name));
+    if pair.rules.preserves_offsets {
+        let existing = listed.iter().filter(|topic| topic.target.is_some());
+        let existing = Vec::from_iter(existing.map(|topic| topic.remote.clone()));
+        let mut links = Box::pin(mirror_topic::link_results(target, &existing)).await?;
+        for topic in &mut listed {
+            let (name, expected) = (&topic.remote, MirrorLink::to(source, &topic.source));
+            topic.refusal = links.remove(name).and_then(|link| {
+                link.map_or_else(Some, |link| {
+                    mirror_topic::refusal_by(pair, name, link.as_ref(), &expected)
+                })
+            });
+        }
+    }
     Ok(listed)
 }
 
@@ -300,6 +332,7 @@ pub(crate) async fn prepare(
                 partition_count: count,
                 is_compacted: configs::is_compacted(&here) || configs::is_compacted(&there),
                 batch_bytes_max: limit.unwrap_or(usize::MAX),
+                is_refused: !is_copy,
             })
         };
         routes.push(prepared.await);
@@ -429,7 +462,7 @@ async fn refresh(
     pair: &ClusterPair,
     flow_state: &FlowState,
     routes: &watch::Sender<TopicRoutes>,
-    shapes: &mut HashMap<Arc<str>, (Uuid, i32, Option<Uuid>)>,
+    shapes: &mut HashMap<Arc<str>, TopicShape>,
 ) -> Result<()> {
     let listed = list(pair).await?;
     let exists = |name: &Arc<str>| {

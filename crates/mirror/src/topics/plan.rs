@@ -6,7 +6,6 @@ use client::admin::NewTopic;
 
 use super::configs::{self, CopyStage};
 use super::{TopicToCopy, create, describe, is_about_configs, list, source_names};
-use crate::mirror_topic::{self, MirrorLink};
 use crate::settings::FlowPurpose;
 use crate::{ClusterPair, Result};
 
@@ -52,13 +51,8 @@ pub async fn plan(pair: &ClusterPair) -> Result<Vec<PlannedTopic>> {
         plan.configs.remove(config::MIRROR_SOURCE_CONFIG);
         plan.obstacle = described.as_ref().err().map(ToString::to_string);
         // A migration adopts the topics that the operator has prepared.
-        if pair.rules.purpose == FlowPurpose::Mirror
-            && pair.rules.preserves_offsets
-            && topic.target.is_some()
-        {
-            let link = MirrorLink::to(&pair.source, &topic.source);
-            let refusal = mirror_topic::refusal(pair, &topic.remote, &link).await?;
-            plan.obstacle = plan.obstacle.or(refusal.as_ref().map(ToString::to_string));
+        if let (Some(refusal), FlowPurpose::Mirror) = (&topic.refusal, pair.rules.purpose) {
+            plan.obstacle.get_or_insert_with(|| refusal.to_string());
         }
         planned.push(plan);
         if pair.rules.purpose == FlowPurpose::Migration {

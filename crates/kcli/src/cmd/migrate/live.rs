@@ -180,8 +180,12 @@ fn report(summary: &MigrationSummary) -> CommandReport {
         .with("quotas", "quotas", fact(summary.quota_count))
         .shown_only(
             "next",
-            "start the clients with Raudal's address; start Kafka Streams applications with an \
-             empty state.dir",
+            if summary.preserves_offsets {
+                "start the clients with Raudal's address"
+            } else {
+                "start the clients with Raudal's address; start Kafka Streams applications with an \
+                 empty state.dir"
+            },
         )
         .into_parts();
     CommandReport::new(&json, ReportPage::default().facts(shown))

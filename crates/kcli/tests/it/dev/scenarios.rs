@@ -9,8 +9,8 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use super::{
-    balance, events, fields, group_types, load, migrate, mirror, mirror_failover, mirror_status,
-    options, share_consume, transactions,
+    balance, events, fields, group_types, load, migrate, mirror, mirror_failover, mirror_promotion,
+    mirror_status, options, share_consume, transactions,
 };
 use crate::Scenario;
 use crate::cluster::Cluster;
