@@ -22,6 +22,8 @@ B.producer.compression.type = {codec}
 """
 # MirrorMaker 2 is cheaper with larger batches than its default.
 TUNED = "B.producer.batch.size = 262144\nB.producer.linger.ms = 20\n"
+# This copy keeps the topic's name.
+SAME_OFFSETS = "preserve.offsets = true\ntopics = events\n"
 OWN_TOPICS = ["", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage."]
 PARTITIONS = 6
 RECORD_COUNT = 500_000
@@ -38,10 +40,11 @@ def run(tools: Tools) -> None:
             source, target = (stack.enter_context(lone(tools, name)).bootstrap for name in ("source", "target"))
             records.create(source, "events", partitions=PARTITIONS)
             programs = {}
-            for alias, make in (("ours", tools.ours), ("theirs", tools.theirs)):
+            for alias, make in (("ours", tools.ours), ("same", tools.ours), ("theirs", tools.theirs)):
                 file = tools.work / f"{alias}.properties"
                 factors = "".join(f"{topic}replication.factor = 1\n" for topic in OWN_TOPICS)
-                file.write_text(FILE.format(alias=alias, source=source, target=target, codec=shape[2]) + factors + tuning)
+                flow = FILE.format(alias=alias, source=source, target=target, codec=shape[2])
+                file.write_text(flow + factors + tuning + (SAME_OFFSETS if alias == "same" else ""))
                 program = dataclasses.replace(make(file, "B"), log=tools.work / f"{alias}.log")
                 programs[alias] = stack.enter_context(running(program))
             rounds = [one_round(shape, programs, source, target) for _ in range(WARM_ROUNDS + ROUNDS)]
@@ -54,7 +57,7 @@ def lone(tools: Tools, name: str) -> contextlib.AbstractContextManager[cluster.C
 
 
 def one_round(shape: tuple[int, int, str], programs: dict[str, Program], source: str, target: str) -> list[float]:
-    """Writes records while both programs copy them. Returns the MB for each second of CPU of each."""
+    """Writes records while all programs copy them. Returns the MB for each second of CPU of each."""
     record_bytes, batch_bytes, codec = shape
     before = [proc.exact_cpu_seconds(it.process.pid) for it in programs.values()]
     producer = Producer(records.settings(source, batch_size=batch_bytes, linger_ms=20, compression_type=codec))
@@ -68,17 +71,19 @@ def one_round(shape: tuple[int, int, str], programs: dict[str, Program], source:
     producer.flush()
     count = sum(records.ends(source, "events", PARTITIONS))
     for alias in programs:
-        wait_for(f"the copy of {alias}", lambda: sum(records.ends(target, f"{alias}.events", PARTITIONS)) >= count)
+        copy = "events" if alias == "same" else f"{alias}.events"
+        wait_for(f"the copy of {alias}", lambda: sum(records.ends(target, copy, PARTITIONS)) >= count)
     after = [proc.exact_cpu_seconds(it.process.pid) for it in programs.values()]
     return [RECORD_COUNT * record_bytes / 1e6 / (end - start) for start, end in zip(before, after)]
 
 
 def report(shape: tuple[int, int, str], tuning: str, rounds: list[list[float]], programs: dict[str, Program]) -> None:
-    ours, theirs = (statistics.median(column) for column in zip(*rounds))
-    ratios = sorted(a / b for a, b in rounds)
-    memory = [round(proc.rss_bytes(it.process.pid, "VmHWM:") / 1e6) for it in programs.values()]
-    say(
-        f"records of {shape[0]} B in batches of {shape[1]:,} B, {shape[2]}: MB a CPU second: kcli {ours:,.0f}, "
-        f"MirrorMaker 2 ({tuning}) {theirs:,.0f}, ratio {statistics.median(ratios):.1f} ({ratios[0]:.1f} to {ratios[-1]:.1f}); "
-        f"MB of memory: {memory[0]} and {memory[1]}"
-    )
+    say(f"records of {shape[0]} B in batches of {shape[1]:,} B, {shape[2]}, {tuning} producer:")
+    names = ["kcli", "kcli with preserve.offsets", "MirrorMaker 2"]
+    for name, program, rates in zip(names, programs.values(), zip(*rounds)):
+        ratios = sorted(rate / theirs for rate, (*_, theirs) in zip(rates, rounds))
+        say(
+            f"  {name}: {statistics.median(rates):,.0f} MB a CPU second, "
+            f"ratio {statistics.median(ratios):.1f} ({ratios[0]:.1f} to {ratios[-1]:.1f}), "
+            f"{proc.rss_bytes(program.process.pid, 'VmHWM:') / 1e6:.0f} MB of memory"
+        )

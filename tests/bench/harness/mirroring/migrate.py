@@ -38,6 +38,9 @@ def run(tools: Tools) -> None:
             say(copying.log.read_text().rstrip())
         tools.run(*migrate, "--cut-over", "--quiet-for", "3s", "--yes")
         compare(contents(old, "read_committed"), contents(new, "read_uncommitted"))
+        for topic in TOPICS:
+            ends = [records.ends(it, topic) for it in (old, new)]
+            check(ends[0] == ends[1], f"{topic} ends at {ends[0]} in Kafka, and at {ends[1]} in Raudal")
         for topic, part in before.items():
             after = records.read_as_group(new, f"of-{topic}", topic, 10**9)
             say(records.check_read_once(f"group of-{topic} in Kafka and Raudal", [part, after], records.read(old, topic)))
@@ -97,16 +100,19 @@ def strike(copying: Program, *clusters: cluster.Cluster) -> None:
 
 
 def contents(bootstrap: str, isolation: str) -> dict[str, list]:
-    """The records of each partition; of a compacted topic the newest of each key."""
-    logs = {topic: records.read(bootstrap, topic, isolation) for topic in TOPICS}
-    return logs | {"prices": [{it.key: it for it in partition} for partition in logs["prices"]]}
+    """The offsets and records of each partition; of a compacted topic the newest of each key."""
+    logs = {}
+    for topic in TOPICS:
+        partitions = records.messages(bootstrap, topic, isolation)
+        logs[topic] = [[(it.offset(), records.Record.of(it)) for it in partition] for partition in partitions]
+    return logs | {"prices": [{it.key: (offset, it) for offset, it in partition} for partition in logs["prices"]]}
 
 
 def compare(originals: dict[str, list], copies: dict[str, list]) -> None:
     for topic, partitions in copies.items():
         check(originals[topic] == partitions, f"{topic} differs")
-        unit = "keys with the same newest record" if topic == "prices" else "records, the same in the same order"
-        say(f"{topic}: {sum(map(len, partitions)):,} {unit}")
+        unit = "keys with the same newest record" if topic == "prices" else "identical records"
+        say(f"{topic}: {sum(map(len, partitions)):,} {unit} at the same offsets")
 
 
 def refusal(bootstrap: str) -> int | None:

@@ -19,6 +19,7 @@ class Tools:
     kafka: targets.Kafka
     kcli: pathlib.Path
     mirror_maker: pathlib.Path
+    flink: pathlib.Path
     work: pathlib.Path
 
     def java(self, *words: object) -> list[str]:

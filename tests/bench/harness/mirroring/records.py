@@ -39,11 +39,14 @@ def create(bootstrap: str, topic: str, configs: dict[str, str] | None = None, pa
 class Writer(threading.Thread):
     """500 records a second, each with a value of its own. With transactions, every fifth is aborted."""
 
-    def __init__(self, bootstrap: str, topic: str, is_transactional: bool = False, key_count: int = 10**9) -> None:
+    def __init__(
+        self, bootstrap: str, topic: str, is_transactional: bool = False, key_count: int = 10**9, label: str = ""
+    ) -> None:
         super().__init__(daemon=True)
         own = {"transactional_id": topic} if is_transactional else {"compression_type": "lz4"}
         self.producer = Producer(settings(bootstrap, enable_idempotence=True, **own))
         self.topic, self.is_transactional, self.key_count = topic, is_transactional, key_count
+        self.label = label or topic
         self.stopping = threading.Event()
         self.error: Exception | None = None
 
@@ -61,7 +64,7 @@ class Writer(threading.Thread):
         if self.is_transactional:
             self.producer.begin_transaction()
         for number in range(100 * turn, 100 * turn + 100):
-            value = f"{self.topic} {number} {'x' * 80}"
+            value = f"{self.label} {number} {'x' * 80}"
             self.producer.produce(self.topic, value, str(number % self.key_count), headers={"turn": str(turn)})
         self.producer.poll(0)
         if self.is_transactional:
@@ -92,19 +95,28 @@ def writing(*writers: Writer) -> Iterator[None]:
         check(writer.error is None, f"the writer of {writer.topic}: {writer.error}")
 
 
-def ends(bootstrap: str, topic: str, partitions: int = PARTITIONS) -> list[int]:
-    """Zeros while the topic cannot be asked."""
+def bounds(bootstrap: str, topic: str, partitions: int = PARTITIONS) -> list[tuple[int, int]]:
+    """The start and end offset of each partition. Zeros while the topic is unavailable."""
     with contextlib.closing(Consumer(settings(bootstrap, group_id="unused"))) as consumer:
         try:
-            return [consumer.get_watermark_offsets(TopicPartition(topic, p), 10)[1] for p in range(partitions)]
+            return [consumer.get_watermark_offsets(TopicPartition(topic, p), 10) for p in range(partitions)]
         except KafkaException:
-            return [0] * partitions
+            return [(0, 0)] * partitions
+
+
+def ends(bootstrap: str, topic: str, partitions: int = PARTITIONS) -> list[int]:
+    return [end for _, end in bounds(bootstrap, topic, partitions)]
 
 
 def read(bootstrap: str, topic: str, isolation: str = "read_committed") -> list[list[Record]]:
     """All records, by partition."""
+    return [list(map(Record.of, partition)) for partition in messages(bootstrap, topic, isolation)]
+
+
+def messages(bootstrap: str, topic: str, isolation: str = "read_committed") -> list[list[Message]]:
+    """All records with their offsets, by partition."""
     own = {"enable_auto_commit": False, "enable_partition_eof": True, "check_crcs": True, "isolation_level": isolation}
-    records: list[list[Record]] = [[] for _ in range(PARTITIONS)]
+    records: list[list[Message]] = [[] for _ in range(PARTITIONS)]
     left, deadline = set(range(PARTITIONS)), time.monotonic() + PATIENCE_S
     with contextlib.closing(Consumer(settings(bootstrap, group_id="unused", **own))) as consumer:
         consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in left])
@@ -112,7 +124,7 @@ def read(bootstrap: str, topic: str, isolation: str = "read_committed") -> list[
             check(time.monotonic() < deadline, f"{topic} cannot be read to its end")
             for message in consumer.consume(10_000, 0.2):
                 if message.error() is None:
-                    records[message.partition()].append(Record.of(message))
+                    records[message.partition()].append(message)
                 elif message.error().code() == KafkaError._PARTITION_EOF:
                     left.discard(message.partition())
     return records
