@@ -18,6 +18,8 @@
 //! A roll must not wait for the disk, so the next flush syncs the file. A roll appends its lines and overwrites their number.
 //! If a crash interrupts that, the complete lines still count; older versions then ignore the file. Other changes replace
 //! the file. A power failure may leave it empty then, so the last synced list is kept as `known-segments.previous`.
+//! Its removal after a flush is not synced, so it can come back much later. Therefore it must never list a segment that was
+//! deleted or truncated away: both remove it at once.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::ops::Range;
@@ -221,6 +223,12 @@ impl Log {
         }
         let path = self.dir.join(NAME);
         if !self.unsynced.files.contains(&path) && !self.syncing.unsynced.files.contains(&path) {
+            self.remove_previous_list();
+        }
+    }
+
+    pub(super) fn remove_previous_list(&mut self) {
+        if self.missing.has_previous_list {
             let removed = self.disk().remove(&self.dir.join(PREVIOUS_NAME));
             self.missing.has_previous_list = removed.is_err();
         }

@@ -171,9 +171,21 @@ impl Log {
         self.note_segments();
     }
 
-    /// Writes the list of segments. Call it before segments are deleted, and after any other change: then no crash
-    /// makes a deleted segment look missing, or hides a missing one. Without a list no segment counts as missing, so
-    /// an error is only logged, and the next flush tries again.
+    /// Writes the list before segments are deleted, or after a truncation. The previous list is removed, because a power
+    /// failure that destroys the new one would make those segments look missing.
+    pub(super) fn note_fewer_segments(&mut self) {
+        self.note_segments();
+        // A start can list the segments again, but not what the log lacks.
+        let is_incomplete = !self.lost().is_empty() || self.missing.unreplayed_from.is_some();
+        if is_incomplete && let Err(error) = self.flush() {
+            let path = self.dir.join(NAME);
+            tracing::warn!(path = %path.display(), %error, "cannot write the list of segments");
+        }
+        self.remove_previous_list();
+    }
+
+    /// Writes the list of segments. Call it after a change, so that no crash hides a missing segment. Without a list no
+    /// segment counts as missing, so an error is only logged, and the next flush tries again.
     pub(super) fn note_segments(&mut self) {
         let result = match self.list() {
             // An outdated list is worse than none.
@@ -220,7 +232,7 @@ impl Log {
         files.retain(|it| it.start < end_offset);
         at_leader.retain(|it| it.start < end_offset);
         if self.missing.has_list {
-            self.note_segments();
+            self.note_fewer_segments();
         }
     }
 

@@ -199,6 +199,70 @@ fn deleted_or_truncated_segments_are_not_reported_missing() {
     });
 }
 
+/// Deletes the first two segments of a flushed log without a checkpoint of its start offset, as on a full disk.
+fn delete_two_segments(log: &mut Log) -> Offset {
+    log.flush().unwrap();
+    let start = bases(log)[2];
+    log.increment_log_start(start).unwrap();
+    let retired = log.delete_old_segments(start, NOW_MS).unwrap();
+    log.remove_retired(retired, NOW_MS).unwrap();
+    start
+}
+
+#[test]
+fn deleted_segments_are_not_reported_missing_after_a_power_failure_before_the_next_flush() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    let start = delete_two_segments(&mut log);
+    bench.disk.sync_dir(Path::new(DIR)).unwrap();
+    bench.disk.crash(None);
+    let log = bench.open(log.recovery_point(), LastShutdown::PowerLoss);
+    assert_eq!((log.missing(), log.log_start_offset()), (vec![], start));
+}
+
+#[test]
+fn deleted_segments_are_not_reported_missing_after_a_power_failure_tears_a_later_list() {
+    for seed in 0..32 {
+        let bench = Bench::new();
+        let mut log = filled(&bench);
+        let start = delete_two_segments(&mut log);
+        log.flush().unwrap();
+        for _ in 0..2 {
+            append(&mut log, 20);
+        }
+        bench.disk.crash(Some(seed));
+        let log = bench.open(log.recovery_point(), LastShutdown::PowerLoss);
+        let found = (log.missing(), log.log_start_offset());
+        assert_eq!(found, (vec![], start), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_truncation_keeps_no_list_of_the_segments_that_it_removed() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    log.truncate_to(bases(&log)[2] + 1).unwrap();
+    assert_eq!(bench.disk.contents(&bench.path(PREVIOUS_NAME)), None);
+}
+
+#[test]
+fn a_reported_loss_stays_known_after_a_deletion_and_a_power_failure() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    for _ in 0..4 {
+        append(&mut log, 20);
+    }
+    let bases = bases(&log);
+    log.close().unwrap();
+    lose(&bench, bases[3]);
+    let mut log = bench.create_again(&log);
+    delete_two_segments(&mut log);
+    bench.disk.sync_dir(Path::new(DIR)).unwrap();
+    bench.disk.crash(None);
+    let log = bench.open(log.recovery_point(), LastShutdown::PowerLoss);
+    assert_eq!(log.missing(), [bases[3]..bases[4]]);
+}
+
 #[test]
 fn without_a_segment_list_no_segments_are_reported_missing() {
     let bench = Bench::new();
