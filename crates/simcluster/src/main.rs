@@ -8,6 +8,7 @@ mod copies;
 mod disk;
 mod librdkafka;
 mod load;
+mod mirrored_clusters;
 mod mutant;
 mod node;
 mod raw_requests;

@@ -143,6 +143,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rpc",
             "client",
             "inspect",
+            "mirror",
             "balance",
             "testlab",
             "raudal",

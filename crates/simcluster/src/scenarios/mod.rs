@@ -17,6 +17,7 @@ mod failover;
 mod groups;
 mod identity;
 mod membership;
+mod mirroring;
 mod moves;
 mod open_transactions;
 mod outages;
@@ -73,5 +74,6 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
     ]
     .into_iter()
     .flatten()
+    .chain(mirroring::all())
     .chain(shares::all())
 }

@@ -13,7 +13,7 @@ use crate::node::block_on;
 use crate::violation::{report, within};
 
 /// The search resets the connections of this host and drops responses to it, but does not delay its requests.
-pub(super) const APPLICATION_HOST: SimulatedHost = SimulatedHost(0);
+pub(crate) const APPLICATION_HOST: SimulatedHost = SimulatedHost(0);
 
 /// Sessions so short that some of the pauses outlast them.
 pub(super) const SHORT_SESSIONS: &str = "
@@ -23,14 +23,14 @@ pub(super) const SHORT_SESSIONS: &str = "
 
 /// Dropping it kills the process.
 #[derive(Debug)]
-pub(super) struct ClientProcess {
-    process: SimulatedProcess,
+pub(crate) struct ClientProcess {
+    pub(crate) process: SimulatedProcess,
     stop: CancellationToken,
 }
 
 impl ClientProcess {
     /// `main` must run until its token is cancelled. It may fail after that, because leaving a group needs its coordinator.
-    pub(super) fn spawn(
+    pub(crate) fn spawn(
         host: SimulatedHost,
         main: impl AsyncFnOnce(&CancellationToken) -> Result<()> + Send + 'static,
     ) -> Self {
@@ -46,7 +46,7 @@ impl ClientProcess {
     }
 
     /// Waits for a clean exit. The cluster must be healthy.
-    pub(super) async fn stop(&self) {
+    pub(crate) async fn stop(&self) {
         self.stop.cancel();
         within("client", 60, async || {
             ensure!(!self.process.is_alive(), "{:?} does not exit", self.process);
@@ -96,6 +96,6 @@ pub(super) async fn churn(stop: &CancellationToken, mut start: impl FnMut() -> C
     .await;
 }
 
-pub(super) async fn sleep_ms(range: Range<u64>) {
+pub(crate) async fn sleep_ms(range: Range<u64>) {
     sleep(Duration::from_millis(rand::random_range(range))).await;
 }

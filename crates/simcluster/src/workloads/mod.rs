@@ -5,7 +5,7 @@
 
 mod balancer;
 mod bucket_replication;
-mod client_process;
+pub(crate) mod client_process;
 mod compaction;
 mod groups;
 mod moves;

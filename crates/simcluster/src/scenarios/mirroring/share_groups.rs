@@ -1,0 +1,138 @@
+//! The start offset of a share group passes no unfinished job. Each letter is a job, and all have the same timestamp.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use mirror::dead_letters::REDRIVE_PRODUCER_IDS;
+use mirror::failover::FailoverOutcome;
+use tokio::time::sleep;
+use types::Offset;
+
+use super::steps::{COPY, DEFAULTS, GROUP, SETTLE, TOPIC, TranslatingFlow, check_equal, partition};
+use crate::mirrored_clusters::MirroredCluster;
+use crate::topic::{create_topic, only_result};
+
+scenarios![
+    mirror_failback_loses_none_of_several_identical_jobs,
+    mirror_failback_resumes_after_the_offset_sync_has_passed_the_carried_jobs,
+    mirror_offset_sync_counts_identical_jobs_beyond_the_checkpoint,
+    mirror_offset_sync_passes_identical_jobs_once_the_source_has_finished_all,
+    mirror_offset_sync_passes_the_finished_jobs_that_mirror_maker_has_copied,
+];
+
+/// The cluster gives no producer an ID as high as this.
+const FIRST_PRODUCER_ID: i64 = 1 << 40;
+
+/// An earlier failback has carried some of the redriven jobs to the source, and was interrupted.
+async fn mirror_failback_loses_none_of_several_identical_jobs() -> Result<()> {
+    for (redriven, carried, finished, stop) in [
+        ("xxxx", "xxx", 1, 0),
+        ("xxxx", "xx", 3, 0),
+        ("xyxy", "xyx", 1, 1),
+        ("xyzx", "xy", 3, 0),
+        ("xxyz", "xx", 3, 2),
+    ] {
+        let queues = TranslatingFlow::new(DEFAULTS).await?;
+        let _mirror = queues.start_mirror().await;
+        queues.redrive(redriven).await?;
+        queues.submit("a").await?;
+        queues.submit(carried).await?;
+        check_equal(queues.finish_before(finished).await?, stop);
+        check_equal(new_start(queues.fail_over().await?)?, stop);
+
+        new_start(queues.fail_back().await?)?;
+        sleep(SETTLE).await;
+        check_equal(queues.source.log(TOPIC).await.end, 5);
+        check_equal(queues.start_in_copy().await?, 4 + finished);
+    }
+    Ok(())
+}
+
+async fn mirror_failback_resumes_after_the_offset_sync_has_passed_the_carried_jobs() -> Result<()> {
+    let queues = TranslatingFlow::new(DEFAULTS).await?;
+    let _mirror = queues.start_mirror().await;
+    queues.redrive("xy").await?;
+    queues.submit("x").await?;
+    check_equal(queues.finish_before(0).await?, 1);
+    check_equal(new_start(queues.fail_back().await?)?, 0);
+    check_equal(queues.source.log(TOPIC).await.end, 2);
+    Ok(())
+}
+
+async fn mirror_offset_sync_counts_identical_jobs_beyond_the_checkpoint() -> Result<()> {
+    let queues = TranslatingFlow::new(DEFAULTS).await?;
+    let _mirror = queues.start_mirror().await;
+    queues.redrive("x").await?;
+    queues.submit("ab").await?;
+    queues.redrive("x").await?;
+    queues.submit("x").await?;
+    check_equal(queues.finish_before(1).await?, 0);
+    Ok(())
+}
+
+async fn mirror_offset_sync_passes_identical_jobs_once_the_source_has_finished_all() -> Result<()> {
+    let queues = TranslatingFlow::new(DEFAULTS).await?;
+    let _mirror = queues.start_mirror().await;
+    append_jobs(&queues.target, COPY, FIRST_PRODUCER_ID, "xx").await?;
+    queues.submit("axx").await?;
+    check_equal(queues.finish_before(2).await?, 0);
+    check_equal(queues.finish_before(3).await?, 5);
+    Ok(())
+}
+
+async fn mirror_offset_sync_passes_the_finished_jobs_that_mirror_maker_has_copied() -> Result<()> {
+    for (redriven, stop) in [("x", 4), ("xx", 0)] {
+        let queues = TranslatingFlow::new(DEFAULTS).await?;
+        create_topic(&queues.target.admin, COPY, 1, "").await?;
+        queues.redrive(redriven).await?;
+        queues.submit("aaxb").await?;
+        append_jobs(&queues.target, COPY, FIRST_PRODUCER_ID, "aaxyb").await?;
+        let _mirror = queues.start_mirror().await;
+        check_equal(queues.finish_before(4).await?, stop);
+    }
+    Ok(())
+}
+
+impl TranslatingFlow {
+    async fn submit(&self, jobs: &str) -> Result<()> {
+        append_jobs(&self.source, TOPIC, FIRST_PRODUCER_ID, jobs).await
+    }
+
+    async fn redrive(&self, jobs: &str) -> Result<()> {
+        append_jobs(&self.target, COPY, REDRIVE_PRODUCER_IDS.start, jobs).await
+    }
+
+    /// Sets the start offset in the source, and returns the one to which the mirror syncs it.
+    async fn finish_before(&self, offset: Offset) -> Result<Offset> {
+        let offsets = [(partition(TOPIC), offset)];
+        let results = self.source.admin.alter_share_offsets(GROUP, &offsets);
+        only_result(Vec::from_iter(results.await?))?;
+        sleep(SETTLE).await;
+        self.start_in_copy().await
+    }
+
+    async fn start_in_copy(&self) -> Result<Offset> {
+        let copy = partition(COPY);
+        let start = self.target.share_start_offset(GROUP, &copy).await?;
+        start.context("the group has no start offset")
+    }
+}
+
+/// Appends one batch with a new producer ID, and gives a mirror the time to copy it.
+async fn append_jobs(
+    cluster: &MirroredCluster,
+    topic: &str,
+    first_producer_id: i64,
+    jobs: &str,
+) -> Result<()> {
+    let producer = Some((first_producer_id + cluster.log(topic).await.end, 0));
+    let records = Vec::from_iter(jobs.split_inclusive(|_| true).map(|job| (1, job, job)));
+    cluster.append(topic, producer, &records).await?;
+    sleep(Duration::from_secs(2)).await;
+    Ok(())
+}
+
+fn new_start(mut outcome: FailoverOutcome) -> Result<Offset> {
+    let moved = outcome.groups.remove(GROUP).context("no group")??;
+    Ok(moved.first().context("no offset")?.to)
+}
