@@ -16,6 +16,10 @@ fn main() -> ExitCode {
             "random_faults_break_no_guarantee",
             random_faults_break_no_guarantee,
         ),
+        Trial::test(
+            "mirror_preserves_offsets_under_random_faults",
+            mirror_preserves_offsets_under_random_faults,
+        ),
         Trial::test("a_seed_repeats_exactly", a_seed_repeats_exactly),
         Trial::test(
             "a_run_depends_on_its_seed_but_not_on_tracing",
@@ -31,6 +35,11 @@ fn main() -> ExitCode {
 
 fn random_faults_break_no_guarantee() -> Result<(), Failed> {
     assert!(simulate("--runs 3 --jobs 1 --overlap 6")?.contains("3 seeds passed"));
+    Ok(())
+}
+
+fn mirror_preserves_offsets_under_random_faults() -> Result<(), Failed> {
+    assert!(simulate("--mirror --runs 3 --jobs 1")?.contains("3 seeds passed"));
     Ok(())
 }
 

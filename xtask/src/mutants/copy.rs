@@ -18,6 +18,7 @@ const COPIED_CRATES: &[&str] = &[
     "coordinator",
     "delivery",
     "metadata",
+    "mirror",
     "raudal",
     "replication",
     "rpc",

@@ -14,7 +14,6 @@ use tracing::info;
 
 use super::choose;
 use super::damage::damage_closed_segments;
-use super::plan::SearchPlan;
 use super::supervisor::NodeSupervisor;
 use crate::cluster::{BROKER_PORT, CONTROLLER_PORT, MOVED_CONTROLLER_PORT, SimCluster, rack_of};
 use crate::disk::DiskLatency;
@@ -143,13 +142,14 @@ impl<'a> RandomFaultInjector<'a> {
     pub(super) fn new(
         cluster: &'a SimCluster,
         supervisor: &'a NodeSupervisor<'a>,
-        plan: &'a SearchPlan,
+        kinds: &'a [FaultKind],
+        has_racks: bool,
     ) -> Self {
         Self {
             cluster,
             supervisor,
-            kinds: &plan.faults,
-            has_racks: plan.has_racks,
+            kinds,
+            has_racks,
             fragile_node: random_node(cluster),
         }
     }
@@ -388,7 +388,7 @@ async fn pause(node: &SimulatedNode, duration: Duration) {
     }
 }
 
-async fn apply_link_faults(faults: &[LinkFault], duration: Duration) {
+pub(super) async fn apply_link_faults(faults: &[LinkFault], duration: Duration) {
     info!("adding {faults:?}");
     faults.iter().copied().for_each(simos::add_link_fault);
     sleep(duration).await;

@@ -7,6 +7,7 @@
 
 mod damage;
 mod faults;
+mod mirroring;
 mod plan;
 mod supervisor;
 
@@ -35,6 +36,9 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 const STEP_TIMEOUT: Duration = Duration::from_secs(600);
 
 pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
+    if args.mirror {
+        return Box::pin(mirroring::run()).await;
+    }
     let plan = SearchPlan::draw(args);
     println!("{plan}");
     let cluster = SimCluster::new(&plan.brokers, &plan.controllers, 0, &plan.server_settings());
@@ -55,7 +59,7 @@ pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
     let supervisor = NodeSupervisor::new(&cluster);
     let search = SearchRun {
         cluster: &cluster,
-        injector: RandomFaultInjector::new(&cluster, &supervisor, &plan),
+        injector: RandomFaultInjector::new(&cluster, &supervisor, &plan.faults, plan.has_racks),
         plan: &plan,
         workloads,
     };

@@ -35,6 +35,9 @@ const LOCAL_READS: &str = "replica.selector.class=org.apache.kafka.common.replic
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SearchArgs {
+    /// Run a mirror that preserves offsets between two clusters
+    #[arg(long, conflicts_with_all = ["scenario", "workloads", "faults", "overlap"])]
+    pub(super) mirror: bool,
     /// Run these workloads instead of drawing some
     #[arg(
         long,
@@ -155,7 +158,7 @@ impl fmt::Display for SearchPlan {
 }
 
 /// A subset that is not empty.
-fn draw_some<T: Copy>(options: &[T]) -> Vec<T> {
+pub(super) fn draw_some<T: Copy>(options: &[T]) -> Vec<T> {
     let (probability, certain) = (
         rand::random_range(0.1..0.6),
         rand::random_range(0..options.len()),
