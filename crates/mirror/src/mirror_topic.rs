@@ -237,33 +237,43 @@ pub(crate) async fn append(
     outcome.map_err(side.blame())
 }
 
-/// The log end offset of a mirror topic's partition, once it is committed. `None` if its leader knows another link, or none.
-pub(crate) async fn committed_end(
+/// The leader's log end offset, which may not be committed yet. `None` if the leader knows another link, or none.
+pub(crate) async fn log_end(
     side: &AliasedCluster,
     endpoint: &PartitionEndpoint,
     link: &MirrorLink,
 ) -> Result<Option<Offset>> {
-    let (mut end, mut why) = (0, "is being appended to by another mirror");
-    for _ in 0..2 {
-        match append(side, endpoint, link, end, AppendContent::Nothing).await? {
-            MirrorAppendOutcome::Appended => return Ok(Some(end)),
-            MirrorAppendOutcome::NotMirrored => return Ok(None),
-            MirrorAppendOutcome::OtherEnd(actual) => end = actual,
-            MirrorAppendOutcome::OpenTransaction => why = "has an open transaction",
-        }
+    match append(side, endpoint, link, 0, AppendContent::Nothing).await? {
+        MirrorAppendOutcome::Appended => Ok(Some(0)),
+        MirrorAppendOutcome::OtherEnd(end) => Ok(Some(end)),
+        MirrorAppendOutcome::NotMirrored => Ok(None),
+        MirrorAppendOutcome::OpenTransaction => Err(open_transaction(side, endpoint)),
     }
-    let (alias, partition) = (&side.alias, endpoint.name());
-    Err(Error::State(format!("{alias}: {partition} {why}")))
 }
 
-/// As [`committed_end`], for a caller that waits until the leader knows the link.
+/// The log end offset, once it is committed and the leader knows the link.
 pub(crate) async fn require_end(
     side: &AliasedCluster,
     endpoint: &PartitionEndpoint,
     link: &MirrorLink,
 ) -> Result<Offset> {
-    let end = committed_end(side, endpoint, link).await?;
-    end.ok_or_else(|| changed_meanwhile(side, endpoint))
+    let end = log_end(side, endpoint, link).await?;
+    let end = end.ok_or_else(|| changed_meanwhile(side, endpoint))?;
+    match append(side, endpoint, link, end, AppendContent::Nothing).await? {
+        MirrorAppendOutcome::Appended => Ok(end),
+        MirrorAppendOutcome::OpenTransaction => Err(open_transaction(side, endpoint)),
+        MirrorAppendOutcome::OtherEnd(_) | MirrorAppendOutcome::NotMirrored => {
+            Err(changed_meanwhile(side, endpoint))
+        }
+    }
+}
+
+fn open_transaction(side: &AliasedCluster, endpoint: &PartitionEndpoint) -> Error {
+    Error::State(format!(
+        "{}: {} has an open transaction",
+        side.alias,
+        endpoint.name()
+    ))
 }
 
 /// The error for a `MirrorAppend` whose conditions should have held.

@@ -173,8 +173,7 @@ impl CopyStartAttempt {
             target: self.writing.endpoint(partition).await?,
         };
         let link = MirrorLink::to(&pair.source, &both.source.topic);
-        let Some(end) = mirror_topic::committed_end(&self.writing, &both.target, &link).await?
-        else {
+        let Some(end) = mirror_topic::log_end(&self.writing, &both.target, &link).await? else {
             let refusal = mirror_topic::refusal(pair, &partition.topic, &link).await?;
             return Err(refusal
                 .unwrap_or_else(|| mirror_topic::changed_meanwhile(&pair.target, &both.target)));

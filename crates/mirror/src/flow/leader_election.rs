@@ -18,6 +18,8 @@ use crate::{AliasedCluster, Result};
 const SESSION_TIMEOUT: Duration = Duration::from_secs(8);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// It is also the timeout of `JoinGroup`, to which a coordinator whose machine has died never responds.
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(20);
 const TRY_EVERY: Duration = Duration::from_secs(1);
 /// A member that cannot leave in this time is removed after its session.
 const LEAVE_WITHIN: Duration = Duration::from_secs(3);
@@ -116,6 +118,7 @@ fn join(side: &AliasedCluster, group: &str, topic: &str) -> Result<GroupConsumer
         assignors: vec![Assignor::CooperativeSticky],
         session_timeout: SESSION_TIMEOUT,
         heartbeat_interval: HEARTBEAT_INTERVAL,
+        poll_interval_max: POLL_INTERVAL_MAX,
         is_auto_commit: false,
         ..GroupConfig::default()
     };

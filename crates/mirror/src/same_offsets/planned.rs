@@ -181,7 +181,7 @@ impl PromotionRun<'_> {
             .filter(|it| it.source.partition.index == 0)
         {
             let link = MirrorLink::to(&self.pair.target, &first.target.topic);
-            mirror_topic::committed_end(source, &first.source, &link).await?;
+            mirror_topic::log_end(source, &first.source, &link).await?;
         }
         Ok(())
     }
