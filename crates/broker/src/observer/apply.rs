@@ -71,6 +71,10 @@ impl BrokerState {
         self.assign_partitions(&image, delta, &mut touched);
         self.apply_configs(&image, delta, &mut touched);
         let before = Arc::clone(&self.image());
+        let mut brokers = delta.brokers.keys();
+        if brokers.any(|id| before.is_sick(*id) != image.is_sick(*id)) {
+            self.touch_bucket_partitions(&image, &mut touched);
+        }
         self.publish(image);
         if delta.features {
             for coordinator in &self.coordinators {
@@ -461,6 +465,21 @@ impl BrokerState {
         self.apply_producer_limit(image);
         let sources = self.with_broker_layers(image, ClientRackSources::read);
         self.zones.client_racks.configure(sources);
+    }
+
+    /// The lane of these partitions depends on whether a follower is sick.
+    fn touch_bucket_partitions(&self, image: &MetadataImage, touched: &mut ChangedPartitions) {
+        if self.replication.objects.is_none() {
+            return;
+        }
+        for partition in self.partitions.all() {
+            let index = partition.topic_partition().partition;
+            if partition.settings().config.remote.replication_enable
+                && let Some(known) = image.partition(partition.topic_id(), index)
+            {
+                touched.add(self.node_id(), &known.replicas, &partition);
+            }
+        }
     }
 
     fn apply_configs(
