@@ -13,7 +13,7 @@ use crate::quantity;
 use crate::topic_config_sources::TopicConfigSources;
 
 /// The topic configs that decide which records are deleted.
-pub const DELETION_KEYS: [&str; 8] = [
+pub const DELETION_KEYS: [&str; 9] = [
     "cleanup.policy",
     "retention.ms",
     "retention.bytes",
@@ -22,6 +22,7 @@ pub const DELETION_KEYS: [&str; 8] = [
     "remote.storage.enable",
     "remote.log.delete.on.disable",
     "raudal.remote.download.on.disable",
+    config::MIRROR_SOURCE_CONFIG,
 ];
 
 /// Records that a topic keeps before a change, and deletes after it. It is displayed as a noun phrase.
@@ -71,9 +72,9 @@ impl RecordDeletion {
         let may_be_remote =
             old.storage_enable || (old.delete_on_disable && old.download_on_disable);
         let deletions = [
-            lowered(|topic| topic.retention_ms.filter(|_| topic.cleanup_delete))
+            lowered(|topic| topic.retention_ms.filter(|_| has_retention(topic)))
                 .map(Self::OlderThan),
-            lowered(|topic| topic.retention_bytes.filter(|_| topic.cleanup_delete))
+            lowered(|topic| topic.retention_bytes.filter(|_| has_retention(topic)))
                 .map(Self::BeyondSize),
             lowered(|topic| topic.cleanup_compact.then_some(topic.min_compaction_lag_ms))
                 .map(|_| Self::Compaction),
@@ -145,6 +146,10 @@ impl RecordDeletion {
     }
 }
 
+const fn has_retention(topic: &TopicConfig) -> bool {
+    topic.cleanup_delete && topic.mirror_source.is_none()
+}
+
 /// Whether this is one of [`DELETION_KEYS`], or the broker config from which one is inherited.
 pub fn is_deletion_key(name: &str) -> bool {
     let mut keys = DELETION_KEYS
@@ -194,6 +199,7 @@ mod tests {
             ("", "retention.ms=3600001", vec![]),
             ("", "retention.ms=-1 retention.bytes=5", vec![BeyondSize(5)]),
             ("retention.ms=-1", "", vec![OlderThan(3_600_000)]),
+            ("raudal.mirror.source=a", "", vec![OlderThan(3_600_000)]),
             (compact, "", vec![OlderThan(3_600_000)]),
             (compact, "cleanup.policy=compact retention.ms=1", vec![]),
             ("", compact, vec![Compaction, Tombstones(86_400_000)]),

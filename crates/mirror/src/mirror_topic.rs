@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset, Uuid};
 
 use crate::pair::PartitionEndpoint;
-use crate::{AliasedCluster, ClusterPair, Error, Result};
+use crate::{AliasedCluster, ClusterPair, Error, Result, mirror_batch};
 
 /// Topics or partitions that are worked on at the same time.
 pub(crate) const AT_ONCE: usize = 16;
@@ -259,8 +260,24 @@ pub(crate) async fn require_end(
 ) -> Result<Offset> {
     let end = log_end(side, endpoint, link).await?;
     let end = end.ok_or_else(|| changed_meanwhile(side, endpoint))?;
-    match append(side, endpoint, link, end, AppendContent::Nothing).await? {
-        MirrorAppendOutcome::Appended => Ok(end),
+    extend_to(side, endpoint, link, end..end).await?;
+    Ok(end)
+}
+
+/// Appends a gap, which may be empty, to a log that ends at its start. Returns when its end is committed.
+pub(crate) async fn extend_to(
+    side: &AliasedCluster,
+    endpoint: &PartitionEndpoint,
+    link: &MirrorLink,
+    gap: Range<Offset>,
+) -> Result<()> {
+    let content = if gap.is_empty() {
+        AppendContent::Nothing
+    } else {
+        AppendContent::Batch(mirror_batch::gap(gap.end, mirror_batch::NO_EPOCH))
+    };
+    match append(side, endpoint, link, gap.start, content).await? {
+        MirrorAppendOutcome::Appended => Ok(()),
         MirrorAppendOutcome::OpenTransaction => Err(open_transaction(side, endpoint)),
         MirrorAppendOutcome::OtherEnd(_) | MirrorAppendOutcome::NotMirrored => {
             Err(changed_meanwhile(side, endpoint))

@@ -89,10 +89,13 @@ pub async fn verify(
     let mut checking = stream::iter(checks)
         .map(async |(topic, partition, position, policy)| {
             let findings = async {
+                let mut position = position.filter(|_| !pair.rules.preserves_offsets).cloned();
                 if pair.rules.preserves_offsets && topic.has_partition(partition.partition) {
-                    Box::pin(require_same_history(pair, topic, &partition, stored)).await?;
+                    position = Some(
+                        Box::pin(mirror_topic_position(pair, topic, &partition, stored)).await?,
+                    );
                 }
-                Box::pin(check_at_rest(pair, &partition, position, policy)).await
+                Box::pin(check_at_rest(pair, &partition, position.as_ref(), policy)).await
             };
             let findings = findings.await;
             let remote = pair.remote_name(&partition.topic);
@@ -128,22 +131,24 @@ pub async fn skipping_groups(
     Box::pin(skipped).await
 }
 
-/// The comparison reads only the offsets that the source has, so it would miss what the copy has beyond them.
-async fn require_same_history(
+/// The end of a mirror topic is its position. Fails if the copy has diverged, because the comparison reads only the offsets
+/// that the source has.
+async fn mirror_topic_position(
     pair: &ClusterPair,
     topic: &TopicToCopy,
     partition: &TopicPartition,
     positions: &LazyPositions,
-) -> Result<()> {
+) -> Result<CopyPosition> {
     topic.refusal.clone().map_or(Ok(()), Err)?;
     let end = pair.copy_bounds(partition).await?.end;
     let both = MirroredPartition {
         source: pair.source.endpoint(partition).await?,
         target: pair.target.endpoint(partition).await?,
     };
-    continuity::check_stored(pair, &both, end, positions)
-        .await
-        .map(drop)
+    continuity::check_stored(pair, &both, end, positions).await?;
+    let mut position = CopyPosition::default();
+    position.move_to(OffsetAnchor::new(end, end), -1);
+    Ok(position)
 }
 
 /// A difference counts only if retention has deleted nothing while the logs were read.
@@ -176,13 +181,6 @@ async fn check(
     position: Option<&CopyPosition>,
     policy: Policy,
 ) -> Result<(VerificationFindings, OffsetAnchor)> {
-    let mut position = position.cloned();
-    // The end of a mirror topic is its position.
-    if let Some(position) = position.as_mut().filter(|it| it.preserves_offsets) {
-        let end = pair.copy_bounds(partition).await?.end;
-        position.move_to(OffsetAnchor::new(end, end), -1);
-    }
-    let position = position.as_ref();
     let here = pair.source_bounds(partition).await?;
     let copied_end = position
         .map_or(0, CopyPosition::copied_end)

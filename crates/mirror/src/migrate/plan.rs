@@ -117,9 +117,10 @@ impl ClusterMigration {
             plan.cut_over_obstacles.extend(obstacles);
         }
         if is_online && is_permitted {
+            let earlier = SourceSnapshot::take(pair).await?;
             let snapshot = SourceSnapshot::take(pair).await?;
             plan.remarks
-                .extend(snapshot.open_transaction().map(|partition| {
+                .extend(snapshot.transaction_open_since(&earlier).map(|partition| {
                     format!("{partition} has an open transaction; the cut-over waits until it ends")
                 }));
         }

@@ -40,10 +40,17 @@ impl SourceSnapshot {
         })
     }
 
-    /// A partition with an open transaction.
+    /// A partition with an open transaction, or one that was written to while the snapshot was taken.
     pub(super) fn open_transaction(&self) -> Option<&TopicPartition> {
-        let mut both = self.stable_ends.iter().zip(&self.ends);
-        both.find_map(|((partition, stable), (_, end))| (stable < end).then_some(partition))
+        self.transaction_open_since(self)
+    }
+
+    /// A partition whose last stable offset has not reached its high watermark in an earlier snapshot.
+    pub(super) fn transaction_open_since(&self, earlier: &Self) -> Option<&TopicPartition> {
+        let mut both = self.stable_ends.iter().zip(&earlier.ends);
+        both.find_map(|((partition, stable), (same, end))| {
+            (partition == same && stable < end).then_some(partition)
+        })
     }
 
     /// The high watermarks of one topic.

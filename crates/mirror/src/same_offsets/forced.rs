@@ -3,17 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use client::mirror_append::MirrorAppendOutcome;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use types::{Offset, TopicPartition};
+use types::{Offset, TopicPartition, Uuid};
 
 use super::moved_groups::{self, CheckpointsByGroup};
 use super::record::{self, PromotionRecord};
 use super::{PromoteOptions, Promotion, require_preserving, retry};
 use crate::formats::GroupCheckpoint;
 use crate::group_configs::{self, GroupConfigWriter};
-use crate::mirror_batch::{self, NO_EPOCH};
-use crate::mirror_topic::{self, AT_ONCE, AppendContent, LinkState, MirrorLink};
+use crate::mirror_topic::{self, AT_ONCE, LinkState, MirrorLink};
 use crate::pair::{PartitionEndpoint, is_same_topic};
 use crate::settings::FlowConfig;
 use crate::{AliasedCluster, Error, Result, groups, journal};
@@ -24,8 +22,10 @@ pub const DEFAULT_GAP: i32 = 1 << 24;
 /// Freezes the copies, appends a gap of this many offsets, commits the last checkpoints of their groups, and opens them. It
 /// contacts only the target.
 ///
+/// A topic whose gap cannot be appended stays closed, and is a problem of the result. It does not hold up the others.
+///
 /// # Errors
-/// A step has failed or timed out.
+/// Another step has failed or timed out.
 pub async fn promote_by_force(
     flow: &FlowConfig,
     options: &PromoteOptions,
@@ -33,7 +33,7 @@ pub async fn promote_by_force(
 ) -> Result<Promotion> {
     require_preserving(flow)?;
     let target = &AliasedCluster::connect(&flow.target).await?;
-    let mut records = record::read(flow, target).await?;
+    let records = record::read(flow, target).await?;
     let selected = Box::pin(select(flow, target, &options.topics, &records)).await?;
     let checkpoints = Box::pin(last_checkpoints(flow, target, &selected)).await?;
     let mut promotion = Promotion {
@@ -46,6 +46,12 @@ pub async fn promote_by_force(
         links.extend(link.map(|link| (name, link)));
     }
     if options.is_dry_run {
+        for (name, link) in &links {
+            let failure = log_ends(target, name, link).await.err();
+            promotion
+                .problems
+                .extend(failure.map(|error| format!("{name} cannot be promoted: {error}")));
+        }
         return Ok(promotion);
     }
     let (timeout, progress) = (options.timeout, &drop::<String>);
@@ -64,25 +70,83 @@ pub async fn promote_by_force(
     for link in links.values_mut() {
         link.state = LinkState::Promoting;
     }
-    records.extend(
-        retry(timeout, progress, async || {
-            append_gaps(flow, target, &links, gap).await
-        })
-        .await?,
-    );
-    Box::pin(move_groups(
+    promotion.groups.clear();
+    let mut run = ForcedPromotion {
         flow,
         target,
+        gap,
+        closed: links,
         checkpoints,
-        &records,
-        &mut promotion,
-    ))
-    .await;
-    retry(timeout, progress, async || {
-        mirror_topic::open(target, &links).await
-    })
-    .await?;
-    Ok(promotion)
+        promotion,
+    };
+    if let Err(error) = retry(timeout, progress, async || run.open_ready_topics().await).await {
+        for name in run.closed.keys() {
+            run.promotion.topics.remove(name);
+        }
+        let names = Vec::from_iter(run.closed.into_keys()).join(", ");
+        run.promotion
+            .problems
+            .push(format!("{names} cannot be promoted: {error}"));
+    }
+    Ok(run.promotion)
+}
+
+struct ForcedPromotion<'a> {
+    flow: &'a FlowConfig,
+    target: &'a AliasedCluster,
+    gap: i32,
+    /// The topics that are not open yet.
+    closed: BTreeMap<String, MirrorLink>,
+    /// The checkpoints that are not committed yet.
+    checkpoints: CheckpointsByGroup,
+    promotion: Promotion,
+}
+
+impl ForcedPromotion<'_> {
+    /// Fails if a topic is still closed afterwards.
+    async fn open_ready_topics(&mut self) -> Result<()> {
+        let (flow, target, gap) = (self.flow, self.target, self.gap);
+        let mut records = record::read(flow, target).await?;
+        let appending = stream::iter(&self.closed).map(async |(name, link)| {
+            let appended = append_gaps(flow, target, (name, link), records.get(name), gap);
+            (name.clone(), Box::pin(appended).await)
+        });
+        let results: Vec<_> = appending.buffer_unordered(AT_ONCE).collect().await;
+        let (mut ready, mut failures) = (self.closed.clone(), BTreeMap::new());
+        for (name, result) in results {
+            match result {
+                Ok(record) => drop(records.insert(name, record)),
+                Err(error) => drop(failures.insert(name, error)),
+            }
+        }
+        ready.retain(|name, _| !failures.contains_key(name));
+        let due = self
+            .checkpoints
+            .iter_mut()
+            .filter_map(|(group, checkpoints)| {
+                let due =
+                    checkpoints.extract_if(.., |it| !failures.contains_key(&*it.partition.topic));
+                let due = Vec::from_iter(due);
+                (!due.is_empty()).then(|| (group.clone(), due))
+            });
+        let mut groups = std::mem::take(&mut self.promotion.groups);
+        Box::pin(move_groups(
+            flow,
+            target,
+            due.collect(),
+            &records,
+            &mut self.promotion,
+        ))
+        .await;
+        self.promotion.groups.append(&mut groups);
+        self.promotion.groups.sort();
+        self.promotion.groups.dedup();
+        mirror_topic::open(target, &ready).await?;
+        self.closed.retain(|name, _| failures.contains_key(name));
+        // The other topics are tried again even if one has failed for good.
+        let error = failures.into_values().max_by_key(Error::may_pass);
+        error.map_or(Ok(()), Err)
+    }
 }
 
 /// A failure is a problem of the promotion, but must not keep the topics closed during an outage.
@@ -97,6 +161,9 @@ async fn move_groups(
         let gaps = (0..).zip(&record.gaps);
         gaps.map(|(index, gap)| (TopicPartition::new(name.as_str(), index), gap.start))
     });
+    if checkpoints.is_empty() {
+        return;
+    }
     let moving = async {
         let failures =
             moved_groups::commit(target, checkpoints, Some(&ends.collect()), promotion).await?;
@@ -137,31 +204,31 @@ async fn select(
             .and_then(|topic| is_same_topic(topic, id))
             == Some(true)
     };
-    // The target may also have mirror topics of other flows.
     let positions = journal::positions(target, &flow.source.alias, &flow.rules).await?;
     let own = positions.iter().filter(|(partition, position)| {
         position.preserves_offsets && is_current(&partition.topic, position.target_id.as_ref())
     });
-    let own = BTreeSet::from_iter(own.map(|(partition, _)| partition.topic.to_string()));
-    let wanted = if names.is_empty() {
-        Vec::from_iter(own.iter().cloned())
-    } else {
-        names.to_vec()
-    };
-    let has_copied = |name: &str| {
-        let first = TopicPartition::new(name, 0);
-        let mut of_topic = positions.range(first..);
-        positions.is_empty()
-            || of_topic
-                .next()
-                .is_some_and(|(partition, _)| &*partition.topic == name)
-    };
-    let mut links = mirror_topic::links(target, &wanted).await?;
-    links.retain(|name, link| match link {
-        Some(link) => link.state != LinkState::Active || has_copied(name),
-        None => records
-            .get(name)
-            .is_some_and(|record| is_current(name, Some(&record.target_id))),
+    let own = BTreeSet::from_iter(own.map(|(partition, _)| &*partition.topic));
+    let chosen = cluster.topics.values().filter(|topic| !topic.is_internal);
+    let chosen = chosen.map(|topic| topic.name.to_string());
+    let chosen =
+        Vec::from_iter(chosen.filter(|name| own.contains(&**name) || flow.rules.topics.has(name)));
+    let mut links = mirror_topic::links(target, &chosen).await?;
+    // The target may also have mirror topics of other flows, and a new copy has no position yet.
+    let own_links = own.iter().filter_map(|name| links.get(*name)?.as_ref());
+    let source_ids = BTreeSet::from_iter(own_links.map(|link| link.cluster_id.clone()));
+    let named = BTreeSet::from_iter(names);
+    links.retain(|name, link| {
+        let is_named = named.contains(name);
+        let is_own = match link {
+            Some(link) if link.state == LinkState::Frozen => is_named,
+            Some(_) if source_ids.is_empty() => is_named || positions.is_empty(),
+            Some(link) => source_ids.contains(&link.cluster_id),
+            None => {
+                (records.get(name)).is_some_and(|record| is_current(name, Some(&record.target_id)))
+            }
+        };
+        is_own && (is_named || names.is_empty())
     });
     match names.iter().find(|name| !links.contains_key(*name)) {
         Some(name) => Err(Error::State(format!(
@@ -215,62 +282,53 @@ async fn last_checkpoints(
     Ok(all)
 }
 
-/// Records the gaps before it appends them, so that a repetition finds the same ones.
+/// The topic's ID, and each partition with its log end.
+async fn log_ends(
+    target: &AliasedCluster,
+    name: &str,
+    link: &MirrorLink,
+) -> Result<(Uuid, Vec<(PartitionEndpoint, Offset)>)> {
+    let deleted = || Error::State(format!("{} lacks {name}", target.alias));
+    let topic = target.topic(name).await?.ok_or_else(deleted)?;
+    let probes = stream::iter(PartitionEndpoint::all_of(&topic)).map(async |endpoint| {
+        match mirror_topic::log_end(target, &endpoint, link).await? {
+            Some(end) => Ok((endpoint, end)),
+            None => Err(mirror_topic::changed_meanwhile(target, &endpoint)),
+        }
+    });
+    Ok((topic.id, probes.buffered(AT_ONCE).try_collect().await?))
+}
+
+/// Records a topic's gaps before it appends them, so that a repetition finds the same ones in the `earlier` record.
 async fn append_gaps(
     flow: &FlowConfig,
     target: &AliasedCluster,
-    links: &BTreeMap<String, MirrorLink>,
+    (name, link): (&String, &MirrorLink),
+    earlier: Option<&PromotionRecord>,
     gap: i32,
-) -> Result<BTreeMap<String, PromotionRecord>> {
-    let (cluster, mut stored) = (
-        target.all_topics().await?,
-        record::read(flow, target).await?,
-    );
-    let (mut records, mut appends) = (BTreeMap::new(), Vec::new());
-    for (name, link) in links {
-        let deleted = || Error::State(format!("{} lacks {name}", target.alias));
-        let topic = cluster.topics.get(name.as_str()).ok_or_else(deleted)?;
-        let endpoints = Vec::from_iter(PartitionEndpoint::all_of(topic));
-        let probes = stream::iter(&endpoints)
-            .map(|endpoint| mirror_topic::require_end(target, endpoint, link));
-        let ends: Vec<Offset> = probes.buffered(AT_ONCE).try_collect().await?;
-        let earlier = stored
-            .remove(name)
-            .filter(|it| it.target_id == topic.id.to_string());
-        let earlier = earlier.map(|record| record.gaps).unwrap_or_default();
-        let gaps = ends.iter().enumerate().map(|(index, end)| {
-            let is_appended = |gap: &&Range<Offset>| gap.end == *end && !gap.is_empty();
-            let appended = earlier.get(index).filter(is_appended).cloned();
-            appended.unwrap_or(*end..end + i64::from(gap))
-        });
-        let record = PromotionRecord {
-            source_id: link.topic_id.to_string(),
-            target_id: topic.id.to_string(),
-            gaps: gaps.collect(),
-        };
-        let all = endpoints.into_iter().zip(ends).zip(record.gaps.clone());
-        appends.extend(all.map(|((endpoint, end), gap)| (endpoint, link, end, gap)));
-        records.insert(name.clone(), record);
-    }
-    record::write(
-        flow,
-        target,
-        records.iter().map(|(name, it)| (name, Some(it))),
-    )
-    .await?;
-    let appending = stream::iter(appends).map(async |(endpoint, link, end, gap)| {
-        let content = AppendContent::Batch(mirror_batch::gap(gap.end, NO_EPOCH));
-        if end < gap.end
-            && mirror_topic::append(target, &endpoint, link, end, content).await?
-                != MirrorAppendOutcome::Appended
-        {
-            return Err(mirror_topic::changed_meanwhile(target, &endpoint));
-        }
-        Ok(())
+) -> Result<PromotionRecord> {
+    let (topic_id, ends) = log_ends(target, name, link).await?;
+    let earlier = earlier.filter(|record| record.target_id == topic_id.to_string());
+    let gaps = ends.iter().enumerate().map(|(index, (_, end))| {
+        // The leader writes a gap in two batches, of which the log may have only the first.
+        let is_begun = |gap: &&Range<Offset>| (gap.start + 1..=gap.end).contains(end);
+        let begun = earlier
+            .and_then(|record| record.gaps.get(index))
+            .filter(is_begun);
+        begun.cloned().unwrap_or(*end..end + i64::from(gap))
+    });
+    let record = PromotionRecord {
+        source_id: link.topic_id.to_string(),
+        target_id: topic_id.to_string(),
+        gaps: gaps.collect(),
+    };
+    record::write(flow, target, std::iter::once((name, Some(&record)))).await?;
+    let appending = stream::iter(ends.iter().zip(&record.gaps)).map(|((endpoint, end), gap)| {
+        mirror_topic::extend_to(target, endpoint, link, *end..gap.end)
     });
     appending
         .buffer_unordered(AT_ONCE)
         .try_collect::<()>()
         .await?;
-    Ok(records)
+    Ok(record)
 }

@@ -52,7 +52,8 @@ pub struct Promotion {
     pub groups: Vec<String>,
     /// The time from closing the source's topics to opening their copies. `None` for a forced promotion.
     pub pause: Option<Duration>,
-    /// The groups that a forced promotion could not give their last checkpoint. They may skip records until it is repeated.
+    /// The topics that a forced promotion has not opened, and the groups that it could not give their last checkpoint. It has
+    /// to be repeated then.
     pub problems: Vec<String>,
     /// What the operator has to know otherwise.
     pub warnings: Vec<String>,

@@ -16,7 +16,7 @@ use crate::flow_state::FlowState;
 use crate::groups::GroupWithOffsets;
 use crate::migrate::write_block;
 use crate::mirror_topic::{self, AT_ONCE, LinkState, MirrorLink};
-use crate::pair::partitions_of;
+use crate::pair::{PartitionEndpoint, partitions_of};
 use crate::settings::FlowConfig;
 use crate::topics::{self, TopicToCopy, configs, handed_over};
 use crate::{
@@ -168,20 +168,36 @@ impl PromotionRun<'_> {
             .map_or(Ok(groups), |(_, error)| Err(error))
     }
 
-    /// Fails if the principal could not close the source.
+    /// Fails if the principal could not close the source, or a frozen partition could not confirm its end.
     async fn require_closable(&self) -> Result<()> {
         let source = &self.pair.source;
         if !self.is_source_freezable {
             let errors = write_block::rehearse(source, &self.names).await;
             return errors.into_iter().next().map_or(Ok(()), Err);
         }
-        let partitions = MirroredPartition::all_of(self.pair, &self.list().await?)?;
-        for first in partitions
-            .iter()
-            .filter(|it| it.source.partition.index == 0)
-        {
-            let link = MirrorLink::to(&self.pair.target, &first.target.topic);
-            mirror_topic::log_end(source, &first.source, &link).await?;
+        let listed = self.list().await?;
+        let described = topics::describe(source, topics::source_names(&listed)).await?;
+        for (topic, entries) in listed.iter().zip(described) {
+            let min_isr =
+                configs::value(&entries?, configs::IN_SYNC).and_then(|it| it.parse().ok());
+            for endpoint in PartitionEndpoint::all_of(&topic.source) {
+                let partition = &endpoint.partition;
+                if partition.isr.len() < partition.replicas.len().min(min_isr.unwrap_or(1)) {
+                    let (alias, name) = (&source.alias, endpoint.name());
+                    return Err(Error::State(format!(
+                        "{alias}: {name} is below min.insync.replicas"
+                    )));
+                }
+                // Only the permissions matter here.
+                if partition.index == 0 {
+                    mirror_topic::log_end(
+                        source,
+                        &endpoint,
+                        &MirrorLink::to(source, &topic.source),
+                    )
+                    .await?;
+                }
+            }
         }
         Ok(())
     }
@@ -224,6 +240,9 @@ impl PromotionRun<'_> {
         let checks = stream::iter(partitions).map(async |partition| {
             let name = partition.source.name();
             let [end, source_end] = [copy_ends, source_ends].map(|ends| ends.get(&name).copied().unwrap_or(0));
+            // It fails below `min.insync.replicas`.
+            let link = MirrorLink::to(&pair.source, &partition.source.topic);
+            mirror_topic::log_end(&pair.target, &partition.target, &link).await?;
             continuity::check_stored(pair, &partition, end, positions).await?;
             if end < source_end {
                 return Err(Error::State(format!(

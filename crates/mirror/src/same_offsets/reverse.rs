@@ -3,14 +3,12 @@
 use std::ops::Range;
 
 use client::IsolationLevel;
-use client::mirror_append::MirrorAppendOutcome;
 use types::Offset;
 
 use super::record::{self, PromotionRecord};
 use super::{PromoteOptions, require_preserving, resync, retry};
 use crate::continuity::{self, LazyPositions, MirroredPartition};
-use crate::mirror_batch::{self, NO_EPOCH};
-use crate::mirror_topic::{self, AppendContent, LinkState, MirrorLink};
+use crate::mirror_topic::{self, LinkState, MirrorLink};
 use crate::pair::PartitionEndpoint;
 use crate::range_reader::LogRangeReader;
 use crate::settings::FlowConfig;
@@ -289,13 +287,10 @@ impl TopicReversal<'_> {
         let frozen = self.link.with_state(LinkState::Frozen);
         while let Some((endpoint, gap)) = self.gaps_to_append.last() {
             let endpoint = source.endpoint(&endpoint.name()).await?;
-            let content = AppendContent::Batch(mirror_batch::gap(gap.end, NO_EPOCH));
-            mirror_topic::append(source, &endpoint, &frozen, gap.start, content).await?;
-            let outcome =
-                mirror_topic::append(source, &endpoint, &frozen, gap.end, AppendContent::Nothing);
-            if outcome.await? != MirrorAppendOutcome::Appended {
-                return Err(mirror_topic::changed_meanwhile(source, &endpoint));
-            }
+            // An earlier attempt may have appended a part of it.
+            let end = mirror_topic::log_end(source, &endpoint, &frozen).await?;
+            let rest = end.unwrap_or(gap.start).min(gap.end)..gap.end;
+            mirror_topic::extend_to(source, &endpoint, &frozen, rest).await?;
             self.gaps_to_append.pop();
         }
         mirror_topic::set_links(source, vec![(name, Some(self.link.clone()))]).await

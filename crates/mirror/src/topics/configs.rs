@@ -29,7 +29,7 @@ const TIME_LIMITS: [&str; 2] = [
     "message.timestamp.after.max.ms",
 ];
 const NO_LIMIT: &str = "9223372036854775807";
-const IN_SYNC: &str = "min.insync.replicas";
+pub(crate) const IN_SYNC: &str = "min.insync.replicas";
 
 /// The beginnings of keys that are about the source's brokers, disks or version.
 const LOCAL: [&str; 9] = [

@@ -113,7 +113,7 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
         )
     };
     let promotion = promotion.ok_or_else(interrupted)??;
-    if promotion.topics.is_empty() {
+    if promotion.topics.is_empty() && promotion.problems.is_empty() {
         return Err(CommandFailure::failed(format!(
             "{} has no mirror topics",
             flow.name()

@@ -14,6 +14,8 @@ const SERVER: &str = "-c group.initial.rebalance.delay.ms=0 -c transaction.state
                       -c allow.everyone.if.no.acl.found=true -c log.cleaner.backoff.ms=100 \
                       -c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
+const TRANSLATION_REMARK: &str = "offsets change";
+
 /// The two clusters of a migration.
 struct MigrationClusters {
     source: Cluster,
@@ -31,6 +33,17 @@ impl MigrationClusters {
             cluster.kcli(&line).ok();
         }
         Self { source, target }
+    }
+
+    /// A migration that lacks `Alter` on the target's topics translates offsets.
+    fn start_translating(binary: &Path) -> Self {
+        let clusters = Self::start(binary, 1, "-c offsets.topic.num.partitions=1");
+        let acls = [
+            "acl create ANONYMOUS all topic *",
+            "acl create ANONYMOUS alter topic * --deny",
+        ];
+        run_all(&clusters.target, &acls);
+        clusters
     }
 
     fn line(&self, verb: &str, options: &str) -> String {
@@ -353,6 +366,14 @@ pub(crate) fn missing_permissions(binary: &Path) {
 
 pub(crate) fn deletions_in_the_source(binary: &Path) {
     let clusters = MigrationClusters::start(binary, 1, "-c offsets.topic.num.partitions=1");
+    migrate_deletions(&clusters, false);
+}
+
+pub(crate) fn deletions_with_translated_offsets(binary: &Path) {
+    migrate_deletions(&MigrationClusters::start_translating(binary), true);
+}
+
+fn migrate_deletions(clusters: &MigrationClusters, translates: bool) {
     let (source, target) = (&clusters.source, &clusters.target);
     let compacted = "topic create keys -p 1 -c cleanup.policy=compact -c delete.retention.ms=1 -c segment.ms=1 \
                      -c min.cleanable.dirty.ratio=0";
@@ -378,13 +399,18 @@ pub(crate) fn deletions_in_the_source(binary: &Path) {
     await_values(target, "trimmed", "a b c d e f");
     run_all(source, &["topic delete again", "topic create again -p 1"]);
     write(source, "again", "new");
-    await_values(target, "again", "old new");
+    await_values(target, "again", if translates { "old new" } else { "old" });
     // The plan cannot refuse a topic that appears in the source later.
     run_all(target, &["topic create shared -p 1"]);
     write(target, "shared", "mine");
     run_all(source, &["topic create shared -p 1"]);
     write(source, "shared", "theirs");
-    await_values(target, "shared", "mine theirs");
+    let (shared, refusal, group_offset) = if translates {
+        ("mine theirs", "other producers have written to it", 4)
+    } else {
+        ("mine", "shared has records in the target", 6)
+    };
+    await_values(target, "shared", shared);
     copying.interrupt();
 
     run_all(
@@ -407,21 +433,21 @@ pub(crate) fn deletions_in_the_source(binary: &Path) {
         (!keys.contains("deleted")).then_some(()).ok_or(keys)
     });
     assert_has(
-        &clusters.plan("").ok().stderr,
+        &clusters.plan("--exclude-topics shared").ok().stderr,
         &["gone was deleted in the source"],
     );
     let refused = clusters.cut_over("--topics shared").exits(1);
-    assert_has(&refused.stderr, &["other producers have written to it"]);
+    assert_has(&refused.stderr, &[refusal]);
     assert!(clusters.is_open("shared"));
     run_all(source, &["topic delete shared"]);
     clusters.cut_over("--no-compare --leave-open").ok();
-    assert_eq!(values(target, "shared"), "mine theirs");
+    assert_eq!(values(target, "shared"), shared);
     let found = ["trimmed", "again", "fewer"].map(|topic| values(target, topic));
     assert_eq!(found, ["d e f", "new", "new"]);
     let keys = values(target, "keys");
     assert!(keys.contains('y') && !keys.contains('x'), "{keys}");
     assert_eq!(config(target, "keys", "flush.messages"), "7");
-    assert_eq!(offset(target, "g"), Some(4));
+    assert_eq!(offset(target, "g"), Some(group_offset));
     assert!(!target.kcli("topic list").ok().stdout.contains("gone"));
     let described = target.kcli("topic offsets fewer --no-header").ok().stdout;
     assert_eq!(described.lines().count(), 1, "{described}");
@@ -429,6 +455,18 @@ pub(crate) fn deletions_in_the_source(binary: &Path) {
 
 pub(crate) fn settings_and_records_that_they_would_reject(binary: &Path) {
     let clusters = MigrationClusters::start(binary, 1, "-c offsets.topic.num.partitions=1");
+    assert!(!clusters.plan("").ok().stderr.contains(TRANSLATION_REMARK));
+    migrate_rejected_records(&clusters);
+}
+
+pub(crate) fn translation_without_alter(binary: &Path) {
+    let clusters = MigrationClusters::start_translating(binary);
+    run_all(&clusters.source, &["topic create first -p 1"]);
+    assert_has(&clusters.plan("").ok().stderr, &[TRANSLATION_REMARK]);
+    migrate_rejected_records(&clusters);
+}
+
+fn migrate_rejected_records(clusters: &MigrationClusters) {
     let (source, target) = (&clusters.source, &clusters.target);
     run_all(
         source,

@@ -10,10 +10,10 @@ const SETTINGS: &str = "preserve.offsets = true\nB->A.enabled = true\nemit.heart
 
 /// The offset and the value of each record.
 fn records(cluster: &Cluster, topic: &str) -> Vec<(i64, String)> {
-    let consumed = cluster.kcli(&format!("consume {topic} --from-beginning -e -o json"));
+    let consumed = cluster.kcli(&format!("consume {topic} --from-beginning -e -f %o/%v\\n"));
     let records = consumed.stdout.lines().filter_map(|line| {
-        let record: serde_json::Value = serde_json::from_str(line).ok()?;
-        Some((record["offset"].as_i64()?, record["value"].to_string()))
+        let (offset, value) = line.split_once('/')?;
+        Some((offset.parse().ok()?, value.to_owned()))
     });
     records.collect()
 }

@@ -249,6 +249,14 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         migrate::settings_and_records_that_they_would_reject,
     ),
     (
+        "a_translating_cut_over_keeps_deleted_what_the_source_has_deleted",
+        migrate::deletions_with_translated_offsets,
+    ),
+    (
+        "a_cut_over_without_alter_translates_offsets",
+        migrate::translation_without_alter,
+    ),
+    (
         "status_and_metrics_report_what_is_not_copied_until_it_is",
         mirror_status::status_and_metrics_report_what_is_not_copied_until_it_is,
     ),

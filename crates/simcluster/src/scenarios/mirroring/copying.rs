@@ -13,13 +13,15 @@ use super::steps::{
     check_reports,
 };
 use crate::cluster::heal_links;
-use crate::mirrored_clusters::ClusterLayout::{SingleNode, TwoBrokers};
+use crate::mirrored_clusters::ClusterLayout::{SingleNode, ThreeNodes, TwoBrokers};
 use crate::mirrored_clusters::{MIRROR_HOST, log_notices, spawn_mirror};
+use crate::scenarios::coordinators::coordinator;
 use crate::workloads::client_process::ClientProcess;
 
 scenarios![
     mirror_counts_a_record_once_if_its_acknowledgement_is_lost,
     mirror_copies_again_what_the_target_has_lost,
+    mirror_takes_over_although_the_coordinator_dies_during_its_join,
     mirror_starts_without_a_position_while_the_copy_is_trimmed,
     mirror_keeps_its_producer_after_deleted_originals_and_a_foreign_record,
     mirror_does_not_take_a_late_batch_for_its_own,
@@ -81,6 +83,24 @@ async fn mirror_copies_again_what_the_target_has_lost() -> Result<()> {
         check_equal(clusters.copied().await, Vec::from_iter(1..=20));
         drop(mirror);
     }
+    Ok(())
+}
+
+async fn mirror_takes_over_although_the_coordinator_dies_during_its_join() -> Result<()> {
+    let options = FlowOptions {
+        layouts: [SingleNode, ThreeNodes],
+        mirror_settings: "replication.factor=3",
+        ..DEFAULTS
+    };
+    let clusters = TranslatingFlow::new(options).await?;
+    drop(clusters.start_mirror().await);
+    let id = coordinator(&clusters.target.admin, "A-mm2").await?;
+    let _successor = spawn_mirror(MIRROR_HOST, std::slice::from_ref(&clusters.flow));
+    sleep(Duration::from_secs(2)).await;
+    clusters.target.cluster.node(id).cut_power();
+    clusters.produce(1..=5).await?;
+    sleep(Duration::from_secs(50)).await;
+    check_equal(clusters.copied().await, Vec::from_iter(1..=5));
     Ok(())
 }
 
