@@ -252,6 +252,39 @@ pub(crate) async fn log_end(
     }
 }
 
+/// Whether the topic has this link, according to the first leader that responds. The broker that has described its configs
+/// may not know of a promotion yet.
+pub(crate) async fn is_confirmed(
+    side: &AliasedCluster,
+    name: &str,
+    link: &MirrorLink,
+) -> Result<Option<bool>> {
+    let topic = side.topic(name).await?;
+    for endpoint in topic.iter().flat_map(PartitionEndpoint::all_of) {
+        if let Ok(outcome) = append(side, &endpoint, link, 0, AppendContent::Nothing).await {
+            return Ok(Some(outcome != MirrorAppendOutcome::NotMirrored));
+        }
+    }
+    Ok(None)
+}
+
+/// Fails if a leader contradicts one of these links.
+pub(crate) async fn require_current(
+    side: &AliasedCluster,
+    links: Vec<(&String, &MirrorLink)>,
+) -> Result<()> {
+    let checks = stream::iter(links).map(async |(name, link)| {
+        if is_confirmed(side, name, link).await? == Some(false) {
+            let alias = &side.alias;
+            return Err(Error::State(format!(
+                "{alias}: the {MIRROR_SOURCE_CONFIG} of {name} has just changed"
+            )));
+        }
+        Ok(())
+    });
+    checks.buffer_unordered(AT_ONCE).try_collect().await
+}
+
 /// The log end offset, once it is committed and the leader knows the link.
 pub(crate) async fn require_end(
     side: &AliasedCluster,

@@ -174,10 +174,6 @@ pub(crate) async fn of_checkpoints(
     positions: &BTreeMap<TopicPartition, CopyPosition>,
     checkpoints: Vec<(GroupCheckpoint, TimestampMs)>,
 ) -> Result<Vec<String>> {
-    // A mirror topic deletes only what its source has deleted.
-    if pair.rules.preserves_offsets {
-        return Ok(Vec::new());
-    }
     let (source, target) = (&pair.source, &pair.target);
     let overtaken = overtaken_checkpoints(pair, listed, checkpoints).await?;
     if overtaken.is_empty() {
@@ -227,7 +223,13 @@ pub(crate) async fn of_checkpoints(
             .get(original)
             .filter(|stored| found.topic.has(stored));
         let copied = position.map(|stored| stored.anchor_or(logs.there.end));
-        let count = Box::pin(count_deleted_copies(&logs, upstream, copied)).await?;
+        let count = if pair.rules.preserves_offsets {
+            // A former source may have deleted more than the topic that it now copies.
+            let start = found.copy_start;
+            count(logs.originals(upstream..start), start, |_record| false).await?
+        } else {
+            Box::pin(count_deleted_copies(&logs, upstream, copied)).await?
+        };
         if count > 0 {
             sentences.push(describe(group, count, copy, &deleted_in(target)));
         }

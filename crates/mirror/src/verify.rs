@@ -254,12 +254,11 @@ impl Logs<'_> {
         LogRangeReader::of_copy(self.pair, self.partition, offsets).records()
     }
 
-    /// Every record of the source has to be in the copy at its own offset.
+    /// Every record of the source has to be in the copy at its own offset, unless it precedes the copy's start.
     async fn by_offset(&self) -> Result<VerificationFindings> {
-        let offsets = self.here.start..self.copied_end;
+        let offsets = self.here.start.max(self.there.start)..self.copied_end;
         let mut originals = self.originals(offsets.clone());
-        let mut copies =
-            self.copies(offsets.start.max(self.there.start)..offsets.end.min(self.there.end));
+        let mut copies = self.copies(offsets.start..offsets.end.min(self.there.end));
         let (mut findings, mut copy) = (VerificationFindings::default(), copies.next().await?);
         let mut gap_end = 0;
         while let Some(original) = originals.next().await? {

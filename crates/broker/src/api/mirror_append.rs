@@ -31,6 +31,8 @@ use crate::state::BrokerState;
 
 /// The approximate memory that a waiting request holds for each partition.
 const PARTITION_BYTES: usize = 512;
+/// A segment spans at most 2³¹ offsets, so a few small batches could otherwise make a leader roll thousands under its lock.
+const OFFSET_ROLLS_MAX: usize = 256;
 
 /// An append whose conditions held, and that may not be committed yet.
 struct UncommittedAppend {
@@ -134,6 +136,13 @@ fn append(
         };
         failure(code, Some(error.to_string().into()))
     })?;
+    let spans =
+        batches.chunk_by(|one, next| one.header.base_offset >> 31 == next.header.base_offset >> 31);
+    if spans.count() > OFFSET_ROLLS_MAX {
+        let message =
+            format!("the offsets of the batches need more than {OFFSET_ROLLS_MAX} segments");
+        return Err(failure(ErrorCode::InvalidRecord, Some(message.into())));
+    }
     let end = batches
         .last()
         .map_or(wanted.expected_end, |last| last.header.next_offset());

@@ -246,6 +246,9 @@ async fn an_invalid_batch_fails_the_whole_append() {
         let result = send(&broker.state, append(0, &[gap(0, 0), bad])).await;
         assert_eq!((result, end_of(&broker)), (Err(code), 0), "{index}");
     }
+    let scattered = Vec::from_iter((0..300).map(|index| gap(index << 31, 0)));
+    let result = send(&broker.state, append(0, &scattered)).await;
+    assert_eq!(result, Err(ErrorCode::InvalidRecord));
     let below_the_end = send(&broker.state, append(11, &[good])).await;
     assert_eq!(below_the_end, Err(ErrorCode::InvalidRecord));
 }

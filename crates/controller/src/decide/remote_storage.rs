@@ -115,6 +115,10 @@ pub fn restore_topic(
     ))?;
     let mut records = empty_topic(image, settings, random, deleted, request)?;
     for (key, value) in deleted.configs.iter() {
+        // No mirror would ever trim or promote a topic of another name.
+        if **key == *config::MIRROR_SOURCE_CONFIG && *request.name != *deleted.name {
+            continue;
+        }
         let config = v1::Config {
             resource_type: v1::ResourceType::Topic.into(),
             resource_name: request.name.clone(),

@@ -34,7 +34,22 @@ pub async fn promote_by_force(
     require_preserving(flow)?;
     let target = &AliasedCluster::connect(&flow.target).await?;
     let records = record::read(flow, target).await?;
-    let selected = Box::pin(select(flow, target, &options.topics, &records)).await?;
+    let (timeout, progress) = (options.timeout, &drop::<String>);
+    let select = async || select(flow, target, &options.topics, &records).await;
+    let mut selected = Box::pin(select()).await?;
+    retry(timeout, progress, async || {
+        // A second gap would hide the records that the first one has given up.
+        let earlier = selected
+            .iter()
+            .filter(|(name, _)| records.contains_key(*name));
+        let links = earlier.filter_map(|(name, link)| Some((name, link.as_ref()?)));
+        let confirmed = mirror_topic::require_current(target, links.collect()).await;
+        if confirmed.is_err() {
+            selected = select().await?;
+        }
+        confirmed
+    })
+    .await?;
     let checkpoints = Box::pin(last_checkpoints(flow, target, &selected)).await?;
     let mut promotion = Promotion {
         groups: checkpoints.keys().cloned().collect(),
@@ -54,7 +69,6 @@ pub async fn promote_by_force(
         }
         return Ok(promotion);
     }
-    let (timeout, progress) = (options.timeout, &drop::<String>);
     // A record that is found in the state `Promoting` must be about this promotion.
     let fresh = links
         .iter()

@@ -20,7 +20,8 @@ use crate::pair::{PartitionEndpoint, partitions_of};
 use crate::settings::FlowConfig;
 use crate::topics::{self, TopicToCopy, configs, handed_over};
 use crate::{
-    AliasedCluster, ClusterPair, Error, FlowNotice, Result, group_configs, schema_sync, verify,
+    AliasedCluster, ClusterPair, Error, FlowNotice, Result, group_configs, schema_sync,
+    skipped_records, verify,
 };
 
 type PartitionEnds = BTreeMap<TopicPartition, Offset>;
@@ -86,6 +87,10 @@ async fn select(pair: &ClusterPair, names: &[String]) -> Result<BTreeMap<String,
         mirror_topic::links(&pair.target, &all).await?,
     );
     let own_links = mirror_topic::links(&pair.source, &all).await?;
+    let mirrored = links
+        .iter()
+        .filter_map(|(name, link)| Some((name, link.as_ref()?)));
+    mirror_topic::require_current(&pair.target, mirrored.collect()).await?;
     let mut selected = BTreeMap::new();
     for topic in &listed {
         let (name, is_closed) = (&topic.remote, closed.contains(&topic.remote));
@@ -161,6 +166,18 @@ impl PromotionRun<'_> {
     ) -> Result<Vec<GroupWithOffsets>> {
         let groups = moved_groups::read(self.pair, listed).await?;
         let checkpoints = moved_groups::checkpoints(self.pair, listed, &groups).await?;
+        if ends.is_none() {
+            let all = checkpoints
+                .values()
+                .flatten()
+                .map(|checkpoint| (checkpoint.clone(), 0));
+            let positions = BTreeMap::new();
+            let skipped =
+                skipped_records::of_checkpoints(self.pair, listed, &positions, all.collect());
+            if let Some(sentence) = Box::pin(skipped).await?.pop() {
+                return Err(Error::State(sentence));
+            }
+        }
         let failures = moved_groups::commit(&self.pair.target, checkpoints, ends, promotion);
         failures
             .await?

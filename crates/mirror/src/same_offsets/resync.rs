@@ -31,6 +31,10 @@ pub async fn resync(flow: &FlowConfig, topics: &[String], is_dry_run: bool) -> R
         };
         return Err(Error::State(format!("{name} is not deleted: {why}")));
     }
+    let mirrored = links
+        .iter()
+        .filter_map(|(name, link)| Some((name, link.as_ref()?)));
+    mirror_topic::require_current(&pair.target, mirrored.collect()).await?;
     if is_dry_run {
         return Ok(());
     }

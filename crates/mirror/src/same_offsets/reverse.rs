@@ -171,6 +171,8 @@ impl TopicReversal<'_> {
         let Some(topic) = topic else {
             return Ok(());
         };
+        self.is_done = self.is_done
+            || mirror_topic::is_confirmed(source, &name, &self.link).await? == Some(true);
         if !self.is_done && !is_dry_run {
             mirror_topic::set_links(source, vec![(name.clone(), Some(frozen.clone()))]).await?;
         }

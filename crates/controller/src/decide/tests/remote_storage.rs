@@ -310,6 +310,27 @@ fn a_restored_topic_has_the_pointers_and_configs_and_greater_leader_epochs() {
 }
 
 #[test]
+fn a_restored_topic_is_a_mirror_topic_only_under_its_former_name() {
+    for (name, is_mirror_topic) in [("t", true), ("u", false)] {
+        let (mut cluster, state) = tiered();
+        let link = v1::Config {
+            resource_type: v1::ResourceType::Topic.into(),
+            resource_name: "t".to_owned(),
+            key: config::MIRROR_SOURCE_CONFIG.to_owned(),
+            value: Some("source".to_owned()),
+        };
+        commit(&mut cluster, vec![link.into()]);
+        delete(&mut cluster, "t");
+        assert_eq!(restore(&mut cluster, state.folder, name), Ok(()));
+        let kind = metadata::ConfigResourceType::Topic;
+        let link = cluster
+            .image
+            .config(kind, name, config::MIRROR_SOURCE_CONFIG);
+        assert_eq!(link.is_some(), is_mirror_topic);
+    }
+}
+
+#[test]
 fn a_purge_rules_out_a_restore_and_never_goes_back() {
     let (mut cluster, state) = tiered();
     let id = state.folder;
