@@ -94,6 +94,7 @@ fn assert_a_recreated_source_needs_a_resync(a: &Cluster, b: &Cluster) {
 /// B has the original of `orders`, up to offset 11, and no mirror runs.
 fn assert_a_forced_promotion_reuses_no_offset(a: &Cluster, b: &Cluster) {
     produce(b, "orders", 12..15).ok();
+    b.kcli("topic trim orders -p 0 --before 8 --yes").ok();
     b.kcli("dev kill 1").ok();
     b.kcli("mirror promote mm2 --from B --all-topics --force --gap 100 --yes")
         .ok();
@@ -112,4 +113,13 @@ fn assert_a_forced_promotion_reuses_no_offset(a: &Cluster, b: &Cluster) {
         offsets(b, "orders").ends_with(&[11, 12, 13, 14, 112])
     });
     assert_eq!(offsets(a, "orders")[7..], [11, 112]);
+
+    // B has deleted the offsets 4 to 7, which A still has.
+    b.kcli("mirror verify mm2 --from A -t orders").ok();
+    a.kcli("group reset late --topics orders --to 5 --yes").ok();
+    let promote = "mirror promote mm2 --from A -t orders --wait 1s --yes";
+    wait_for("the refusal", || {
+        let refusal = b.kcli(promote).exits(1).stderr;
+        refusal.contains("group late skips 3 unread records")
+    });
 }
