@@ -26,7 +26,7 @@ TUNED = "B.producer.batch.size = 262144\nB.producer.linger.ms = 20\n"
 SAME_OFFSETS = "preserve.offsets = true\ntopics = events\n"
 OWN_TOPICS = ["", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage."]
 PARTITIONS = 6
-RECORD_COUNT = 500_000
+RECORD_COUNT = 200_000
 # The first rounds warm the JVM, and do not count.
 WARM_ROUNDS, ROUNDS = 3, 3
 # Bytes of a record, bytes of a batch, codec.
