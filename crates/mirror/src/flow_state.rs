@@ -344,7 +344,7 @@ impl FlowState {
         self.failures.lock().remove(subject);
     }
 
-    /// The partition's copy has to begin anew.
+    /// The partition's copy has to restart.
     pub(crate) fn on_route_changed(&self, partition: &TopicPartition) {
         self.track(partition, |copy_state| {
             copy_state.is_resumed = false;

@@ -55,12 +55,7 @@ impl MirrorLink {
     /// The link of this topic's copies.
     pub(crate) fn to(side: &AliasedCluster, topic: &Topic) -> Self {
         Self {
-            cluster_id: side
-                .client()
-                .cluster()
-                .cluster_id
-                .clone()
-                .unwrap_or_default(),
+            cluster_id: side.cluster_id().unwrap_or_default(),
             topic_id: topic.id,
             state: LinkState::Active,
         }
@@ -68,12 +63,7 @@ impl MirrorLink {
 
     /// Whether it names a topic of this cluster.
     pub(crate) fn is_to(&self, side: &AliasedCluster) -> bool {
-        side.client()
-            .cluster()
-            .cluster_id
-            .as_deref()
-            .unwrap_or_default()
-            == self.cluster_id
+        side.cluster_id().unwrap_or_default() == self.cluster_id
     }
 
     pub(crate) fn with_state(&self, state: LinkState) -> Self {
@@ -271,8 +261,10 @@ pub(crate) async fn is_confirmed(
 /// Fails if a leader contradicts one of these links.
 pub(crate) async fn require_current(
     side: &AliasedCluster,
-    links: Vec<(&String, &MirrorLink)>,
+    links: impl IntoIterator<Item = (&String, &Option<MirrorLink>)>,
 ) -> Result<()> {
+    let links = links.into_iter();
+    let links = links.filter_map(|(name, link)| Some((name, link.as_ref()?)));
     let checks = stream::iter(links).map(async |(name, link)| {
         if is_confirmed(side, name, link).await? == Some(false) {
             let alias = &side.alias;

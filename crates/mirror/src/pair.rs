@@ -39,6 +39,10 @@ impl AliasedCluster {
         self.admin.client()
     }
 
+    pub(crate) fn cluster_id(&self) -> Option<String> {
+        self.client().cluster().cluster_id.clone()
+    }
+
     /// Adds the alias to an error of this cluster.
     pub(crate) fn blame(&self) -> impl Fn(client::Error) -> Error + Copy + use<'_> {
         |error| of_cluster(&self.alias, error)

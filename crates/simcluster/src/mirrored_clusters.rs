@@ -43,7 +43,7 @@ const MIRROR_SETTINGS: &str = "
 
 /// The nodes of one cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ClusterLayout {
+pub(crate) enum MirroredClusterLayout {
     /// One node with both roles.
     SingleNode,
     /// Two brokers and a dedicated controller, so that a replica outside the ISR can be elected.
@@ -56,7 +56,7 @@ pub(crate) enum ClusterLayout {
 #[derive(Debug)]
 pub(crate) struct MirroredCluster {
     pub(crate) cluster: SimCluster,
-    pub(crate) layout: ClusterLayout,
+    pub(crate) layout: MirroredClusterLayout,
     pub(crate) admin: Admin,
 }
 
@@ -73,19 +73,19 @@ pub(crate) struct LogContents {
 impl MirroredCluster {
     /// Starts the clusters A and B, each with its layout and settings.
     pub(crate) async fn start_pair(
-        a: (ClusterLayout, &str),
-        b: (ClusterLayout, &str),
+        a: (MirroredClusterLayout, &str),
+        b: (MirroredClusterLayout, &str),
     ) -> Result<[Self; 2]> {
         let a = Box::pin(Self::start(a.0, 0, a.1));
         let b = Box::pin(Self::start(b.0, HOST_OFFSET, b.1));
         Ok(tokio::try_join!(a, b)?.into())
     }
 
-    async fn start(layout: ClusterLayout, host_offset: u8, settings: &str) -> Result<Self> {
+    async fn start(layout: MirroredClusterLayout, host_offset: u8, settings: &str) -> Result<Self> {
         let (brokers, controllers): (&[u8], &[u8]) = match layout {
-            ClusterLayout::SingleNode => (&[1], &[1]),
-            ClusterLayout::TwoBrokers => (&[1, 2], &[9]),
-            ClusterLayout::ThreeNodes => (&[1, 2, 3], &[1, 2, 3]),
+            MirroredClusterLayout::SingleNode => (&[1], &[1]),
+            MirroredClusterLayout::TwoBrokers => (&[1, 2], &[9]),
+            MirroredClusterLayout::ThreeNodes => (&[1, 2, 3], &[1, 2, 3]),
         };
         let settings = format!("default.replication.factor={} {settings}", brokers.len());
         let cluster = SimCluster::new(brokers, controllers, host_offset, &settings);
@@ -187,7 +187,7 @@ impl MirroredCluster {
         only_result(self.admin.delete_topics(&[name.to_owned()]).await?)
     }
 
-    /// The first step of an unclean election in [`ClusterLayout::TwoBrokers`]: broker 2 misses all further records.
+    /// The first step of an unclean election in [`MirroredClusterLayout::TwoBrokers`]: broker 2 misses all further records.
     pub(crate) async fn kill_second_broker(&self) {
         self.cluster.node(2).kill();
         within("election", 60, async || {

@@ -13,7 +13,7 @@ use client::producer::{Appender, SealedBatch};
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, PartitionIndex, TopicPartition};
 
-use super::outbound::OutboundRecords;
+use super::outbound::PackedRecords;
 use crate::range_reader::LogRangeReader;
 use crate::records::BatchSource as _;
 use crate::{AliasedCluster, Error, Result};
@@ -24,7 +24,7 @@ const READS_MAX: usize = 8;
 /// A batch of one partition copy, with its destination.
 pub(super) struct BatchDelivery {
     pub(super) ticket: u64,
-    pub(super) outbound: OutboundRecords,
+    pub(super) outbound: PackedRecords,
     pub(super) topic: Arc<Topic>,
     pub(super) partition: PartitionIndex,
     pub(super) is_read_back: bool,

@@ -13,7 +13,7 @@ use crate::{Error, Result};
 
 /// One batch for `Produce`, or any number for `MirrorAppend`.
 #[derive(Clone, Debug)]
-pub(super) struct OutboundRecords {
+pub(super) struct PackedRecords {
     /// The batches, in pieces that share the fetched bytes.
     pub(super) pieces: Vec<Bytes>,
     pub(super) size_bytes: usize,
@@ -36,7 +36,7 @@ pub(super) struct MirrorAppendFields {
     pub(super) log_start_offset: Option<Offset>,
 }
 
-impl OutboundRecords {
+impl PackedRecords {
     pub(super) fn records(&self) -> RecordSet {
         self.pieces.iter().cloned().collect()
     }
@@ -53,7 +53,7 @@ impl OutboundRecords {
         }
     }
 
-    /// Whether a batch of the target has these records. The target may have compressed them anew, or set their time.
+    /// Whether a batch of the target has these records. The target may have recompressed them, or set their time.
     pub(super) fn is_stored_as(&self, stored: &Batch) -> Result<bool> {
         let header = self.pieces.first().map(|first| BatchHeader::parse(first));
         if header.is_some_and(|header| header.is_ok_and(|it| it.crc == stored.header.crc)) {

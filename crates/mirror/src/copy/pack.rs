@@ -12,7 +12,7 @@ use protocol::records::{
 };
 use types::{Offset, ProducerIdAndEpoch};
 
-use super::outbound::OutboundRecords;
+use super::outbound::PackedRecords;
 use crate::records::{PositionedRecord, PositionedRecords};
 use crate::topics::TopicRoute;
 use crate::{Error, Result};
@@ -66,7 +66,7 @@ impl BatchPacker {
     }
 
     /// Packs the records from this offset on. After an error the packer must not be used again.
-    pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<OutboundRecords>> {
+    pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<PackedRecords>> {
         let mut outbound_batches = Vec::new();
         let mut left_bytes: usize = batches.iter().map(|batch| batch.bytes.len()).sum();
         for batch in batches {
@@ -113,7 +113,7 @@ impl BatchPacker {
         batch: &Batch,
         from: Offset,
         expected_bytes: usize,
-        outbound_batches: &mut Vec<OutboundRecords>,
+        outbound_batches: &mut Vec<PackedRecords>,
     ) -> Result<()> {
         let header = &batch.header;
         let compression = header.compression();
@@ -141,7 +141,7 @@ impl BatchPacker {
         Ok(())
     }
 
-    fn close(&mut self, outbound_batches: &mut Vec<OutboundRecords>) -> Result<()> {
+    fn close(&mut self, outbound_batches: &mut Vec<PackedRecords>) -> Result<()> {
         let Some(open) = self.open.take() else {
             return Ok(());
         };
@@ -157,10 +157,10 @@ impl BatchPacker {
         batch: &Batch,
         offsets: Vec<Range<Offset>>,
         leader_epoch: i32,
-    ) -> OutboundRecords {
+    ) -> PackedRecords {
         let header = header_for_producer(batch, self.writer.producer, self.writer.next_sequence);
         self.writer.next_sequence = next_sequence(header.last_sequence());
-        OutboundRecords {
+        PackedRecords {
             pieces: vec![Bytes::copy_from_slice(&header.encode()), batch.payload()],
             size_bytes: header.size_in_bytes(),
             record_count: header.record_count.unsigned_abs().into(),
@@ -209,7 +209,7 @@ mod tests {
         BatchPacker::new(writer, &route(false, batch_bytes_max))
     }
 
-    fn whole(outbound: &OutboundRecords) -> Batch {
+    fn whole(outbound: &PackedRecords) -> Batch {
         Batch::parse(&outbound.records().to_bytes()).unwrap()
     }
 

@@ -8,7 +8,7 @@ use client::consumer::BoundedSlice;
 use protocol::records::Batch;
 use types::Offset;
 
-use super::outbound::OutboundRecords;
+use super::outbound::PackedRecords;
 use super::pack::BatchPacker;
 use super::resume::ResumePoint;
 use super::same_offset_pack::SameOffsetPacker;
@@ -41,10 +41,10 @@ pub(super) struct PartitionCopy {
     /// The next fetch begins here.
     fetch_offset: Offset,
     last_fetch_bytes: usize,
-    waiting: VecDeque<OutboundRecords>,
+    waiting: VecDeque<PackedRecords>,
     /// The sent batches, each with its base offset once it is acknowledged. Responses may be
     /// handled out of order.
-    sent: VecDeque<(OutboundRecords, Option<Offset>)>,
+    sent: VecDeque<(PackedRecords, Option<Offset>)>,
     held_bytes: usize,
     /// The offsets after the last acknowledged record.
     copied: OffsetAnchor,
@@ -127,7 +127,7 @@ impl PartitionCopy {
     }
 
     /// The next batch, if it may be sent now.
-    pub(super) fn send(&mut self, now: Duration) -> Option<OutboundRecords> {
+    pub(super) fn send(&mut self, now: Duration) -> Option<PackedRecords> {
         let is_known = self.acknowledged_at.is_some_and(|at| now < at + KNOWN_FOR);
         let may_send = (is_known && self.is_pipelined) || self.sent.is_empty();
         let outbound = self.waiting.pop_front_if(|_next| may_send)?;

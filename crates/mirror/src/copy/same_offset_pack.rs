@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use protocol::records::{Batch, BatchBuilder, TimestampType, with_log_append_time};
 use types::Offset;
 
-use super::outbound::{MirrorAppendFields, OutboundRecords};
+use super::outbound::{MirrorAppendFields, PackedRecords};
 use crate::mirror_batch::{self, NO_EPOCH};
 use crate::mirror_topic::MirrorLink;
 use crate::records::{PositionedRecord, PositionedRecords};
@@ -43,7 +43,7 @@ impl SameOffsetPacker {
         offsets: Range<Offset>,
         last_epoch: i32,
         source_start: Offset,
-    ) -> Result<Option<OutboundRecords>> {
+    ) -> Result<Option<PackedRecords>> {
         let start = source_start.clamp(self.log.start, offsets.end);
         if self.log == (start..offsets.end) {
             return Ok(None);
@@ -70,7 +70,7 @@ impl SameOffsetPacker {
         }
         writer.flush();
         let before = std::mem::replace(&mut self.log, start..offsets.end);
-        Ok(Some(OutboundRecords {
+        Ok(Some(PackedRecords {
             size_bytes: writer.pieces.iter().map(Bytes::len).sum(),
             pieces: writer.pieces,
             record_count: writer.record_count,
@@ -165,7 +165,7 @@ mod tests {
         SameOffsetPacker::new(&MirrorLink::parse("source"), end, 9)
     }
 
-    fn sent(outbound: &OutboundRecords) -> Vec<Batch> {
+    fn sent(outbound: &PackedRecords) -> Vec<Batch> {
         let batches =
             Vec::from_iter(split_batches(outbound.records().to_bytes()).map(Result::unwrap));
         for batch in &batches {

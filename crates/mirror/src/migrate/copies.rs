@@ -588,15 +588,6 @@ pub(super) async fn orphans(
 }
 
 async fn delete(pair: &ClusterPair, names: &[String]) -> Result<()> {
-    if names.is_empty() {
-        return Ok(());
-    }
-    let target = &pair.target;
-    let deleted = target
-        .admin
-        .delete_topics(names)
-        .await
-        .map_err(target.blame())?;
-    let mut results = deleted.into_iter();
-    results.try_for_each(|(_name, result)| result.map_err(target.blame()))
+    let errors = topics::delete(&pair.target, names).await?;
+    errors.into_iter().next().map_or(Ok(()), Err)
 }

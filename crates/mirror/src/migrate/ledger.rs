@@ -56,7 +56,7 @@ impl MigrationLedger {
         };
         let topic = &pair.rules.own_topics.positions;
         journal::read(&pair.target, topic, see).await?;
-        match (&ledger.source_id, source_id(pair)) {
+        match (&ledger.source_id, pair.source.cluster_id()) {
             (Some(stored), Some(current)) if *stored != current => Err(Error::State(format!(
                 "{topic} has the state of a migration from cluster {stored}, and the source is cluster {current}; \
                  finish that migration, then delete {topic} and {}",
@@ -69,7 +69,7 @@ impl MigrationLedger {
     /// Reads the ledger, and records the source cluster in it.
     pub(super) async fn claim(pair: &ClusterPair) -> Result<Self> {
         let ledger = Self::read(pair).await?;
-        if let (None, Some(id)) = (&ledger.source_id, source_id(pair)) {
+        if let (None, Some(id)) = (&ledger.source_id, pair.source.cluster_id()) {
             let record = entry(SOURCE, &json!({}), &json!({"clusterId": id}));
             write(pair, vec![record]).await?;
         }
@@ -132,10 +132,6 @@ impl MigrationLedger {
         }
         Some(())
     }
-}
-
-fn source_id(pair: &ClusterPair) -> Option<String> {
-    pair.source.client().cluster().cluster_id.clone()
 }
 
 /// Returns when the records are committed.

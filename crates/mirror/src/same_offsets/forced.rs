@@ -8,7 +8,7 @@ use types::{Offset, TopicPartition, Uuid};
 
 use super::moved_groups::{self, CheckpointsByGroup};
 use super::record::{self, PromotionRecord};
-use super::{PromoteOptions, Promotion, require_preserving, retry};
+use super::{PromoteOptions, PromotionOutcome, require_preserving, retry};
 use crate::formats::GroupCheckpoint;
 use crate::group_configs::{self, GroupConfigWriter};
 use crate::mirror_topic::{self, AT_ONCE, LinkState, MirrorLink};
@@ -30,7 +30,7 @@ pub async fn promote_by_force(
     flow: &FlowConfig,
     options: &PromoteOptions,
     gap: i32,
-) -> Result<Promotion> {
+) -> Result<PromotionOutcome> {
     require_preserving(flow)?;
     let target = &AliasedCluster::connect(&flow.target).await?;
     let records = record::read(flow, target).await?;
@@ -42,8 +42,7 @@ pub async fn promote_by_force(
         let earlier = selected
             .iter()
             .filter(|(name, _)| records.contains_key(*name));
-        let links = earlier.filter_map(|(name, link)| Some((name, link.as_ref()?)));
-        let confirmed = mirror_topic::require_current(target, links.collect()).await;
+        let confirmed = mirror_topic::require_current(target, earlier).await;
         if confirmed.is_err() {
             selected = select().await?;
         }
@@ -51,9 +50,9 @@ pub async fn promote_by_force(
     })
     .await?;
     let checkpoints = Box::pin(last_checkpoints(flow, target, &selected)).await?;
-    let mut promotion = Promotion {
+    let mut promotion = PromotionOutcome {
         groups: checkpoints.keys().cloned().collect(),
-        ..Promotion::default()
+        ..PromotionOutcome::default()
     };
     let mut links = BTreeMap::new();
     for (name, link) in selected {
@@ -113,7 +112,7 @@ struct ForcedPromotion<'a> {
     closed: BTreeMap<String, MirrorLink>,
     /// The checkpoints that are not committed yet.
     checkpoints: CheckpointsByGroup,
-    promotion: Promotion,
+    promotion: PromotionOutcome,
 }
 
 impl ForcedPromotion<'_> {
@@ -169,7 +168,7 @@ async fn move_groups(
     target: &AliasedCluster,
     checkpoints: CheckpointsByGroup,
     records: &BTreeMap<String, PromotionRecord>,
-    promotion: &mut Promotion,
+    promotion: &mut PromotionOutcome,
 ) {
     let ends = records.iter().flat_map(|(name, record)| {
         let gaps = (0..).zip(&record.gaps);

@@ -45,7 +45,7 @@ pub struct PromoteOptions {
 
 /// The result of a promotion.
 #[derive(Clone, Debug, Default)]
-pub struct Promotion {
+pub struct PromotionOutcome {
     /// The topics by name, each with whether it had been promoted before.
     pub topics: BTreeMap<String, bool>,
     /// The groups whose offsets were committed.

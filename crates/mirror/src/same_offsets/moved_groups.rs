@@ -7,7 +7,7 @@ use client::admin::ListedGroup;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, TopicPartition};
 
-use super::Promotion;
+use super::PromotionOutcome;
 use crate::anchors::OffsetAnchor;
 use crate::formats::GroupCheckpoint;
 use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets};
@@ -91,7 +91,7 @@ pub(super) async fn commit(
     target: &AliasedCluster,
     all: CheckpointsByGroup,
     ends: Option<&BTreeMap<TopicPartition, Offset>>,
-    promotion: &mut Promotion,
+    promotion: &mut PromotionOutcome,
 ) -> Result<Vec<(String, Error)>> {
     if all.is_empty() {
         return Ok(Vec::new());

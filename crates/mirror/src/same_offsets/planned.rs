@@ -10,7 +10,9 @@ use tokio::time::{Instant, sleep};
 use types::{Offset, TopicPartition};
 
 use super::record::{self, PromotionRecord};
-use super::{PromoteOptions, Promotion, list_named, moved_groups, require_preserving, retry};
+use super::{
+    PromoteOptions, PromotionOutcome, list_named, moved_groups, require_preserving, retry,
+};
 use crate::continuity::{self, LazyPositions, MirroredPartition};
 use crate::flow_state::FlowState;
 use crate::groups::GroupWithOffsets;
@@ -35,12 +37,12 @@ pub async fn promote(
     flow: &FlowConfig,
     options: &PromoteOptions,
     progress: &dyn Fn(String),
-) -> Result<Promotion> {
+) -> Result<PromotionOutcome> {
     require_preserving(flow)?;
     let pair = &ClusterPair::connect(flow).await?;
-    let mut promotion = Promotion {
+    let mut promotion = PromotionOutcome {
         topics: Box::pin(select(pair, &options.topics)).await?,
-        ..Promotion::default()
+        ..PromotionOutcome::default()
     };
     let pending = promotion
         .topics
@@ -87,10 +89,7 @@ async fn select(pair: &ClusterPair, names: &[String]) -> Result<BTreeMap<String,
         mirror_topic::links(&pair.target, &all).await?,
     );
     let own_links = mirror_topic::links(&pair.source, &all).await?;
-    let mirrored = links
-        .iter()
-        .filter_map(|(name, link)| Some((name, link.as_ref()?)));
-    mirror_topic::require_current(&pair.target, mirrored.collect()).await?;
+    mirror_topic::require_current(&pair.target, &links).await?;
     let mut selected = BTreeMap::new();
     for topic in &listed {
         let (name, is_closed) = (&topic.remote, closed.contains(&topic.remote));
@@ -134,7 +133,7 @@ impl PromotionRun<'_> {
     }
 
     /// Changes nothing but the configs of groups in the target.
-    async fn prepare(&self, promotion: &mut Promotion) -> Result<()> {
+    async fn prepare(&self, promotion: &mut PromotionOutcome) -> Result<()> {
         let pair = self.pair;
         self.retry(async || self.require_closable().await).await?;
         self.retry(async || self.require_same_keys().await).await?;
@@ -162,7 +161,7 @@ impl PromotionRun<'_> {
         &self,
         listed: &[TopicToCopy],
         ends: Option<&PartitionEnds>,
-        promotion: &mut Promotion,
+        promotion: &mut PromotionOutcome,
     ) -> Result<Vec<GroupWithOffsets>> {
         let groups = moved_groups::read(self.pair, listed).await?;
         let checkpoints = moved_groups::checkpoints(self.pair, listed, &groups).await?;
@@ -289,7 +288,7 @@ impl PromotionRun<'_> {
     }
 
     /// The producers have no writable topic while this runs.
-    async fn hand_over(&self, promotion: &mut Promotion) -> Result<()> {
+    async fn hand_over(&self, promotion: &mut PromotionOutcome) -> Result<()> {
         let (pair, target) = (self.pair, &self.pair.target);
         if self.is_source_freezable {
             self.retry(async || self.freeze_source().await).await?;
@@ -349,7 +348,7 @@ impl PromotionRun<'_> {
     }
 
     /// Lowers the size limit in two steps, each while no transaction is open.
-    async fn close_source(&self, promotion: &mut Promotion) -> Result<()> {
+    async fn close_source(&self, promotion: &mut PromotionOutcome) -> Result<()> {
         let notices = Arc::new(Mutex::new(Vec::new()));
         let collected = Arc::clone(&notices);
         let flow_state = FlowState::new(Arc::new(

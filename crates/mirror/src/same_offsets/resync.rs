@@ -5,7 +5,7 @@ use types::ErrorCode;
 use super::{list_named, require_preserving};
 use crate::mirror_topic::{self, LinkState};
 use crate::settings::FlowConfig;
-use crate::topics::handed_over;
+use crate::topics::{self, handed_over};
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// Deletes these mirror topics with their groups' offsets, so that the flow copies them again.
@@ -31,10 +31,7 @@ pub async fn resync(flow: &FlowConfig, topics: &[String], is_dry_run: bool) -> R
         };
         return Err(Error::State(format!("{name} is not deleted: {why}")));
     }
-    let mirrored = links
-        .iter()
-        .filter_map(|(name, link)| Some((name, link.as_ref()?)));
-    mirror_topic::require_current(&pair.target, mirrored.collect()).await?;
+    mirror_topic::require_current(&pair.target, &links).await?;
     if is_dry_run {
         return Ok(());
     }
@@ -43,20 +40,7 @@ pub async fn resync(flow: &FlowConfig, topics: &[String], is_dry_run: bool) -> R
 
 /// Deletes the topics that still exist.
 pub(super) async fn delete(side: &AliasedCluster, names: &[String]) -> Result<()> {
-    if names.is_empty() {
-        return Ok(());
-    }
-    for (_, deleted) in side
-        .admin
-        .delete_topics(names)
-        .await
-        .map_err(side.blame())?
-    {
-        if let Err(error) = deleted
-            && error.code() != Some(ErrorCode::UnknownTopicOrPartition)
-        {
-            return Err(side.blame()(error));
-        }
-    }
-    Ok(())
+    let mut errors = topics::delete(side, names).await?.into_iter();
+    let error = errors.find(|error| error.code() != Some(ErrorCode::UnknownTopicOrPartition));
+    error.map_or(Ok(()), Err)
 }

@@ -8,7 +8,7 @@ use config::MIRROR_SOURCE_CONFIG;
 use super::configs::{self, SIZE_LIMIT};
 use super::{TopicToCopy, source_names};
 use crate::mirror_topic::MirrorLink;
-use crate::{ClusterPair, Result};
+use crate::{AliasedCluster, ClusterPair, Result};
 
 /// The topics that a promotion has closed in the source, and the copies that the opposite flow has made there. One that cannot be described counts as open.
 pub(crate) async fn closed_names(
@@ -37,8 +37,7 @@ fn is_closed(pair: &ClusterPair, topic: &TopicToCopy, entries: &[ConfigEntry]) -
     else {
         return topic.target.is_some() && configs::is_closed(entries);
     };
-    let [source_id, target_id] =
-        [&pair.source, &pair.target].map(|side| side.client().cluster().cluster_id.clone());
+    let [source_id, target_id] = [&pair.source, &pair.target].map(AliasedCluster::cluster_id);
     // Many clusters have the ID of an example.
     topic
         .target

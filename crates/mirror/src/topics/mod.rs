@@ -275,6 +275,22 @@ pub(crate) async fn create(
     Ok(errors)
 }
 
+/// Deletes topics, and returns the errors of those that were not deleted.
+pub(crate) async fn delete(side: &AliasedCluster, names: &[String]) -> Result<Vec<Error>> {
+    if names.is_empty() {
+        return Ok(Vec::new());
+    }
+    let results = side
+        .admin
+        .delete_topics(names)
+        .await
+        .map_err(side.blame())?;
+    let errors = results
+        .into_iter()
+        .filter_map(|(_name, result)| result.err());
+    Ok(errors.map(side.blame()).collect())
+}
+
 /// Whether a rule of the target's topic policy is the cause. Other limits have the same error code.
 pub(crate) fn violates_policy(error: &Error) -> bool {
     error.code() == Some(ErrorCode::PolicyViolation)

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use mirror::same_offsets::{DEFAULT_GAP, PromoteOptions, Promotion, promote, promote_by_force};
+use mirror::same_offsets::{
+    DEFAULT_GAP, PromoteOptions, PromotionOutcome, promote, promote_by_force,
+};
 
 use super::file::MirrorFlowArgs;
 use crate::context::CommandContext;
@@ -139,7 +141,7 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
     Ok(())
 }
 
-fn report(promotion: &Promotion) -> CommandReport {
+fn report(promotion: &PromotionOutcome) -> CommandReport {
     let names = |was_promoted: bool| {
         let topics = promotion
             .topics

@@ -13,7 +13,7 @@ use super::steps::{
     check_reports,
 };
 use crate::cluster::heal_links;
-use crate::mirrored_clusters::ClusterLayout::{SingleNode, ThreeNodes, TwoBrokers};
+use crate::mirrored_clusters::MirroredClusterLayout::{SingleNode, ThreeNodes, TwoBrokers};
 use crate::mirrored_clusters::{MIRROR_HOST, log_notices, spawn_mirror};
 use crate::scenarios::coordinators::coordinator;
 use crate::workloads::client_process::ClientProcess;

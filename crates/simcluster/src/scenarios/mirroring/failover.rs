@@ -14,8 +14,8 @@ use super::steps::{
     TranslatingFlow, check_equal, check_reports,
 };
 use crate::cluster::heal_links;
-use crate::mirrored_clusters::ClusterLayout::{SingleNode, TwoBrokers};
 use crate::mirrored_clusters::MIRROR_HOST;
+use crate::mirrored_clusters::MirroredClusterLayout::{SingleNode, TwoBrokers};
 use crate::topic::{create_topic, set_configs};
 use crate::violation::check;
 

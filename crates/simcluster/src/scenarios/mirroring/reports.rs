@@ -12,7 +12,7 @@ use super::steps::{
     COPY, DEFAULTS, FlowOptions, SETTLE, TOPIC, TranslatingFlow, check_equal, check_no_skip,
     check_reports,
 };
-use crate::mirrored_clusters::ClusterLayout::{SingleNode, TwoBrokers};
+use crate::mirrored_clusters::MirroredClusterLayout::{SingleNode, TwoBrokers};
 use crate::topic::create_topic;
 
 scenarios![

@@ -17,7 +17,7 @@ use protocol::records::{BatchBuilder, Compression};
 use tokio::time::sleep;
 use types::{Offset, ProducerIdAndEpoch, TopicPartition};
 
-use crate::mirrored_clusters::ClusterLayout::{self, SingleNode};
+use crate::mirrored_clusters::MirroredClusterLayout::{self, SingleNode};
 use crate::mirrored_clusters::{LogContents, MIRROR_HOST, MirroredCluster, flows, spawn_mirror};
 use crate::topic::{create_topic, only_result};
 use crate::violation::{check, report, within};
@@ -39,7 +39,7 @@ pub(super) const SETTLE: Duration = Duration::from_secs(5);
 /// How a scenario differs from two single nodes with a plain topic and a flow that syncs offsets.
 #[derive(Clone, Copy)]
 pub(super) struct FlowOptions {
-    pub(super) layouts: [ClusterLayout; 2],
+    pub(super) layouts: [MirroredClusterLayout; 2],
     pub(super) topic_configs: &'static str,
     pub(super) mirror_settings: &'static str,
     pub(super) target_settings: &'static str,

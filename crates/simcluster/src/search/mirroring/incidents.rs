@@ -12,7 +12,7 @@ use super::MirrorSearch;
 use super::history::LossCause;
 use super::plan::{PLAIN_TOPIC, TopicPlan};
 use crate::cluster::RECOVERY_SECONDS_MAX;
-use crate::mirrored_clusters::ClusterLayout;
+use crate::mirrored_clusters::MirroredClusterLayout;
 use crate::search::choose;
 use crate::violation::within;
 use crate::workloads::client_process::sleep_ms;
@@ -38,7 +38,7 @@ impl MirrorSearch<'_> {
             (source, MirrorIncident::UncleanElectionInSource),
             (target, MirrorIncident::UncleanElectionInTarget),
         ] {
-            if self.clusters[side].layout == ClusterLayout::TwoBrokers {
+            if self.clusters[side].layout == MirroredClusterLayout::TwoBrokers {
                 incidents.extend([incident; 2]);
             }
         }

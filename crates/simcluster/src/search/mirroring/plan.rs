@@ -6,7 +6,7 @@ use rand::{random, random_bool, random_range};
 use types::TopicPartition;
 
 use crate::bucket::SimulatedBucket;
-use crate::mirrored_clusters::ClusterLayout::{self, SingleNode, ThreeNodes, TwoBrokers};
+use crate::mirrored_clusters::MirroredClusterLayout::{self, SingleNode, ThreeNodes, TwoBrokers};
 use crate::search::choose;
 use crate::search::faults::FaultKind;
 use crate::search::plan::draw_some;
@@ -56,7 +56,7 @@ pub(super) struct MirrorSearchPlan {
 
 #[derive(Debug)]
 pub(super) struct ClusterPlan {
-    pub(super) layout: ClusterLayout,
+    pub(super) layout: MirroredClusterLayout,
     pub(super) is_tiered: bool,
     pub(super) faults: Vec<FaultKind>,
 }
