@@ -16,6 +16,8 @@ pub(crate) struct Cluster {
     /// One row for each kind of listener, with two ports for each broker: a registry and a REST proxy share a row.
     ports: Vec<ReservedPort>,
     count: u16,
+    /// The position of the broker with which the list of bootstrap servers begins.
+    first_bootstrap_index: usize,
 }
 
 /// What a call of kcli came to.
@@ -33,7 +35,14 @@ impl Cluster {
             dir: tempfile::tempdir().expect("a folder"),
             ports: ReservedPort::reserve_rows(8, 2 * count, ROWS_APART),
             count,
+            first_bootstrap_index: 0,
         }
+    }
+
+    /// Makes kcli try this broker first.
+    pub(crate) fn with_first_bootstrap_server(mut self, node_id: usize) -> Self {
+        self.first_bootstrap_index = node_id - 1;
+        self
     }
 
     /// A running cluster.
@@ -80,7 +89,8 @@ impl Cluster {
     /// A call of kcli that knows the cluster, without input.
     pub(crate) fn command(&self, line: &str) -> Command {
         let ports = (self.base_port()..).take(self.count.into());
-        let bootstrap: Vec<_> = ports.map(|port| format!("127.0.0.1:{port}")).collect();
+        let mut bootstrap: Vec<_> = ports.map(|port| format!("127.0.0.1:{port}")).collect();
+        bootstrap.rotate_left(self.first_bootstrap_index);
         let mut command = Command::new(env!("CARGO_BIN_EXE_kcli"));
         for (name, _) in std::env::vars_os() {
             if name.to_string_lossy().starts_with("KCLI_") {

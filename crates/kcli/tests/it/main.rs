@@ -3,6 +3,7 @@
 //! They need the server's binary: that of `RAUDAL_BIN`, or the one beside kcli's own. Without it they are listed as
 //! ignored, with the reason.
 
+mod broken;
 mod cluster;
 mod dev;
 mod operate;
@@ -24,7 +25,11 @@ fn main() -> ExitCode {
     arguments.test_threads = Some(1);
     let server = find_server(ServerSoftware::Raudal);
     let mut trials = Vec::new();
-    for (module, scenarios) in [("dev", dev::ALL.to_vec()), ("operate", operate::all())] {
+    for (module, scenarios) in [
+        ("broken", broken::ALL.to_vec()),
+        ("dev", dev::ALL.to_vec()),
+        ("operate", operate::all()),
+    ] {
         for (name, scenario) in scenarios {
             let given = server.clone();
             let trial = Trial::test(format!("{module}::{name}"), move || {
