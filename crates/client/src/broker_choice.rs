@@ -28,6 +28,8 @@ use crate::{Address, Client, Result};
 
 /// How long a broker may take to accept a connection before the next one is tried.
 const ANY_WITHIN: Duration = Duration::from_secs(1);
+/// The node ID under which a client without pipelining pools its connections to the bootstrap address.
+const BOOTSTRAP_NODE_ID: i32 = -1;
 /// How long a broker stays a suspect.
 const DOUBT_FOR: Duration = Duration::from_secs(5);
 /// How long retries rely on the metadata of one broker. A pause of this length ends a series of retries.
@@ -133,10 +135,14 @@ impl Client {
     pub(crate) fn candidates(&self) -> Vec<BrokerCandidate> {
         let now = Instant::now();
         let mut all = Vec::new();
-        let bootstrap = Some(self.bootstrap()).filter(|connection| connection.is_open());
+        let bootstrap = Some(self.bootstrap())
+            .filter(|connection| connection.is_open() || !self.is_pipelining());
         let known_as = bootstrap.as_ref().map(|it| it.address.clone());
         if let Some(connection) = bootstrap {
             let doubt = self.doubts().of(&connection.address, now);
+            // Without pipelining, the retries of one caller must not send the others to brokers that may hang.
+            let counts = self.is_pipelining() || doubt == BrokerSuspicion::Silent;
+            let doubt = if counts { doubt } else { BrokerSuspicion::None };
             all.push((doubt, Rank::First, Route::Bootstrap(connection)));
         }
         for broker in self.cluster().brokers.values() {
@@ -166,7 +172,11 @@ impl Client {
     /// The connection to a candidate, opened if there is none.
     pub(crate) async fn reach(&self, candidate: &BrokerCandidate) -> Result<Arc<BrokerConnection>> {
         match &candidate.route {
-            Route::Bootstrap(connection) => Ok(Arc::clone(connection)),
+            Route::Bootstrap(connection) if self.is_pipelining() => Ok(Arc::clone(connection)),
+            Route::Bootstrap(connection) => {
+                let key = (ConnectionPurpose::Metadata, BOOTSTRAP_NODE_ID);
+                self.pooled(key, &connection.address, None).await
+            }
             Route::Broker(node_id, _) => {
                 self.broker_on(ConnectionPurpose::Metadata, *node_id).await
             }

@@ -16,12 +16,13 @@ use parking_lot::{Mutex, RwLock};
 use protocol::Str;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 use tokio_util::either::Either;
 
 use crate::broker_choice::{BrokerSuspicion, SuspectBrokers};
 use crate::connection::{BrokerConnection, ConnectFailure, ConnectFailureKind, ExpectedBroker};
+use crate::connection_pool::{ConnectionPool, PoolKey};
 use crate::coordinator::CoordinatorKeyType;
 use crate::login::LoginCredential;
 use crate::metadata::{Broker, Cluster, NewLeaderHint, Topic};
@@ -49,7 +50,7 @@ pub struct Client {
 struct Inner {
     config: Config,
     access: ConnectionSecurity,
-    connections: Mutex<HashMap<(ConnectionPurpose, i32), Slot>>,
+    connections: ConnectionPool,
     /// The broker that coordinates a group, as last heard.
     coordinators: Mutex<HashMap<String, i32>>,
     /// The same for transactional ids.
@@ -81,14 +82,6 @@ pub(crate) enum ConnectionPurpose {
     Transaction,
     /// The requests of a share session, which ends with its connection.
     Share,
-}
-
-/// A broker's address and its connection. Tasks that need the connection while it is being opened wait for the same
-/// one.
-#[derive(Debug, Clone)]
-struct Slot {
-    address: Address,
-    connection: Arc<OnceCell<Arc<BrokerConnection>>>,
 }
 
 impl Client {
@@ -143,8 +136,28 @@ impl Client {
     pub fn with_broker(&self, broker: &Broker) -> Self {
         let mut cluster = Cluster::clone(&self.cluster());
         cluster.brokers.insert(broker.id, broker.clone());
+        self.fork(cluster, ConnectionPool::default())
+    }
+
+    /// Another client whose requests never queue behind each other. It sends a request only on a connection that owes no
+    /// response, and opens another if necessary, so a request that waits for the controller delays no other caller.
+    ///
+    /// Use it for admin requests and single fetches. Producers and group members rely on the order of their requests.
+    #[must_use]
+    pub fn without_pipelining(&self) -> Self {
+        self.fork(Cluster::clone(&self.cluster()), ConnectionPool::exclusive())
+    }
+
+    fn fork(&self, cluster: Cluster, connections: ConnectionPool) -> Self {
         let (config, access) = (self.inner.config.clone(), self.inner.access.clone());
-        Self::from_parts(config, access, self.bootstrap(), cluster, Arc::default())
+        Self::from_parts(
+            config,
+            access,
+            self.bootstrap(),
+            cluster,
+            Arc::default(),
+            connections,
+        )
     }
 
     /// As [`Client::connect_to_controllers`], with the settings and the security of this client.
@@ -217,12 +230,13 @@ impl Client {
         bootstrap: Arc<BrokerConnection>,
         cluster: Cluster,
         doubts: Arc<SuspectBrokers>,
+        connections: ConnectionPool,
     ) -> Self {
         Self {
             inner: Arc::new(Inner {
                 config,
                 access,
-                connections: Mutex::default(),
+                connections,
                 coordinators: Mutex::default(),
                 transaction_coordinators: Mutex::default(),
                 bootstrap: Mutex::new(bootstrap),
@@ -241,7 +255,8 @@ impl Client {
         Box::pin(async move {
             let doubts = Arc::default();
             let bootstrap = Arc::new(open_bootstrap(&config, &access, &doubts).await?);
-            let client = Self::from_parts(config, access, bootstrap, Cluster::default(), doubts);
+            let (cluster, connections) = (Cluster::default(), ConnectionPool::default());
+            let client = Self::from_parts(config, access, bootstrap, cluster, doubts, connections);
             let refreshed = client.refresh(&[], false).await;
             refreshed.map_err(|error| client.inner.access.explain(error))?;
             Ok(client)
@@ -351,9 +366,8 @@ impl Client {
     /// The level of a feature, 0 if it has none, as told by the connection with the newest news.
     pub(crate) fn finalized_level(&self, feature: &str) -> i16 {
         let bootstrap = self.bootstrap();
-        let connections = self.inner.connections.lock();
-        let open = connections.values().filter_map(|it| it.connection.get());
-        let told = open.chain([&bootstrap]).map(|it| &it.versions);
+        let open = self.inner.connections.opened(|_key| true);
+        let told = open.iter().chain([&bootstrap]).map(|it| &it.versions);
         let newest = told.max_by_key(|it| it.finalized_features_epoch);
         let level = newest.and_then(|it| it.finalized_features.get(feature));
         level.copied().unwrap_or(0)
@@ -381,13 +395,24 @@ impl Client {
         let Some(broker) = cluster.brokers.get(&node_id) else {
             return Err(Error::UnknownBroker { node_id });
         };
-        let slot = self.slot((purpose, node_id), &broker.address);
         let cluster_id = cluster.cluster_id.as_deref();
         let expected = cluster_id.map(|cluster_id| ExpectedBroker {
             cluster_id,
             node_id,
         });
-        let open = || async { self.open(&slot.address, expected).await.map(Arc::new) };
+        self.pooled((purpose, node_id), &broker.address, expected)
+            .await
+    }
+
+    /// A connection of the pool, opened if there is no usable one.
+    pub(crate) async fn pooled(
+        &self,
+        key @ (_, node_id): PoolKey,
+        address: &Address,
+        expected: Option<ExpectedBroker<'_>>,
+    ) -> Result<Arc<BrokerConnection>> {
+        let slot = self.inner.connections.slot(key, address).await;
+        let open = || async { self.open(address, expected).await.map(Arc::new) };
         let opened = slot.connection.get_or_try_init(open).await;
         opened.cloned().map_err(|error| {
             let attempt = error.attempt;
@@ -403,24 +428,9 @@ impl Client {
         })
     }
 
-    /// The broker's slot; a new one if the address changed or the connection broke.
-    fn slot(&self, place: (ConnectionPurpose, i32), address: &Address) -> Slot {
-        let mut connections = self.inner.connections.lock();
-        let is_usable = |slot: &Slot| {
-            let is_open = slot.connection.get().is_none_or(|c| c.is_open());
-            slot.address == *address && is_open
-        };
-        match connections.get(&place) {
-            Some(slot) if is_usable(slot) => slot.clone(),
-            _ => {
-                let slot = Slot {
-                    address: address.clone(),
-                    connection: Arc::default(),
-                };
-                connections.insert(place, slot.clone());
-                slot
-            }
-        }
+    /// Whether several requests may be in flight on one connection; see [`Client::without_pipelining`].
+    pub(crate) fn is_pipelining(&self) -> bool {
+        !self.inner.connections.is_exclusive
     }
 
     /// The current connection to a bootstrap address.
@@ -445,20 +455,18 @@ impl Client {
 
     /// Whether a connection to the broker for this purpose is open.
     pub(crate) fn is_connected(&self, purpose: ConnectionPurpose, node_id: i32) -> bool {
-        let connections = self.inner.connections.lock();
-        let slot = connections.get(&(purpose, node_id));
-        slot.is_some_and(|slot| slot.connection.get().is_some_and(|c| c.is_open()))
+        let opened = self
+            .inner
+            .connections
+            .opened(|key| key == (purpose, node_id));
+        opened.iter().any(|connection| connection.is_open())
     }
 
     /// Closes the connection to a broker. Requests that wait for a response on it fail as disconnected.
     pub(crate) fn abandon(&self, node_id: i32) {
-        let slot = self
-            .inner
-            .connections
-            .lock()
-            .remove(&(ConnectionPurpose::Data, node_id));
-        if let Some(connection) = slot.as_ref().and_then(|slot| slot.connection.get()) {
-            self.abandon_connection(node_id, connection);
+        let key = (ConnectionPurpose::Data, node_id);
+        for connection in self.inner.connections.remove(key) {
+            self.abandon_connection(node_id, &connection);
         }
     }
 
@@ -468,8 +476,7 @@ impl Client {
         self.doubt(&connection.address, BrokerSuspicion::Silent);
         connection.close();
         let key = (ConnectionPurpose::Metadata, node_id);
-        let slot = self.inner.connections.lock().remove(&key);
-        if let Some(metadata) = slot.as_ref().and_then(|slot| slot.connection.get()) {
+        for metadata in self.inner.connections.remove(key) {
             metadata.close();
         }
         let bootstrap = self.bootstrap();

@@ -185,6 +185,11 @@ impl BrokerConnection {
         self.connection.closed().is_some()
     }
 
+    /// Whether a request is in flight.
+    pub(crate) fn owes_response(&self) -> bool {
+        self.connection.in_flight_count() > 0
+    }
+
     /// Closes the connection. Requests that wait for a response fail.
     pub(crate) fn close(&self) {
         self.connection.close();

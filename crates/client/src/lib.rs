@@ -18,6 +18,7 @@ mod by_topic;
 mod client;
 mod config;
 mod connection;
+mod connection_pool;
 pub mod consumer;
 mod controllers;
 mod coordinator;
