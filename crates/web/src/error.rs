@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use client::Error;
 use client::admin::AskError;
+use inspect::controllers::{LOSS, REMEDY};
 use serde::Serialize;
 use tokio::task::JoinError;
 use types::ErrorCode;
@@ -88,6 +89,12 @@ impl ApiError {
             NodeReadiness::Not { reason, .. } => format!("this node is not ready: {reason}"),
         };
         Self::new(StatusCode::SERVICE_UNAVAILABLE, message)
+    }
+
+    /// 503: there is no active controller.
+    pub(crate) fn no_quorum() -> Self {
+        let message = format!("the controllers are not responding; until they do, {LOSS}");
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, message).hint(REMEDY)
     }
 
     /// Adds what can be done about it.

@@ -43,6 +43,8 @@ const ONLY_LOOPBACK: &str =
 
 /// A page that waits longer looks broken.
 const ANSWER_MAX: Duration = Duration::from_secs(15);
+/// How long a request is retried, for example while a partition has no leader.
+const RETRY_MAX: Duration = Duration::from_secs(5);
 const CONNECT_MAX: Duration = Duration::from_secs(3);
 /// Pages show what is the case now.
 const METADATA_AGE_MAX: Duration = Duration::from_secs(1);
@@ -302,7 +304,7 @@ fn settings(listener: &BrokerListener) -> Config {
         client_id: "raudal-console".to_owned(),
         request_timeout: ANSWER_MAX,
         connect_timeout: CONNECT_MAX,
-        api_timeout: ANSWER_MAX,
+        api_timeout: RETRY_MAX,
         metadata_max_age: METADATA_AGE_MAX,
         ..Config::new(vec![address])
     }

@@ -1,5 +1,6 @@
 //! Extracts the authenticated user of a request.
 
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,8 +8,9 @@ use axum::extract::FromRequestParts;
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use client::{Admin, Client, Producer};
+use futures_util::future::{Either, select};
 use inspect::ClusterSnapshot;
-use inspect::survey::within;
+use inspect::survey::{ANSWER_WITHIN, within};
 use registry::{RegistryRequest, RegistryResponse};
 use security::Principal;
 use security::acl::{Operation, ResourceKind};
@@ -61,18 +63,25 @@ impl RequestUser {
         &self.session.admin
     }
 
-    /// Runs a query that brokers forward to the controller. It gets its own connections, because a broker responds in order:
-    /// without a quorum, all other requests of the session would wait behind it.
+    /// Runs a query that brokers forward to the controller. It fails before its timeout if the quorum is unavailable.
     pub(crate) async fn query_controller<T, F: Future<Output = client::Result<T>>>(
         &self,
         timeout: Duration,
         query: impl FnOnce(Admin) -> F,
     ) -> Result<T> {
-        let call = Box::pin(async move {
-            let client = self.admin().client().connect_again().await?;
-            query(Admin::new(client)).await
+        let query = Box::pin(query(self.admin().clone()));
+        let query = Box::pin(within(timeout, "query the active controller", query));
+        let quorum_loss = Box::pin(async {
+            tokio::time::sleep(ANSWER_WITHIN).await;
+            let snapshot = self.cluster_snapshot(SnapshotFreshness::Recent).await;
+            if !snapshot.is_ok_and(|snapshot| is_quorum_lost(&snapshot)) {
+                pending::<()>().await;
+            }
         });
-        Ok(within(timeout, "query the active controller", call).await?)
+        match select(query, quorum_loss).await {
+            Either::Left((result, _)) => Ok(result?),
+            Either::Right(((), _)) => Err(ApiError::no_quorum()),
+        }
     }
 
     pub(crate) fn is_encrypted(&self) -> bool {
@@ -159,6 +168,14 @@ impl FromRequestParts<AppState> for RequestUser {
     async fn from_request_parts(parts: &mut Parts, app: &AppState) -> Result<Self> {
         let peer = HttpPeer::from_request_parts(parts, app).await?;
         Self::admit(app, &peer, &parts.headers).await
+    }
+}
+
+fn is_quorum_lost(snapshot: &ClusterSnapshot) -> bool {
+    match &snapshot.quorum {
+        Some(Ok(quorum)) => quorum.leader_id < 0,
+        Some(Err(failure)) => failure.is_silent,
+        None => false,
     }
 }
 

@@ -37,6 +37,17 @@ impl RestError {
         let message = excerpt(message);
         Self { code, message }
     }
+
+    /// Names what could not be read, which the error of a timeout does not.
+    pub(crate) fn unavailable(subject: impl Display, error: client::Error) -> Self {
+        match Self::from(error) {
+            Self {
+                code: code @ 50003,
+                message,
+            } => Self::new(code, format_args!("Cannot read {subject}: {message}")),
+            other => other,
+        }
+    }
 }
 
 /// Formats an error message up to [`MESSAGE_BYTES_MAX`].

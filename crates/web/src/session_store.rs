@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use client::{Admin, Error};
+use client::Error;
 use parking_lot::Mutex;
 use security::Principal;
 use sha2::{Digest as _, Sha256};
@@ -22,7 +22,7 @@ use crate::peer::HttpPeer;
 use crate::user_session::UserSession;
 use crate::{ApiError, AppState, NodeReadiness, Result};
 
-/// Each has a connection to every broker. A further one ends the one that was unused for longest.
+/// Each has connections to every broker. A further one ends the one that was unused for longest.
 const VISITS_MAX: usize = 100;
 /// A session ends when it was not used for so long, or is so old.
 const UNUSED_MAX: Duration = Duration::from_mins(30);
@@ -109,11 +109,7 @@ impl SessionStore {
             .connect(app.config(), app.node(), None)
             .await
             .map_err(|error| app.explain(error))?;
-        Ok(self.keep(
-            Key::Anonymous,
-            UserSession::new(None, Admin::new(client)),
-            None,
-        ))
+        Ok(self.keep(Key::Anonymous, UserSession::new(None, &client), None))
     }
 
     /// The session of a program that presents its credentials with each request.
@@ -281,7 +277,7 @@ impl SessionStore {
         info!(target: "audit", user = ?user.name(), groups, host = %peer.address, ?method, "logged in over HTTP");
         Ok(self.keep(
             key,
-            UserSession::new(Some((user, credentials.clone())), Admin::new(client)),
+            UserSession::new(Some((user, credentials.clone())), &client),
             lifetime,
         ))
     }

@@ -32,17 +32,33 @@ pub(crate) struct UserSession {
     /// The user with the groups of its token, or the anonymous principal.
     pub(crate) principal: Principal,
     pub(crate) credentials: Option<HttpCredentials>,
+    /// It does not pipeline, so a request that waits for the controller or another broker delays no other request.
     pub(crate) admin: Admin,
-    last: Mutex<Option<Taken>>,
-    /// Lets one snapshot serve all the views that a page requests concurrently.
-    snapshot_lock: Semaphore,
+    /// Separate from `for_probes`, because a probe waits longer for a broker than a page may.
+    for_pages: SnapshotCache,
+    for_probes: SnapshotCache,
     producer: OnceCell<Producer>,
 }
 
+#[derive(Debug)]
+struct SnapshotCache {
+    last: Mutex<Option<CachedSnapshot>>,
+    /// Lets one snapshot serve all concurrent requests.
+    turn: Semaphore,
+}
+
+impl Default for SnapshotCache {
+    fn default() -> Self {
+        Self {
+            last: Mutex::default(),
+            turn: Semaphore::new(1),
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
-struct Taken {
+struct CachedSnapshot {
     cluster_snapshot: Arc<ClusterSnapshot>,
-    age: SnapshotFreshness,
     at: Instant,
     metadata_offset: Option<i64>,
 }
@@ -58,15 +74,15 @@ pub(crate) enum SnapshotFreshness {
 }
 
 impl UserSession {
-    pub(crate) fn new(login: Option<(Principal, HttpCredentials)>, admin: Admin) -> Self {
+    pub(crate) fn new(login: Option<(Principal, HttpCredentials)>, client: &Client) -> Self {
         let (user, credentials) = login.unzip();
         Self {
             user: user.as_ref().map(|user| user.name().to_owned()),
             principal: user.unwrap_or_else(Principal::anonymous),
             credentials,
-            admin,
-            last: Mutex::default(),
-            snapshot_lock: Semaphore::new(1),
+            admin: Admin::new(client.without_pipelining()),
+            for_pages: SnapshotCache::default(),
+            for_probes: SnapshotCache::default(),
             producer: OnceCell::new(),
         }
     }
@@ -96,17 +112,18 @@ impl UserSession {
         metadata_offset: impl Fn() -> Option<i64>,
     ) -> Result<Arc<ClusterSnapshot>, Error> {
         let asked = Instant::now();
-        let _turn = self.snapshot_lock.acquire().await;
+        let cache = match age {
+            SnapshotFreshness::Recent => &self.for_pages,
+            SnapshotFreshness::New => &self.for_probes,
+        };
+        let _turn = cache.turn.acquire().await;
         let metadata_offset = metadata_offset();
-        let serves = |taken: &Taken| {
+        let serves = |taken: &CachedSnapshot| {
             let is_current = taken.metadata_offset == metadata_offset
                 && taken.at.elapsed() < life(&taken.cluster_snapshot);
-            match age {
-                SnapshotFreshness::New => taken.at > asked && taken.age == SnapshotFreshness::New,
-                SnapshotFreshness::Recent => taken.at > asked || is_current,
-            }
+            taken.at > asked || (age == SnapshotFreshness::Recent && is_current)
         };
-        let last = self.last.lock().clone();
+        let last = cache.last.lock().clone();
         if let Some(taken) = last.filter(serves) {
             return Ok(taken.cluster_snapshot);
         }
@@ -116,9 +133,8 @@ impl UserSession {
                 Box::pin(ClusterSnapshot::take_within(&self.admin, ANSWER_WITHIN)).await?
             }
         });
-        *self.last.lock() = Some(Taken {
+        *cache.last.lock() = Some(CachedSnapshot {
             cluster_snapshot: Arc::clone(&snapshot),
-            age,
             at: Instant::now(),
             metadata_offset,
         });

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client::admin::{GroupFilter, ListedGroup};
 use client::{IsolationLevel, OffsetSpec, Result};
-use futures_util::future::{join, join_all};
+use futures_util::future::{join_all, try_join};
 use types::{OFFSETS_TOPIC, TopicPartition};
 
 use super::describe::{ByGroup, describe};
@@ -12,8 +12,7 @@ use super::lag::{GroupLag, StoredProgress, committed_in, share_groups_and_others
 use super::topic::{self, TopicScope};
 use crate::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 
-/// The groups in one request. Each request has its own deadline, so that a coordinator of many groups does not count as
-/// unreachable.
+/// The groups in one request. Each request has its own deadline, so that a coordinator of many groups does not time out.
 const GROUPS_PER_REQUEST: usize = 500;
 
 impl ClusterSurvey {
@@ -68,9 +67,14 @@ impl ClusterSurvey {
         }
         let requested = scope.and_then(|scope| scope.requested(groups.len()));
         let asked = by_coordinator.iter().map(|(node_id, names)| async move {
-            let mut stored = ByGroup::new();
+            let (mut stored, mut failure) = (ByGroup::new(), None);
             for names in names.chunks(GROUPS_PER_REQUEST) {
-                stored.extend(self.of_coordinator(*node_id, names, scope, requested).await);
+                let answer = match failure {
+                    Some(error) => Err(error),
+                    None => self.of_coordinator(*node_id, names, scope, requested).await,
+                };
+                failure = answer.as_ref().err().cloned();
+                stored.extend(for_each(names, answer));
             }
             stored
         });
@@ -87,33 +91,31 @@ impl ClusterSurvey {
         lags
     }
 
+    /// A timeout does not make the broker unreachable, because it has just listed the groups. Without a quorum, a coordinator
+    /// cannot confirm its offsets, and those of share groups also depend on share coordinators and leaders.
     async fn of_coordinator(
         &self,
         node_id: i32,
         names: &[&str],
         scope: Option<&TopicScope>,
         requested: Option<&[TopicPartition]>,
-    ) -> ByGroup<StoredProgress> {
+    ) -> Result<ByGroup<StoredProgress>> {
         let admin = self.admin();
-        let (described, committed) = join(
-            self.ask(node_id, ANSWER_WITHIN, Box::pin(describe(admin, names))),
-            self.ask(
-                node_id,
-                ANSWER_WITHIN,
-                Box::pin(committed_in(admin, names, requested)),
-            ),
-        )
-        .await;
-        let described = for_each(names, described);
+        let what =
+            format!("fetch members and offsets from the group coordinator on broker {node_id}");
+        let asked = try_join(
+            Box::pin(describe(admin, names)),
+            Box::pin(committed_in(admin, names, requested)),
+        );
+        let (described, committed) = within(ANSWER_WITHIN, &what, asked).await?;
         let (share_groups, _) = share_groups_and_others(&described);
         let mut shared = ByGroup::new();
         if !share_groups.is_empty() {
-            // The coordinator waits for share coordinators and leaders, so a timeout does not mean that it is down.
             let asked = Box::pin(admin.share_offsets(&share_groups));
             let asked = within(ANSWER_WITHIN, "fetch offsets of share groups", asked);
             shared = for_each(&share_groups, asked.await);
         }
-        StoredProgress::of_all(described, for_each(names, committed), shared, scope)
+        Ok(StoredProgress::of_all(described, committed, shared, scope))
     }
 }
 

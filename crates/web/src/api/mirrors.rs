@@ -12,6 +12,8 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 use utoipa::ToSchema;
 
+use super::UnreachedBroker;
+use crate::user_session::SnapshotFreshness;
 use crate::{AppState, RequestUser, Result};
 
 /// Limits the requests that replay position topics at once, because each holds a topic's state in memory. Others wait.
@@ -23,6 +25,8 @@ pub(super) struct MirrorListView {
     mirrors: Vec<MirrorView>,
     /// The number of position topics that were not read, because there are more than 20.
     omitted: usize,
+    /// The brokers that are down. A mirror with a custom position topic is missing if one of them has its group.
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A flow into this cluster. Its lag is measured against the end offsets that the mirror last saw in the source.
@@ -158,12 +162,14 @@ pub(super) async fn mirrors(
         authorizer.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER)
             || authorizer.authorize(Operation::Describe, ResourceKind::Group, group)
     };
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
     let _permit = REPLAY_PERMITS.acquire().await;
     let (client, now_ms) = (user.admin().client().clone(), app.clock().wall_ms());
     let listing = Box::pin(inbound_flows(client, may_list_group, now_ms)).await?;
     Ok(Json(MirrorListView {
         mirrors: listing.flows.into_iter().map(mirror_view).collect(),
         omitted: listing.omitted_count,
+        unreachable: UnreachedBroker::of(&snapshot),
     }))
 }
 

@@ -2,9 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
 use client::admin;
-use inspect::controllers::{LOSS, REMEDY};
 use inspect::reasons;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -70,10 +68,7 @@ pub(super) async fn quorum(
         Some(Err(query_failure)) if !query_failure.is_silent => {
             return Err(ApiError::forbidden(&query_failure.why));
         }
-        _ => {
-            let message = format!("the controllers are not responding; until they do, {LOSS}");
-            return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).hint(REMEDY));
-        }
+        _ => return Err(ApiError::no_quorum()),
     };
     let now_ms = app.clock().wall_ms();
     let end = reasons::log_end(quorum);

@@ -23,7 +23,9 @@ mod token;
 use std::time::Duration;
 
 use bytes::Bytes;
+use client::consumer::{FetchOutcome, SliceRequest};
 use client::producer::RecordHeader;
+use client::{Client, Error, IsolationLevel};
 
 pub(crate) use ages::timestamps;
 pub(crate) use filter::RecordSearchFilter;
@@ -41,6 +43,22 @@ const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
 /// Longer than for other requests, since records may be large and come from a disk. Brokers that hang from the start
 /// are found sooner, when offsets are listed.
 const FETCH_WITHIN: Duration = Duration::from_secs(3);
+
+/// Fetches from a leader, and once more after a disconnect: a broker without a quorum closes older connections at their
+/// next fetch, although it serves new ones.
+async fn fetch_slices(
+    client: &Client,
+    leader: i32,
+    asked: &[SliceRequest],
+    level: IsolationLevel,
+    bytes_max: i32,
+) -> client::Result<FetchOutcome> {
+    let fetch = || Box::pin(client.fetch_once(leader, asked, level, bytes_max));
+    match fetch().await {
+        Err(Error::Disconnected { .. }) => fetch().await,
+        outcome => outcome,
+    }
+}
 
 /// The bytes of a record's key, value and headers.
 pub(crate) fn size_bytes(

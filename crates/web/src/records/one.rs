@@ -9,7 +9,7 @@ use inspect::survey::ClusterSurvey;
 use inspect::topics::chosen;
 use types::{ErrorCode, Offset, PartitionIndex};
 
-use super::{DECOMPRESSED_BYTES_MAX, FETCH_WITHIN};
+use super::{DECOMPRESSED_BYTES_MAX, FETCH_WITHIN, fetch_slices};
 use crate::{ApiError, Result};
 
 /// While a record is downloaded from tiered storage, each attempt waits for half a second and ends in a storage error.
@@ -43,9 +43,14 @@ pub(crate) async fn read_one(
     let call = async {
         let mut attempts = 1..ATTEMPTS_MAX;
         loop {
-            let outcome = client
-                .fetch_once(led.leader, &asked, IsolationLevel::ReadUncommitted, 1)
-                .await?;
+            let outcome = fetch_slices(
+                client,
+                led.leader,
+                &asked,
+                IsolationLevel::ReadUncommitted,
+                1,
+            )
+            .await?;
             let code = outcome
                 .slices
                 .first()

@@ -24,7 +24,7 @@ use super::record_view::{DisplayLimits, RecordView};
 use super::schema_source::UserSchemaSource;
 use super::start::{RETRY_AFTER, SearchStart, TRIES_MAX};
 use super::token::PageToken;
-use super::{DECOMPRESSED_BYTES_MAX, FETCH_WITHIN};
+use super::{DECOMPRESSED_BYTES_MAX, FETCH_WITHIN, fetch_slices};
 use crate::{ApiError, Result};
 
 /// With [`BROKER_COUNT_MAX`], this bounds the memory of a search. A single batch may be larger.
@@ -251,7 +251,7 @@ impl RecordScan {
         });
         let asked: Vec<_> = asked.collect();
         let (client, level) = (self.survey.admin().client(), self.terms.isolation_level);
-        let call = client.fetch_once(leader, &asked, level, RESPONSE_BYTES_MAX);
+        let call = fetch_slices(client, leader, &asked, level, RESPONSE_BYTES_MAX);
         self.survey.ask(leader, FETCH_WITHIN, call).await
     }
 

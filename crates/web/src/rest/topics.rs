@@ -19,7 +19,7 @@ use super::embedded::{ConsumedRecord, EmbeddedFormat, SchemaResolver};
 use super::instance::{consumer_config, wait_of};
 use super::instances::ConsumerInstances;
 use crate::RequestUser;
-use crate::service::Result;
+use crate::service::{RestError, Result};
 use crate::user_session::for_records;
 
 /// The IDs of the live brokers.
@@ -145,16 +145,8 @@ pub(super) async fn partition_offsets(
     Path((name, index)): Path<(String, i32)>,
 ) -> Result<V2Response<OffsetRange>> {
     find(user.admin(), &name, index).await?;
-    let offset = async |spec| {
-        let asked = [(TopicPartition::new(&*name, index), spec)];
-        let mut found = user
-            .admin()
-            .list_offsets(&asked, IsolationLevel::ReadUncommitted)
-            .await?;
-        found
-            .pop_first()
-            .map_or(Err(Error::Closed), |(_, found)| Ok(found?.offset))
-    };
+    let key = TopicPartition::new(name, index);
+    let offset = |spec| offset_of(user.admin(), &key, spec);
     Ok(V2Response(OffsetRange {
         beginning_offset: Box::pin(offset(OffsetSpec::Earliest)).await?,
         end_offset: Box::pin(offset(OffsetSpec::Latest)).await?,
@@ -173,21 +165,36 @@ pub(super) async fn partition_records(
 ) -> Result<Response> {
     find(schemas.user.admin(), &name, index).await?;
     let _permit = instances.permit(schemas.user.user())?;
-    // A fetch that waits would hold up the other requests on the user's connections.
     let client = Box::pin(for_records(schemas.user.admin().client())).await?;
     let config = ConsumerConfig {
         reset: None,
         ..consumer_config()
     };
     let mut consumer = Consumer::new(client, config);
-    consumer.assign(TopicPartition::new(name, index), from.offset);
+    let key = TopicPartition::new(name, index);
+    consumer.assign(key.clone(), from.offset);
     let wait = wait_of(from.timeout);
     let records = Box::pin(consumer.poll(wait)).await?;
+    if records.is_empty() {
+        // A consumer retries silently, so an empty poll does not mean that the leader has responded.
+        Box::pin(offset_of(schemas.user.admin(), &key, OffsetSpec::Latest)).await?;
+    }
     let embedding = EmbeddedFormat::in_header(&headers, ACCEPT).unwrap_or(EmbeddedFormat::Binary);
     let shown = schemas
         .show(records.iter(), embedding, from.max_bytes)
         .await?;
     Ok(json_response(&shown, embedding.media_type()))
+}
+
+async fn offset_of(admin: &Admin, key: &TopicPartition, spec: OffsetSpec) -> Result<i64> {
+    let asked = [(key.clone(), spec)];
+    let found = admin
+        .list_offsets(&asked, IsolationLevel::ReadUncommitted)
+        .await;
+    let found = found.and_then(|mut found| found.remove(key).unwrap_or(Err(Error::Closed)));
+    let found =
+        found.map_err(|error| RestError::unavailable(format_args!("partition {key}"), error));
+    Ok(found?.offset)
 }
 
 pub(super) fn resource(topic: &str) -> Resource {

@@ -152,7 +152,13 @@ impl ConfigScope {
     async fn describe(&self, cluster: &RestCluster) -> Result<(Resource, Vec<Value>)> {
         let resource = self.resource(cluster, Operation::DescribeConfigs).await?;
         let admin = cluster.user.admin();
-        let entries = admin.describe_configs(&resource, false).await?;
+        let entries = admin.describe_configs(&resource, false).await;
+        let entries = entries.map_err(|error| match self {
+            Self::Broker(id) => {
+                RestError::unavailable(format_args!("the configs of broker {id}"), error)
+            }
+            _ => error.into(),
+        })?;
         let configs = entries
             .iter()
             .map(|entry| self.config(cluster, &resource, entry));

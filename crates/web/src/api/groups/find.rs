@@ -1,11 +1,16 @@
-//! Finds the group that a request names.
+//! Finds the group that a request names, and explains why groups could not be described.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
 use client::admin::ListedGroup;
 use inspect::groups::GroupLag;
 use inspect::survey::ClusterSurvey;
+use types::ErrorCode;
 
 use crate::{ApiError, Result};
+
+const ERRORS_MAX: usize = 20;
 
 /// Finds a group in the brokers' lists, which also tell its coordinator. Unlike `FindCoordinator`, that never creates
 /// `__consumer_offsets`.
@@ -14,13 +19,31 @@ pub(super) async fn listed(survey: &ClusterSurvey, name: &str) -> Result<ListedG
     if let Some(group) = all.find(|group| group.group_id == name) {
         return Ok(group);
     }
-    Err(match survey.unreached().first() {
-        None => missing(name),
-        Some((node, why)) => ApiError::new(
-            StatusCode::SERVICE_UNAVAILABLE,
-            format!("group {name} was not found, but may be on broker {node}: {why}"),
-        ),
-    })
+    let unreached = survey.unreached().into_iter();
+    let brokers: Vec<_> = unreached
+        .map(|(node, why)| format!("broker {node}: {why}"))
+        .collect();
+    if brokers.is_empty() {
+        return Err(missing(name));
+    }
+    let message = format!(
+        "group {name} was not found, but may be on {}",
+        brokers.join("; or on ")
+    );
+    Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message))
+}
+
+/// The distinct errors of groups that could not be described, except those that were deleted meanwhile or are forbidden.
+pub(crate) fn group_errors(lags: &BTreeMap<String, client::Result<GroupLag>>) -> Vec<String> {
+    let errors = lags.values().filter_map(|lag| lag.as_ref().err());
+    let errors = errors.filter(|error| {
+        !matches!(
+            error.code(),
+            Some(ErrorCode::GroupIdNotFound | ErrorCode::GroupAuthorizationFailed)
+        )
+    });
+    let distinct: BTreeSet<_> = errors.map(ToString::to_string).collect();
+    distinct.into_iter().take(ERRORS_MAX).collect()
 }
 
 fn missing(name: &str) -> ApiError {

@@ -8,8 +8,10 @@ use client::admin::ListedGroup;
 use inspect::groups::GroupLag;
 use inspect::survey::ClusterSurvey;
 use serde::{Deserialize, Serialize};
+use types::OFFSETS_TOPIC;
 use utoipa::{IntoParams, ToSchema};
 
+use super::find::group_errors;
 use crate::api::UnreachedBroker;
 use crate::{RequestUser, Result};
 
@@ -38,6 +40,8 @@ pub(super) struct GroupListView {
     matching: usize,
     /// Brokers that did not respond. Their groups are missing, as is the lag of the partitions that they lead.
     unreachable: Vec<UnreachedBroker>,
+    /// Why the members and the lag of some groups are unknown; at most 20.
+    errors: Vec<String>,
 }
 
 /// A group in the list.
@@ -93,6 +97,7 @@ pub(super) async fn groups(
     let mut listed: Vec<_> = page.take(params.limit.unwrap_or(usize::MAX)).collect();
     listed.sort_by(|a, b| a.group_id.cmp(&b.group_id));
     let mut group_lags = Box::pin(survey.group_lags(&listed)).await;
+    let errors = group_errors(&group_lags);
     let groups = listed.into_iter().map(|group| {
         let group_lag = group_lags.remove(&group.group_id).and_then(|it| it.ok());
         GroupSummaryView {
@@ -100,11 +105,13 @@ pub(super) async fn groups(
             facts: GroupFacts::new(group, group_lag.as_ref()),
         }
     });
+    let lost = UnreachedBroker::lost_coordinators(&user, OFFSETS_TOPIC).await?;
     Ok(Json(GroupListView {
         groups: groups.collect(),
         total,
         matching,
-        unreachable: UnreachedBroker::all(survey.unreached()),
+        errors,
+        unreachable: UnreachedBroker::all([survey.unreached(), lost].concat()),
     }))
 }
 

@@ -8,17 +8,18 @@ use config::ConfigKeyScope;
 use futures_util::future::join5;
 use inspect::groups::{TopicScope, TotalLag};
 use inspect::offsets::known;
-use inspect::reassignments::regular_replicas;
 use inspect::remote_partitions::TieringSummary;
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use inspect::topics::TopicLogReports;
 use inspect::{PartitionHealth, quantity};
 use serde::Serialize;
-use types::TopicPartition as Key;
+use types::{OFFSETS_TOPIC, TopicPartition as Key};
 use utoipa::ToSchema;
 
 use super::list::{TopicFactsView, min_isr_of, remote_reports, state};
+use super::replica_states::ReplicaStates;
 use crate::api::config::with_hidden_keys;
+use crate::api::groups::find::group_errors;
 use crate::api::{Config, UnreachedBroker};
 use crate::changes::only;
 use crate::{AppState, RequestUser, Result};
@@ -38,6 +39,8 @@ pub(super) struct TopicDetailView {
     /// The groups that have committed offsets or assigned partitions in the topic.
     groups: Vec<TopicReader>,
     unreachable: Vec<UnreachedBroker>,
+    /// Why some groups could not be described, and may be missing from `groups`; at most 20.
+    errors: Vec<String>,
 }
 
 /// A partition of a topic.
@@ -120,7 +123,7 @@ pub(super) async fn topic(
     let admin = user.admin();
     let (survey, topic) = ClusterSurvey::of_topic(admin, &name).await?;
     let names = std::slice::from_ref(&name);
-    let (logs, remote, configs, described, groups) = Box::pin(join5(
+    let (logs, remote, configs, described, (groups, errors)) = Box::pin(join5(
         TopicLogReports::of(&survey, &[&topic]),
         remote_reports(&app, &survey, &[&topic]),
         configs(admin, &name),
@@ -132,8 +135,9 @@ pub(super) async fn topic(
         readers(&survey, &name, topic.partitions.len()),
     ))
     .await;
-    let regular = Box::pin(regular_replicas(admin, survey.cluster())).await;
-    let regular = regular.topics.get(&topic.name).unwrap_or(&topic);
+    let states = Box::pin(ReplicaStates::of(&user, &survey)).await?;
+    let (topic, regular) = (states.current(&topic), states.regular(&topic));
+    let lost = UnreachedBroker::lost_coordinators(&user, OFFSETS_TOPIC).await?;
     let described = described.and_then(only).map(|it| it.partitions);
     let mut eligible = described.unwrap_or_default().into_iter().map(|it| it.elr);
     let remote = remote.as_ref();
@@ -161,7 +165,8 @@ pub(super) async fn topic(
         partitions: partitions.collect(),
         configs: configs.into_iter().map(TopicConfigView::from).collect(),
         groups,
-        unreachable: UnreachedBroker::all(survey.unreached()),
+        errors,
+        unreachable: UnreachedBroker::all([survey.unreached(), lost].concat()),
     }))
 }
 
@@ -181,10 +186,16 @@ pub(super) async fn configs(admin: &Admin, name: &str) -> Vec<ConfigEntry> {
     complete.unwrap_or_default()
 }
 
-async fn readers(survey: &ClusterSurvey, topic: &str, partition_count: usize) -> Vec<TopicReader> {
+/// The groups that read the topic, and the errors of those that could not be described.
+async fn readers(
+    survey: &ClusterSurvey,
+    topic: &str,
+    partition_count: usize,
+) -> (Vec<TopicReader>, Vec<String>) {
     let scope = TopicScope::new(topic, partition_count);
     let listed = survey.groups_of_topic(topic).await;
     let group_lags = survey.group_lags_in(&listed, Some(&scope)).await;
+    let errors = group_errors(&group_lags);
     let readers = group_lags.into_values().flatten().filter_map(|group_lag| {
         let read = Some(group_lag.in_topic(topic)).filter(|it| !it.is_empty())?;
         let total = TotalLag::from_iter(read);
@@ -195,7 +206,7 @@ async fn readers(survey: &ClusterSurvey, topic: &str, partition_count: usize) ->
             state: group_lag.group.state,
         })
     });
-    readers.collect()
+    (readers.collect(), errors)
 }
 
 /// A broker's config may have another unit than the topic's, as `log.retention.hours` has for `retention.ms`.

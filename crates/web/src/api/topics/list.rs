@@ -7,7 +7,6 @@ use axum::extract::{Query, State};
 use client::admin::ConfigEntry;
 use client::metadata::{Partition, Topic};
 use futures_util::future::join3;
-use inspect::reassignments::regular_replicas;
 use inspect::remote_partitions::{RemotePartitionReports, TieringSummary};
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use inspect::topics::{TopicLogReports, leaderless, replication_factor, under_replicated};
@@ -15,6 +14,7 @@ use inspect::{PartitionHealth, min_isr};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::replica_states::ReplicaStates;
 use crate::api::UnreachedBroker;
 use crate::{AppState, RequestUser, Result};
 
@@ -85,8 +85,7 @@ pub(super) async fn topics(
     Query(params): Query<TopicListParams>,
 ) -> Result<Json<TopicListView>> {
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
-    let cluster = Box::pin(regular_replicas(user.admin(), survey.cluster())).await;
-    let all = cluster.topics.values().map(AsRef::as_ref);
+    let all = survey.cluster().topics.values().map(AsRef::as_ref);
     let mut all: Vec<&Topic> = all.collect();
     all.retain(|topic| params.internal == Some(true) || !topic.is_internal);
     all.sort_by(|a, b| a.name.cmp(&b.name));
@@ -99,7 +98,9 @@ pub(super) async fn topics(
     let remote = remote_reports(&app, &survey, &all);
     let (logs, remote, configs) = Box::pin(join3(logs, remote, configs)).await;
     let configs: HashMap<_, _> = configs.unwrap_or_default().into_iter().collect();
+    let states = Box::pin(ReplicaStates::of(&user, &survey)).await?;
     let topics = all.iter().map(|topic| {
+        let topic = states.regular(topic);
         let configs = configs.get(&*topic.name).and_then(|it| it.as_deref().ok());
         TopicSummary {
             facts: TopicFactsView::new(topic, &logs, remote.as_ref(), configs.unwrap_or_default()),

@@ -4,6 +4,7 @@ mod change;
 mod detail;
 mod list;
 mod purge;
+mod replica_states;
 mod traffic;
 
 use utoipa_axum::router::OpenApiRouter;

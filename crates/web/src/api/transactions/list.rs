@@ -3,13 +3,15 @@
 use axum::Json;
 use axum::extract::State;
 use client::admin::TransactionFilter;
+use inspect::controllers::SilentBrokers;
 use inspect::transactions::{PartitionProducer, TransactionOutlook, is_open, search_leaders};
 use security::acl::{Operation, ResourceKind};
 use serde::Serialize;
-use types::{ErrorCode, TopicPartition};
+use types::{ErrorCode, TRANSACTIONS_TOPIC, TopicPartition};
 use utoipa::ToSchema;
 
 use crate::api::UnreachedBroker;
+use crate::user_session::SnapshotFreshness;
 use crate::{AppState, RequestUser, Result};
 
 /// The most transactions in one response.
@@ -24,7 +26,7 @@ pub(super) struct TransactionListView {
     transactions: Vec<TransactionView>,
     /// The number of open transactions, including those that are not listed.
     total: usize,
-    /// Why some transactional IDs could not be described; at most 20.
+    /// Why some transactional IDs could not be listed or described; at most 20.
     errors: Vec<String>,
     unreachable: Vec<UnreachedBroker>,
 }
@@ -60,6 +62,8 @@ pub(super) struct PartitionTransactionListView {
     unchecked_partitions: usize,
     /// Why some partitions could not be checked; at most 20.
     errors: Vec<String>,
+    /// The brokers that are down, if a partition could not be checked.
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A transaction that is open in one partition.
@@ -95,14 +99,34 @@ enum PartitionTransactionStatus {
 #[utoipa::path(get, path = "/transactions", responses((status = OK, body = TransactionListView)))]
 pub(super) async fn open_transactions(user: RequestUser) -> Result<Json<TransactionListView>> {
     let (admin, filter) = (user.admin(), TransactionFilter::default());
-    let listing = Box::pin(admin.list_transactions(&filter)).await?;
+    let listing = match Box::pin(admin.list_transactions(&filter)).await {
+        // No coordinator is available, as without a quorum.
+        Err(error @ client::Error::TimedOut { .. }) => {
+            let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
+            return Ok(Json(TransactionListView {
+                transactions: Vec::new(),
+                total: 0,
+                errors: vec![error.to_string()],
+                unreachable: UnreachedBroker::of(&snapshot),
+            }));
+        }
+        listing => listing?,
+    };
     let listed = listing.transactions.iter();
     let ids: Vec<&str> = listed
         .filter(|listed| is_open(&listed.state))
         .map(|listed| &*listed.transactional_id)
         .collect();
     let described = Box::pin(admin.describe_transactions(&ids)).await?;
-    let (mut open, mut errors) = (Vec::new(), Vec::new());
+    // A broker without a quorum responds, but its coordinator rejects the request.
+    let failed = listing.failed.iter();
+    let (rejected, silent): (Vec<_>, Vec<_>) =
+        failed.partition(|(_, error)| error.refusal().is_some());
+    let mut errors: Vec<_> = rejected
+        .iter()
+        .map(|(_, error)| error.to_string())
+        .collect();
+    let mut open = Vec::new();
     for result in described.into_values() {
         match result {
             Ok(transaction) if is_open(&transaction.state) => open.push(transaction),
@@ -116,6 +140,7 @@ pub(super) async fn open_transactions(user: RequestUser) -> Result<Json<Transact
     errors.truncate(NAMED_MAX);
     open.sort_by_key(|transaction| transaction.start_time_ms);
     let total = open.len();
+    let lost = UnreachedBroker::lost_coordinators(&user, TRANSACTIONS_TOPIC).await?;
     let rights = user.rights()?;
     let views = open.into_iter().take(LISTED_MAX).map(|transaction| {
         let named = transaction.partitions.iter().take(NAMED_MAX);
@@ -136,13 +161,14 @@ pub(super) async fn open_transactions(user: RequestUser) -> Result<Json<Transact
             state: transaction.state,
         }
     });
-    let failed = listing.failed.iter();
-    let failed = failed.map(|(node, error)| (*node, error.to_string()));
+    let silent = silent
+        .iter()
+        .map(|(node, error)| (*node, error.to_string()));
     Ok(Json(TransactionListView {
         transactions: views.collect(),
         total,
         errors,
-        unreachable: UnreachedBroker::all(failed.collect()),
+        unreachable: UnreachedBroker::all(silent.chain(lost).collect()),
     }))
 }
 
@@ -153,7 +179,11 @@ pub(super) async fn partition_transactions(
     user: RequestUser,
 ) -> Result<Json<PartitionTransactionListView>> {
     let (admin, rights) = (user.admin(), user.rights()?);
-    let cluster = admin.client().all_topics().await?;
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
+    let mut unreachable = UnreachedBroker::of(&snapshot);
+    // The partitions of a leader that hangs count as unchecked, and are not waited for.
+    let brokers = unreachable.iter().map(|broker| broker.node).collect();
+    let cluster = SilentBrokers { brokers }.corrected(&snapshot.topics);
     let (mut partitions, mut unreadable_count) = (Vec::new(), 0);
     for topic in cluster.topics.values() {
         let authorizer = rights.authorizer();
@@ -170,12 +200,16 @@ pub(super) async fn partition_transactions(
     transactions.sort_by_key(|transaction| transaction.status);
     let total = transactions.len();
     transactions.truncate(LISTED_MAX);
+    if found.failed.is_empty() {
+        unreachable.clear();
+    }
     let errors = found.failed.iter().take(NAMED_MAX);
     Ok(Json(PartitionTransactionListView {
         transactions,
         total,
         unchecked_partitions: unreadable_count + found.failed.len(),
         errors: errors.map(ToString::to_string).collect(),
+        unreachable,
     }))
 }
 
