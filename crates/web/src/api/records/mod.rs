@@ -1,6 +1,7 @@
 //! `/topics/{topic}/records`: searches, single records, and new ones.
 
 mod one;
+mod original;
 mod payload;
 mod permits;
 mod produce;

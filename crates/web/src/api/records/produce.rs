@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use types::PartitionIndex;
 use utoipa::ToSchema;
 
+use super::original::{CopiedRecordPart, OriginalRecord, RecordCopySource};
 use super::payload::RecordPayload;
 use super::permits::RecordReadPermits;
 use crate::changes::{CHANGE_WITHIN, carry_out, refuse_if_all_failed};
@@ -56,6 +57,8 @@ pub(super) struct ProduceRecordRequest {
     partition: Option<i32>,
     /// How many times to produce the record, all to one partition: 1 to 10,000 times, and at most 16 MB in total.
     repeat: Option<usize>,
+    /// Resends a stored record. The request must omit the parts that are copied.
+    copy_from: Option<RecordCopySource>,
 }
 
 /// A header of a record to produce.
@@ -78,7 +81,7 @@ pub(super) struct ProduceRecordResponse {
     count: usize,
 }
 
-/// Produces a record, once or several times.
+/// Produces a new record or resends a stored one, once or several times.
 #[utoipa::path(
     post, path = "/topics/{topic}/records", params(("topic" = String, Path)), request_body = ProduceRecordRequest,
     responses((status = OK, body = ProduceRecordResponse))
@@ -93,8 +96,9 @@ pub(super) async fn produce_records(
 ) -> Result<Json<ProduceRecordResponse>> {
     let rights = user.rights()?;
     rights.authorize(Operation::Write, ResourceKind::Topic, &name)?;
-    let (produce, _reservation) =
+    let (mut produce, _reservation) =
         read_json::<ProduceRecordRequest>(&user, request, BYTES_MAX).await?;
+    produce.check_copied_parts()?;
     // The permit is taken after the upload, so that slow uploads keep no other request for records
     // out.
     let _permit = permits.brief().await?;
@@ -102,7 +106,11 @@ pub(super) async fn produce_records(
     let schemas = UserSchemaSource::new(&user, cache);
     let keys = encoder(&schemas, produce.key_subject.as_deref()).await?;
     let values = encoder(&schemas, produce.value_subject.as_deref()).await?;
-    let build = move || produce.into_record(&topic_name, keys.as_ref(), values.as_ref());
+    let original = match produce.copy_from.take() {
+        Some(source) => Some(Box::pin(source.read(&user, &schemas)).await?),
+        None => None,
+    };
+    let build = move || produce.into_record(&topic_name, keys.as_ref(), values.as_ref(), original);
     let (mut record, count) = on_worker(build).await??;
     let (mut survey, topic) = ClusterSurvey::of_topic(user.admin(), &name).await?;
     let now_ms = app.clock().wall_ms();
@@ -120,12 +128,29 @@ pub(super) async fn produce_records(
 }
 
 impl ProduceRecordRequest {
+    fn check_copied_parts(&self) -> Result<()> {
+        let is_given = |part: &CopiedRecordPart| match part {
+            CopiedRecordPart::Key => self.key.is_some() || self.key_subject.is_some(),
+            CopiedRecordPart::Value => self.value.is_some() || self.value_subject.is_some(),
+            CopiedRecordPart::Headers => !self.headers.is_empty(),
+            CopiedRecordPart::KeySchema => self.key_subject.is_some(),
+            CopiedRecordPart::ValueSchema => self.value_subject.is_some(),
+        };
+        let mut parts = self.copy_from.iter().flat_map(|source| &source.parts);
+        if parts.any(is_given) {
+            let message = "a part that is listed in copyFrom.parts cannot also be given";
+            return Err(ApiError::bad_input(message));
+        }
+        Ok(())
+    }
+
     /// The record, and how often to write it.
     fn into_record(
         self,
         topic: &str,
         keys: Option<&SchemaEncoder>,
         values: Option<&SchemaEncoder>,
+        original: Option<OriginalRecord>,
     ) -> Result<(Record, usize)> {
         let count = self.repeat.unwrap_or(1);
         if !(1..=REPEAT_MAX).contains(&count) {
@@ -135,7 +160,7 @@ impl ProduceRecordRequest {
         }
         let headers = self.headers.into_iter();
         let headers = headers.map(|it| Ok(RecordHeader::new(&*it.name, bytes(it.value)?)));
-        let record = Record {
+        let mut record = Record {
             topic: Arc::from(topic),
             partition: self.partition,
             key: encode(RecordSide::Key, keys, bytes(self.key)?)?,
@@ -143,6 +168,16 @@ impl ProduceRecordRequest {
             headers: headers.collect::<Result<_>>()?,
             timestamp_ms: None,
         };
+        if let Some(original) = original {
+            original.copy_into(&mut record)?;
+        }
+        // A schema ID in a header would take precedence over the one that an encoder has written.
+        for (side, encoder) in [(RecordSide::Key, keys), (RecordSide::Value, values)] {
+            if encoder.is_some() {
+                let name = side.header_name();
+                record.headers.retain(|header| &*header.key != name);
+            }
+        }
         let size = size_bytes(&record.key, &record.value, &record.headers);
         if (size + record.headers.len() * HEADER_COST_BYTES) * count > BYTES_MAX {
             let message = format!("one request can produce at most {} MB", BYTES_MAX >> 20);
@@ -240,7 +275,8 @@ mod tests {
         let produce: ProduceRecordRequest =
             serde_json::from_value(body).map_err(|it| it.to_string())?;
         produce
-            .into_record("t", None, None)
+            .check_copied_parts()
+            .and_then(|()| produce.into_record("t", None, None, None))
             .map_err(|it| it.detail.message)
     }
 
@@ -253,6 +289,22 @@ mod tests {
         assert_eq!((&record.value, count), (&record.key, 1));
         let values: Vec<_> = record.headers.into_iter().map(|it| it.value).collect();
         assert_eq!(values, [Some(Bytes::new()), None]);
+    }
+
+    #[test]
+    fn a_part_cannot_be_both_copied_and_given() {
+        for (part, field, given) in [
+            ("key", "key", json!("")),
+            ("value", "valueSubject", json!("s")),
+            ("keySchema", "keySubject", json!("s")),
+            ("headers", "headers", json!([{"name": "a"}])),
+        ] {
+            let source = json!({"topic": "t", "partition": 0, "offset": 0, "parts": [part]});
+            let mut body = json!({"copyFrom": source});
+            assert!(record(body.clone()).is_ok(), "{body}");
+            body[field] = given;
+            assert!(record(body.clone()).is_err(), "{body}");
+        }
     }
 
     #[test]
