@@ -6,12 +6,14 @@ import type { Cluster, Session } from '../api/types.ts';
 import { Badge } from '../components/Badge.tsx';
 import { Note } from '../components/notes.tsx';
 import { Requires } from '../components/Requires.tsx';
+import { Text } from '../components/Text.tsx';
 import { CONDITION_TONES, condition } from '../lib/health.ts';
 import { type ClusterIdentity, identity, windowTitle } from '../lib/identity.ts';
 import { useTexts } from '../lib/language.tsx';
 import { usePathPart, useUrlState } from '../lib/url.ts';
 import en from '../messages/en/shared.ts';
 import es from '../messages/es/shared.ts';
+import { markedText } from '../records/visible.ts';
 import { Icon, type IconName } from './icons.tsx';
 import { Preferences } from './Preferences.tsx';
 import { type Operation, usePermissions } from './permissions.ts';
@@ -26,6 +28,15 @@ interface MenuEntry {
 
 const MENU: { group: 'cluster' | 'data'; pages: MenuEntry[] }[] = [
   {
+    group: 'data',
+    pages: [
+      { path: '/topics', name: 'topics' },
+      { path: '/groups', name: 'groups' },
+      { path: '/transactions', name: 'transactions' },
+      { path: '/schemas', name: 'schemas' },
+    ],
+  },
+  {
     group: 'cluster',
     pages: [
       { path: '/', name: 'overview' },
@@ -39,15 +50,6 @@ const MENU: { group: 'cluster' | 'data'; pages: MenuEntry[] }[] = [
       { path: '/charts', name: 'charts', needs: ['DESCRIBE'] },
       { path: '/cost', name: 'cost', needs: ['DESCRIBE'] },
       { path: '/timeline', name: 'timeline' },
-    ],
-  },
-  {
-    group: 'data',
-    pages: [
-      { path: '/topics', name: 'topics' },
-      { path: '/groups', name: 'groups' },
-      { path: '/transactions', name: 'transactions' },
-      { path: '/schemas', name: 'schemas' },
     ],
   },
 ];
@@ -75,7 +77,7 @@ export function Shell({ session, children }: { session: Session; children: React
     cluster.data ?? { clusterId: session.clusterId ?? '…', brokers: [] },
     session.nodeId,
   );
-  const title = windowTitle(subject, page && t[page.name], shown.bootstrap, shown.id);
+  const title = windowTitle(markedText(subject), page && t[page.name], shown.bootstrap, shown.id);
   useEffect(() => {
     document.title = title;
   }, [title]);
@@ -138,7 +140,9 @@ export function Shell({ session, children }: { session: Session; children: React
             <Preferences />
             {session.user !== null && (
               <p className="who">
-                <span className="verbatim">{session.user}</span>
+                <span className="verbatim">
+                  <Text of={session.user} />
+                </span>
                 <button type="button" className="button plain" onClick={logOut}>
                   {t.logOut}
                 </button>

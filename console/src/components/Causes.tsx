@@ -4,6 +4,7 @@ import { type Cause, isBlockedGroup, isQuorumLoss, isVoterMismatch } from '../li
 import { useLanguage, useTexts } from '../lib/language.tsx';
 import en from '../messages/en/health.ts';
 import es from '../messages/es/health.ts';
+import { marked } from './Text.tsx';
 
 /** Findings of the health check, each with its meaning and its remedy. */
 export function Causes({ of }: { of: Cause[] }) {
@@ -38,7 +39,7 @@ function Explained({ cause, hasQuorum }: { cause: Cause; hasQuorum: boolean }) {
         <ul className="small mono">
           {cause.messages.map(message => (
             <li key={message} className="verbatim">
-              {message}
+              {marked(message, '\n')}
             </li>
           ))}
         </ul>

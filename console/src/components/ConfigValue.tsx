@@ -2,6 +2,7 @@ import type { Config } from '../api/types.ts';
 import { useTexts } from '../lib/language.tsx';
 import en from '../messages/en/configs.ts';
 import es from '../messages/es/configs.ts';
+import { marked } from './Text.tsx';
 
 export type ConfigText = Pick<Config, 'value' | 'readableValue'>;
 
@@ -16,7 +17,7 @@ export function ConfigValue({ of, isSensitive }: { of: ConfigText; isSensitive?:
   if (of.value === UNLIMITED) return <em title={UNLIMITED}>{t.unlimited}</em>;
   return (
     <code className="verbatim">
-      {of.readableValue ?? of.value}
+      {marked(of.readableValue ?? of.value, '\n')}
       {of.readableValue && <span className="soft"> ({of.value})</span>}
     </code>
   );

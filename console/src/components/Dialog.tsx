@@ -6,6 +6,7 @@ import { useTexts } from '../lib/language.tsx';
 import en from '../messages/en/shared.ts';
 import es from '../messages/es/shared.ts';
 import { ErrorNote } from './notes.tsx';
+import { marked } from './Text.tsx';
 
 /** One thing that will be different. */
 export interface Change {
@@ -82,13 +83,13 @@ export function Dialog(props: Props) {
     >
       <form onSubmit={submit}>
         <h2 id={id} className="verbatim">
-          {title}
+          {marked(title)}
         </h2>
         {children}
         {changes && changes.length > 0 && <Changes of={changes} />}
         {confirmName !== undefined && (
           <label className="field verbatim">
-            {t.typeToConfirm(confirmName)}
+            {marked(t.typeToConfirm(confirmName))}
             <input
               className="input"
               value={typed}
@@ -136,9 +137,9 @@ export function Changes({ of }: { of: Change[] }) {
           {of.map((change, index) => (
             // biome-ignore lint/suspicious/noArrayIndexKey: the rows have no other name and never move
             <tr key={index}>
-              <th scope="row">{change.what}</th>
-              {hasBefore && <td>{change.before}</td>}
-              <td className="after">{change.after}</td>
+              <th scope="row">{marked(change.what)}</th>
+              {hasBefore && <td>{marked(change.before)}</td>}
+              <td className="after">{marked(change.after)}</td>
             </tr>
           ))}
         </tbody>

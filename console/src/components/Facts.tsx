@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import { Term, type TermName } from './Term.tsx';
+import { marked } from './Text.tsx';
 import { Unknown } from './values.tsx';
 
 /** What it is called, its value, and the word of Kafka's that explains it. */
@@ -12,7 +13,7 @@ export function Facts({ of }: { of: Fact[] }) {
       {of.map(([label, value, term]) => (
         <div key={label}>
           <dt>{term ? <Term of={term}>{label}</Term> : label}</dt>
-          <dd>{value ?? <Unknown />}</dd>
+          <dd>{marked(value) ?? <Unknown />}</dd>
         </div>
       ))}
     </dl>

@@ -4,6 +4,7 @@ import { useTexts } from '../lib/language.tsx';
 import en from '../messages/en/shared.ts';
 import es from '../messages/es/shared.ts';
 import { Denied, Loading } from './notes.tsx';
+import { marked } from './Text.tsx';
 
 interface Props {
   operation: Operation;
@@ -20,7 +21,7 @@ export function Requires({ operation, topic, children }: Props) {
   if (allows(operation)) return children;
   return (
     <Denied>
-      <p className="verbatim">{t.requires(operation, topic)}</p>
+      <p className="verbatim">{marked(t.requires(operation, topic))}</p>
     </Denied>
   );
 }

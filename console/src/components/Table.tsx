@@ -8,6 +8,7 @@ import { useUrlState } from '../lib/url.ts';
 import en from '../messages/en/shared.ts';
 import es from '../messages/es/shared.ts';
 import { Term, type TermName, useHint, useTermText } from './Term.tsx';
+import { marked } from './Text.tsx';
 import { Count, type Known } from './values.tsx';
 
 export interface Column<T> {
@@ -84,10 +85,11 @@ export function Table<T>(props: Props<T>) {
   const seen = window.getVirtualItems();
   const first = isLong ? (seen[0]?.index ?? 0) : 0;
   const end = isLong ? (seen.at(-1)?.index ?? -1) + 1 : ordered.length;
+  // A cell that spanned all columns would make a narrow screen reserve room for the hidden ones.
   const space = (height: number) =>
     height > 0 && (
       <tr>
-        <td colSpan={columns.length} style={{ height, padding: 0, border: 0 }} />
+        <td style={{ height, padding: 0, border: 0 }} />
       </tr>
     );
 
@@ -146,7 +148,7 @@ export function Table<T>(props: Props<T>) {
             >
               {columns.map(column => (
                 <td key={column.id} className={classes(column)}>
-                  {column.cell(row)}
+                  {marked(column.cell(row))}
                 </td>
               ))}
             </tr>
@@ -166,7 +168,7 @@ interface HeaderProps<T> {
 
 function Header<T>({ of: { header, term, sortBy }, direction, onSort }: HeaderProps<T>) {
   const t = useTexts({ en, es });
-  if (!sortBy) return term ? <Term of={term}>{header}</Term> : header;
+  if (!sortBy) return term ? <Term of={term}>{header}</Term> : marked(header);
   const mark = direction === 'ascending' ? '▲' : direction === 'descending' ? '▼' : '';
   const content = (
     <>

@@ -1,3 +1,4 @@
+import type { ReactNode } from 'react';
 import { markOf, pieces } from '../records/visible.ts';
 
 /**
@@ -19,4 +20,10 @@ export function Text({ of, keep }: { of: string; keep?: string }) {
       )}
     </bdi>
   );
+}
+
+/** Shared components pass their content through this, because any string may contain a user's text. */
+export function marked(content: ReactNode, keep = ''): ReactNode {
+  const hasMarks = typeof content === 'string' && pieces(content, keep).some(piece => piece.code);
+  return hasMarks ? <Text of={content} keep={keep} /> : content;
 }

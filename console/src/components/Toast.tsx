@@ -1,6 +1,7 @@
 import './Toast.css';
 import { createContext, type ReactNode, useCallback, useContext, useRef, useState } from 'react';
 import { type Tone, ToneIcon } from './Badge.tsx';
+import { marked } from './Text.tsx';
 
 interface Item {
   id: number;
@@ -26,7 +27,7 @@ export function ToastProvider({ children }: { children: ReactNode }) {
         {items.map(({ id, tone, text }) => (
           <div key={id} className={`toast ${tone}`}>
             <ToneIcon tone={tone} />
-            <span>{text}</span>
+            <span>{marked(text)}</span>
           </div>
         ))}
       </div>

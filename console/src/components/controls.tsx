@@ -1,5 +1,6 @@
 import './controls.css';
 import { type InputHTMLAttributes, type ReactNode, useId } from 'react';
+import { markedText } from '../records/visible.ts';
 
 interface Control<T> {
   label: string;
@@ -52,7 +53,7 @@ export function Select({ label, value, onChange, options, isField }: SelectProps
     >
       {(Array.isArray(options) ? options : Object.entries(options)).map(([value, words]) => (
         <option key={value} value={value}>
-          {words}
+          {markedText(words)}
         </option>
       ))}
     </select>

@@ -7,6 +7,7 @@ import { useTexts } from '../lib/language.tsx';
 import en from '../messages/en/shared.ts';
 import es from '../messages/es/shared.ts';
 import { type Tone, ToneIcon } from './Badge.tsx';
+import { marked } from './Text.tsx';
 
 /** A message on the page: what is the case, and below it what to do. */
 export function Note({ tone, title, children }: { tone: Tone; title: ReactNode; children?: ReactNode }) {
@@ -14,7 +15,7 @@ export function Note({ tone, title, children }: { tone: Tone; title: ReactNode; 
     <div className={`note ${tone}`} role={tone === 'bad' ? 'alert' : 'status'}>
       <ToneIcon tone={tone} />
       <div>
-        <strong>{title}</strong>
+        <strong>{marked(title)}</strong>
         {children && <div className="note-body">{children}</div>}
       </div>
     </div>
@@ -26,7 +27,7 @@ export function Empty({ title, children }: { title: ReactNode; children?: ReactN
   return (
     <div className="empty">
       <p>
-        <strong>{title}</strong>
+        <strong>{marked(title)}</strong>
       </p>
       {children}
     </div>
@@ -51,13 +52,13 @@ export function ErrorNote({ error, onRetry }: { error: ApiError; onRetry?: () =>
     <>
       {error.status !== 0 && (
         <p className="verbatim">
-          {error.message}
+          {marked(error.message, '\n')}
           {error.kafkaError && !error.message.includes(error.kafkaError) && <code> {error.kafkaError}</code>}
         </p>
       )}
       {error.hints.map(hint => (
         <p key={hint} className="verbatim">
-          {hint}
+          {marked(hint, '\n')}
         </p>
       ))}
     </>

@@ -47,6 +47,12 @@ export function markOf(piece: Piece): string {
   return SHORT[piece.text] ?? piece.code ?? piece.text;
 }
 
+/** For places that take no markup, such as an option or the window's title. */
+export const markedText = (text: string) =>
+  pieces(text)
+    .map(piece => (piece.code ? markOf(piece) : piece.text))
+    .join('');
+
 function nameOf(character: string): string {
   return `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
 }

@@ -1,6 +1,6 @@
 export default {
   title: 'Connections',
-  hint: 'Open client connections, busiest first. Rates are measured for two seconds, from the broker’s side.',
+  hint: 'Open client connections, busiest first, and the console’s own last. Rates are measured for two seconds, from the broker’s side.',
   search: 'Filter connections',
   clientId: 'Client ID',
   principal: 'Principal',

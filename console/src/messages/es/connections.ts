@@ -2,7 +2,7 @@ import type en from '../en/connections.ts';
 
 const es: typeof en = {
   title: 'Conexiones',
-  hint: 'Conexiones abiertas de los clientes, de mayor a menor tráfico. Las tasas se miden en el broker durante dos segundos.',
+  hint: 'Conexiones abiertas de los clientes, de mayor a menor tráfico y con las de la consola al final. Las tasas se miden en el broker durante dos segundos.',
   search: 'Filtrar conexiones',
   clientId: 'ID de cliente',
   principal: 'Principal',

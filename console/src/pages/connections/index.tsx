@@ -16,6 +16,9 @@ import es from '../../messages/es/connections.ts';
 /** Names up to the length of an IPv4 address with its port are not broken within a word. */
 const UNBROKEN_LENGTH_MAX = 21;
 
+/** Any client can use the console's client ID, so these connections are listed last instead of being hidden. */
+const isOfConsole = (row: MeasuredConnection) => Number(row.clientId === 'raudal-console');
+
 /** Lists the client connections of all brokers, busiest first. */
 export default function Connections() {
   const t = useTexts({ en, es });
@@ -70,7 +73,7 @@ export default function Connections() {
           <>
             <Table
               label={t.title}
-              rows={connections.filter(matches)}
+              rows={connections.filter(matches).sort((a, b) => isOfConsole(a) - isOfConsole(b))}
               columns={columns}
               rowKey={row => `${row.broker}/${row.id}`}
               empty={<Empty title={t.noMatch} />}
