@@ -25,9 +25,10 @@ interface Started {
 /** A line of `kcli produce --json-lines`. */
 export interface Line {
   key?: string | null;
+  keyEncoding?: 'base64';
   value: unknown;
   valueEncoding?: 'base64';
-  headers?: Record<string, string>;
+  headers?: Record<string, string> | { key: string; value: string | null; valueEncoding?: 'base64' }[];
   partition?: number;
   timestamp?: number;
 }

@@ -84,7 +84,7 @@ test('a user sees and does only what the ACLs allow', async () => {
   expect(await button(page, 'Create topic').count()).toBe(0);
   expect(
     (await page.getByRole('navigation', { name: 'Menu' }).getByRole('link').allTextContents()).join(' '),
-  ).toBe('Overview Brokers Mirrors Timeline Topics Groups Transactions Schemas');
+  ).toBe('Topics Groups Transactions Schemas Overview Brokers Mirrors Timeline');
   const pages = {
     Overview: 'The resources visible to this user are healthy',
     Brokers: 'Broker 3',
@@ -110,6 +110,10 @@ test('a user sees and does only what the ACLs allow', async () => {
     data: { value: 'x' },
   });
   expect(produced.status()).toBe(403);
+  await table(page, 'Records').getByRole('link').click();
+  await button(page, 'Copy link').waitFor();
+  expect(await button(page, 'Resend').count()).toBe(0);
+  await confirm(page.getByRole('dialog'), 'Close');
 
   await link(page, 'Partitions').click();
   await cluster.kcli('acl', 'create', 'alicia', 'alter,describe-configs', 'topic', 'public');
@@ -367,4 +371,25 @@ test('an ACL that can never match is reported before and after its creation', as
   await confirm(dialog, 'Create ACLs');
   await see(page, '1 ACL can never match');
   await checkAppearance(page, 'never-matches');
+});
+
+test('resending requires Read on the source and Write on the target', async () => {
+  await cluster.kcli('topic', 'create', 'inbox', 'outbox', 'private', '-p', '1');
+  for (const topic of ['inbox', 'private']) await cluster.produce(topic, [{ value: topic }]);
+  await cluster.fed(PASSWORD, 'user', 'create', 'clerk', '--password-stdin');
+  for (const acl of ['read topic inbox', 'write topic outbox', 'describe topic private'])
+    await cluster.kcli('acl', 'create', 'clerk', ...acl.split(' '));
+  const page = await open(`${cluster.url()}/topics/inbox/records?record=0-0`, { mayFail: REFUSED });
+  await logIn(page, PASSWORD, 'clerk');
+  const dialog = await dialogOf(page, 'Resend');
+  await see(dialog, 'Producing to inbox requires the Write permission');
+  expect(await button(dialog, 'Send').isDisabled()).toBe(true);
+  await choose(dialog, 'Topic', 'outbox');
+  await confirm(dialog, 'Send');
+  const copied = await page.request.post(`${cluster.url()}/api/v1/topics/outbox/records`, {
+    headers: { 'x-raudal-console': '1' },
+    data: { copyFrom: { topic: 'private', partition: 0, offset: 0, parts: ['value'] } },
+  });
+  expect((await copied.json()).error.kafkaError).toBe('TOPIC_AUTHORIZATION_FAILED');
+  expect(await cluster.records('outbox')).toMatchObject([{ value: 'inbox' }]);
 });

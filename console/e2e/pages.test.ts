@@ -42,6 +42,16 @@ const VIEWS: Record<string, View> = {
   history: { path: '/topics/pedidos/history', shows: '.event' },
   records: { path: '/topics/pedidos/records?text=quito', shows: 'mark' },
   record: { path: '/topics/pedidos/records?text=quito&record=0-1', shows: '.leaf' },
+  resend: {
+    path: '/topics/pedidos/records?record=0-1',
+    shows: '.draft-header',
+    press: ['Resend', 'Reenviar'],
+  },
+  columns: {
+    path: '/topics/pedidos/records?column=value.ciudad&column=value.total',
+    shows: '.paths [aria-pressed="false"]',
+    press: ['Columns', 'Columnas'],
+  },
   produce: { path: '/topics/ciudades/records', shows: 'dialog textarea', press: ['Produce', 'Producir'] },
   groups: { path: '/groups', shows: 'text=informes' },
   group: { path: '/groups?name=informes', shows: 'canvas' },

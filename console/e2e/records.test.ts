@@ -1,4 +1,4 @@
-import type { Page } from 'playwright-core';
+import type { Locator, Page } from 'playwright-core';
 import { beforeAll, expect, test } from 'vitest';
 import {
   barriers,
@@ -14,8 +14,8 @@ import {
   see,
   table,
 } from './browser.ts';
-import { clusterOfFile } from './cluster.ts';
-import { picture } from './pictures.ts';
+import { clusterOfFile, type Line } from './cluster.ts';
+import { picture, pictures } from './pictures.ts';
 
 const cluster = clusterOfFile('--registry');
 const open = browserOfFile();
@@ -150,17 +150,20 @@ test('what is produced, here or elsewhere, appears live', async () => {
   await field(dialog, 'Value').fill('{"a": 1,}');
   await see(dialog, 'line 1, column 9: expected a name');
   await field(dialog, 'Value').fill('{"a": 1}');
-  await field(dialog, 'Headers').fill('trace=a=b');
+  await button(dialog, 'Add header').click();
+  await field(dialog, 'Name').fill('trace');
+  await field(dialog, 'Header value').fill('a=b');
+  await pictures(page, 'produce');
   await choose(dialog, 'Partition', '1');
   await field(dialog, 'Number of records').fill('2');
   await confirm(dialog, 'Send');
-  await see(page, 'Produced 2 records, the last to partition 1, offset 1');
+  await see(page, 'Produced 2 records, the last to notes, partition 1, offset 1');
   await expect.poll(keys(page)).toEqual(['año', 'año', 'from kcli']);
 
   for (const format of ['Hex', 'null (tombstone)']) {
     dialog = await dialogOf(page, 'Produce');
     await field(dialog, 'Value').fill('ff 00');
-    await choose(dialog, 'Format', format);
+    await choose(dialog, 'Value format', format);
     await choose(dialog, 'Partition', '1');
     await confirm(dialog, 'Send');
   }
@@ -226,6 +229,8 @@ test('schema ids and the records of internal topics are decoded', async () => {
   expect(await button(page, 'Produce').count()).toBe(0);
 });
 
+const register = (schema: unknown, subject: string, ...options: string[]) =>
+  cluster.fed(JSON.stringify(schema), 'registry', 'schema', 'register', subject, '-', ...options);
 const ITEM = { type: 'record', name: 'Item', fields: [{ name: 'count', type: 'int' }] };
 const SALE = {
   type: 'record',
@@ -240,8 +245,6 @@ const sale = (city: string, total: number | null, count: unknown = 1) =>
   JSON.stringify({ city, total, items: [{ count }] });
 
 test('records with schemas are produced, decoded and compared, in the console and in kcli', async () => {
-  const register = (schema: unknown, subject: string, ...options: string[]) =>
-    cluster.fed(JSON.stringify(schema), 'registry', 'schema', 'register', subject, '-', ...options);
   await cluster.kcli('topic', 'create', 'sales', '-p', '1');
   await register(ITEM, 'item');
   await register(SALE, 'sales-value', '--reference', 'Item=item');
@@ -275,6 +278,9 @@ test('records with schemas are produced, decoded and compared, in the console an
   await link(page, '0 · 0').click();
   await see(page.getByRole('group', { name: 'Value' }), '"total": 99.5');
   await picture(page, 'record-schema');
+  await page.goto(`${cluster.url()}/topics/sales/records?key=b&column=value.items.count&column=total`);
+  await expect.poll(cells(table(page, 'Records'), 3)).toContain('[1]');
+  await see(page, 'their paths are invalid: total');
 
   // kcli reads the same records with a registry's HTTP API, and writes its own output back to the same bytes.
   const { nodes } = await cluster.json<{ nodes: { registryUrl: string }[] }>('dev', 'status');
@@ -287,6 +293,226 @@ test('records with schemas are produced, decoded and compared, in the console an
   await cluster.fed(decoded, 'produce', 'sales', '--json-lines', ...schemas, ...registry);
   const stored = (await cluster.records('sales')).map(({ key, value }) => [key, value]);
   expect(stored.slice(4)).toEqual(stored.slice(0, 4));
+});
+
+const base64 = (...bytes: (number[] | string)[]) =>
+  Buffer.concat(bytes.map(part => Buffer.from(part))).toString('base64');
+/** The keys, values and headers of a topic, as kcli prints their bytes. */
+const contents = async (topic: string) =>
+  (await cluster.records(topic)).map(({ topic, partition, offset, timestamp, ...content }) => content);
+
+async function resendDialog(page: Page, place: string): Promise<Locator> {
+  await link(page, place).click();
+  return dialogOf(page, 'Resend');
+}
+
+const HEADERS: Line['headers'] = [
+  { key: 'trace', value: 'first' },
+  { key: 'trace', value: ' second\r\n' },
+  { key: ' a=b', value: null },
+  { key: 'empty', value: '' },
+  { key: 'binary', value: base64([255, 0, 13]), valueEncoding: 'base64' },
+  { key: 'int32', value: base64([0, 0, 1, 255]), valueEncoding: 'base64' },
+];
+const INVOICE = '{\r\n  "id": 9007199254740993,\n  "total": 1.10,\r  "city": "Lima"\r\n}';
+
+test('a resent record has the bytes of the original', async () => {
+  const large = base64(Array(1_100_000).fill(255));
+  const lines: Line[] = [
+    { key: 'a\r\nb', value: INVOICE, headers: HEADERS },
+    { key: base64([255, 0]), keyEncoding: 'base64', value: null },
+    { key: '', value: '' },
+    { key: null, value: base64([0, 0, 0, 0, 42, 255]), valueEncoding: 'base64' },
+    {
+      key: 'large',
+      value: large,
+      valueEncoding: 'base64',
+      headers: [{ key: 'large', value: large, valueEncoding: 'base64' }],
+    },
+  ];
+  await cluster.kcli('topic', 'create', 'invoices', 'copies', '-p', '1', '-c', 'max.message.bytes=3000000');
+  await cluster.produce('invoices', lines, '-X', 'max.request.size=3000000');
+  const page = await open(`${cluster.url()}/topics/invoices/records`);
+  for (const offset of lines.keys()) {
+    const dialog = await resendDialog(page, `0 · ${offset}`);
+    await choose(dialog, 'Topic', 'copies');
+    if (offset === 4) await pictures(page, 'resend-large');
+    await confirm(dialog, 'Send');
+  }
+  await see(page, 'Produced a record to copies, partition 0, offset 4');
+  const [originals, copies] = [await contents('invoices'), await contents('copies')];
+  expect(originals.slice(0, 4)).toMatchObject(lines.slice(0, 4));
+  expect(copies.slice(0, 4)).toEqual(originals.slice(0, 4));
+  expect(JSON.stringify(copies[4]) === JSON.stringify(originals[4])).toBe(true);
+});
+
+test('an edit changes only what is edited, and the record stays in its partition', async () => {
+  await cluster.kcli('topic', 'create', 'edits', '-p', '8');
+  await cluster.produce('edits', [{ key: 'a\r\nb', value: INVOICE, headers: HEADERS, partition: 5 }]);
+  const page = await open(`${cluster.url()}/topics/edits/records`);
+  const dialog = await resendDialog(page, '5 · 0');
+  const value = field(dialog, 'Value');
+  await value.fill((await value.inputValue()).replace('Lima', 'Quito'));
+  await button(dialog.getByRole('group', { name: 'Header 1' }), 'Remove header').click();
+  const partition = dialog.getByRole('combobox', { name: 'Partition' });
+  await field(dialog, 'Key').fill('a\nc');
+  expect(await partition.inputValue()).toBe('');
+  await field(dialog, 'Key').fill('a\nb');
+  await pictures(page, 'resend');
+  expect(await barriers(page)).toEqual([]);
+  await confirm(dialog, 'Send');
+  await link(page, '5 · 1').waitFor();
+  const [original, copy] = await contents('edits');
+  expect(copy).toEqual({ ...original, value: INVOICE.replace('Lima', 'Quito'), headers: HEADERS.slice(1) });
+});
+
+test('an edited record is encoded with its own schema, wherever it has the ID', async () => {
+  const proto = 'syntax = "proto3"; message First { string city = 1; } message Second { string name = 1; }';
+  const city = (...fields: object[]) => ({
+    type: 'record',
+    name: 'City',
+    fields: [{ name: 'city', type: 'string' }, ...fields],
+  });
+  const prefixOf = async (registered: Promise<string>) => [0, 0, 0, 0, JSON.parse(await registered).id];
+  const avro = await prefixOf(register(city(), 'cities-value', '-o', 'json'));
+  const latest = await prefixOf(
+    register(city({ name: 'size', type: 'int', default: 0 }), 'cities-value', '-o', 'json'),
+  );
+  const protobuf = await prefixOf(
+    cluster.fed(proto, 'registry', 'schema', 'register', 'proto', '-', '--type', 'protobuf', '-o', 'json'),
+  );
+  const idHeader = (bytes: number[]) => [
+    { key: '__value_schema_id', value: base64(bytes), valueEncoding: 'base64' as const },
+  ];
+  const lines = (name: string): Line[] =>
+    [
+      { value: base64(avro, [8], name) },
+      { value: base64([8], name), headers: idHeader(avro) },
+      { value: base64(protobuf, [0, 10, 4], name) },
+      { value: base64([10, 4], name), headers: idHeader([...protobuf, 0]) },
+    ].map(line => ({ ...line, valueEncoding: 'base64' }));
+  await cluster.kcli('topic', 'create', 'cities', 'expected', '-p', '1');
+  await cluster.produce('cities', [
+    ...lines('Lima'),
+    { value: base64(protobuf, [2, 2, 10, 4], 'Lima'), valueEncoding: 'base64' },
+  ]);
+  await cluster.produce('expected', [
+    ...lines('Cali'),
+    { value: base64(latest, [8], 'Lima', [0]), valueEncoding: 'base64' },
+  ]);
+
+  const page = await open(`${cluster.url()}/topics/cities/records`, { mayFail: /status of 400/ });
+  for (const offset of [0, 1, 2, 3]) {
+    const dialog = await resendDialog(page, `0 · ${offset}`);
+    await field(dialog, 'Value').fill('{"city": "Cali"}');
+    if (offset === 0) await pictures(page, 'resend-schema');
+    await confirm(dialog, 'Send');
+  }
+  let dialog = await resendDialog(page, '0 · 1');
+  await choose(dialog, 'Value schema', 'cities-value');
+  await confirm(dialog, 'Send');
+  dialog = await resendDialog(page, '0 · 4');
+  await field(dialog, 'Value').fill('{}');
+  await button(dialog, 'Send').click();
+  await see(dialog, 'only the first message of schema');
+  expect((await contents('cities')).slice(5)).toEqual(await contents('expected'));
+});
+
+test('JSON fields are shown as columns, also of truncated records, and stay in the URL', async () => {
+  const event = (data: string, padding = '') =>
+    `{"specversion":"1.0","type":"com.shop.order.created","padding":"${padding}","data":${data}}`;
+  await cluster.kcli('topic', 'create', 'events', '-p', '1');
+  await cluster.produce(
+    'events',
+    [
+      event('{"id":9007199254740993,"note":null,"items":[{"sku":"A7"},{"sku":"B2"}]}'),
+      event('{"id":1.10,"note":"=<b>\\u202e","items":[]}'),
+      event('{"id":3,"late":true}', 'x'.repeat(5000)),
+      'not JSON',
+    ].map((value, index) => ({ key: `order-${index}`, value })),
+  );
+  const page = await open(`${cluster.url()}/topics/events/records?from=earliest`);
+  await button(page, 'Columns').click();
+  for (const path of ['value.data.id', 'value.data.note', 'value.data.late'])
+    await button(page, path).click();
+  await field(page, 'JSON field').fill('value.data.items[');
+  await page.keyboard.press('Enter');
+  await see(page.getByRole('alert'), 'Invalid value');
+  await field(page, 'JSON field').fill('data.items[1].sku');
+  await page.keyboard.press('Enter');
+  const fields = cells(table(page, 'Records'), 3, 4, 5, 6);
+  const rows = [
+    '9007199254740993 | null | missing | B2',
+    '1.10 | =<b>U+202E | missing | missing',
+    '3 | missing | true | missing',
+    'missing | missing | missing | missing',
+  ];
+  await expect.poll(fields).toEqual(rows);
+  await pictures(page, 'columns');
+  expect(await barriers(page)).toEqual([]);
+  expect(String(await downloaded(page, button(page, 'Export CSV')))).toContain(`,1.10,"'=<b>\u202e",,\r\n`);
+
+  await search(page, 'value.data.id = 3');
+  await link(page, '0 · 2').click();
+  await page.reload();
+  await confirm(page.getByRole('dialog'), 'Close');
+  await expect.poll(fields).toEqual([rows[2]]);
+});
+
+test('a read-only console does not offer to resend', async () => {
+  const page = await open(cluster.url());
+  await page.route('**/api/v1/session', async route =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), mayWrite: false } }),
+  );
+  await page.goto(`${cluster.url()}/topics/orders/records?record=0-0`);
+  await button(page, 'Copy link').waitFor();
+  expect(await button(page, 'Resend').count()).toBe(0);
+});
+
+test('control characters are marked in the timeline, in errors and in the title', async () => {
+  const [name, marked] = ['bill\u202eing', 'billU+202Eing'];
+  await cluster.kcli('topic', 'create', 'marked', '-X', `client.id=${name}`);
+  const page = await open(`${cluster.url()}/topics/marked/history`, { mayFail: /status of 404/ });
+  await page.getByText('Topic marked was created').first().click();
+  await see(page, marked);
+  await page.goto(`${cluster.url()}/groups?name=${encodeURIComponent(name)}`);
+  await see(page.getByRole('alert'), marked);
+  expect(await page.title()).toContain(marked);
+});
+
+test('lag is readable on a phone, in a short and in a long list', async () => {
+  await cluster.readAs('billing', 'orders');
+  const phone = await open(cluster.url(), { locale: 'es', viewport: { width: 390, height: 800 } });
+  for (const count of [5, 1000]) {
+    await phone.route('**/api/v1/groups?*', async route => {
+      const list = await (await route.fetch()).json();
+      const groups = Array.from({ length: count }, (_, index) => ({
+        ...list.groups[0],
+        group: `analytics-${index}`,
+        totalLag: 123_499_995,
+        unknownPartitions: index % 2,
+      }));
+      await route.fulfill({ json: { ...list, groups } });
+    });
+    await phone.goto(`${cluster.url()}/groups`);
+    await see(phone, 'al menos 123.499.995');
+    await pictures(phone, `lag-${count}`);
+    const overflowing = await phone
+      .locator('.table-frame, td.is-number')
+      .evaluateAll(elements => elements.filter(element => element.scrollWidth > element.clientWidth).length);
+    expect(overflowing).toBe(0);
+  }
+});
+
+test('the connections of the console are listed last', async () => {
+  const leave = cluster.consume('orders', '-X', 'client.id=idle');
+  const page = await open(`${cluster.url()}/connections`);
+  const clientIds = cells(table(page, 'Connections'), 0);
+  await expect.poll(clientIds).toEqual(expect.arrayContaining(['idle', 'raudal-console']));
+  const listed = await clientIds();
+  expect(new Set(listed.slice(listed.indexOf('raudal-console')))).toEqual(new Set(['raudal-console']));
+  await picture(page, 'connections');
+  await leave();
 });
 
 /** Each would show itself by an alert, an element of the class `planted`, or a request. */

@@ -12,13 +12,29 @@ export function useUrlState(name: string, initial = ''): [string, (value: string
       const search = new URLSearchParams(location.search);
       if (next === initial) search.delete(name);
       else search.set(name, next);
-      const text = search.toString();
-      // Typing in a filter is no step to go back to.
-      navigate(`${location.pathname}${text === '' ? '' : `?${text}`}`, { replace: true });
+      replaceSearch(search);
     },
     [name, initial],
   );
   return [value, set];
+}
+
+/** Like `useUrlState`, for a parameter that is repeated. Duplicates are dropped. */
+export function useUrlList(name: string): [string[], (values: string[]) => void] {
+  const values = [...new Set(new URLSearchParams(useSearch()).getAll(name))];
+  const set = (next: string[]) => {
+    const search = new URLSearchParams(location.search);
+    search.delete(name);
+    for (const value of new Set(next)) search.append(name, value);
+    replaceSearch(search);
+  };
+  return [values, set];
+}
+
+/** Typing in a filter is no step to go back to. */
+function replaceSearch(search: URLSearchParams): void {
+  const text = search.toString();
+  navigate(`${location.pathname}${text && `?${text}`}`, { replace: true });
 }
 
 export const topicHref = (name: string, tab = '') => `/topics/${encodeURIComponent(name)}${tab && `/${tab}`}`;

@@ -2,29 +2,7 @@ import { expect, test } from 'vitest';
 import { parseResponse } from '../api/exact.ts';
 import type { RecordField as Field, KafkaRecord } from '../api/types.ts';
 import { toCsv, toJsonLines } from './export.ts';
-
-const text = (value: string): Field => ({
-  kind: 'text',
-  text: value,
-  sizeBytes: value.length,
-  isCut: false,
-  schemaId: null,
-  as: null,
-});
-const record = (
-  key: Field | null,
-  value: Field | null,
-  headers: KafkaRecord['headers'] = [],
-): KafkaRecord => ({
-  partition: 1,
-  offset: 7,
-  timestamp: Date.UTC(2026, 0, 2, 3, 4, 5, 6),
-  timestampType: 'create',
-  key,
-  value,
-  headers,
-  headerCount: headers.length,
-});
+import { record, textField as text } from './testing.ts';
 
 const cells = (value: string, locale = 'en') =>
   toCsv('t', [record(null, text(value))], locale).split('\r\n')[1];

@@ -1,8 +1,8 @@
 import { digits } from '../api/exact.ts';
 import type { KafkaRecord, RecordField } from '../api/types.ts';
 import { iso } from '../lib/format.ts';
-import { bytesOfHex, hexOfBytes } from './hex.ts';
-import { readable } from './record.ts';
+import { type FieldPath, fieldContent, plainText } from './columns.ts';
+import { readable, storedBytes } from './record.ts';
 
 /**
  * One record a line, with the fields that `kcli consume -o jsonl` prints, so that `kcli produce` writes the same bytes.
@@ -46,18 +46,6 @@ function jsonField(name: string, field: RecordField | null): Record<string, unkn
   return { [name]: base64(bytes), [`${name}Encoding`]: 'base64', ...marks };
 }
 
-/** The bytes of a field whose text is not what is stored: hex digits, a number, or the payload after a schema id. */
-function storedBytes({ kind, text, schemaId, sizeBytes }: RecordField): Uint8Array | null {
-  if (kind === 'number') return bytesOfHex(hexDigits(BigInt(text), sizeBytes));
-  if (kind !== 'binary' && schemaId === null) return null;
-  const payload = kind === 'binary' ? text : hexOfBytes(new TextEncoder().encode(text));
-  return bytesOfHex(schemaId === null ? payload : `00${hexDigits(BigInt(schemaId), 4)}${payload}`);
-}
-
-function hexDigits(number: bigint, byteCount: number): string {
-  return number.toString(16).padStart(byteCount * 2, '0');
-}
-
 function base64(bytes: Uint8Array): string {
   let binary = '';
   for (let at = 0; at < bytes.length; at += 8192)
@@ -67,9 +55,14 @@ function base64(bytes: Uint8Array): string {
 
 /**
  * A table for spreadsheets: with the mark by which Excel knows UTF-8, and with a semicolon where commas are decimal
- * points, as Excel expects it there.
+ * points, as Excel expects it there. Each of `paths` adds a column, which is empty where a record lacks the field.
  */
-export function toCsv(topic: string, records: KafkaRecord[], locale?: string): string {
+export function toCsv(
+  topic: string,
+  records: KafkaRecord[],
+  locale?: string,
+  paths: FieldPath[] = [],
+): string {
   const comma = new Intl.NumberFormat(locale).format(1.5).includes(',') ? ';' : ',';
   const lines = records.map(record => [
     topic,
@@ -79,8 +72,13 @@ export function toCsv(topic: string, records: KafkaRecord[], locale?: string): s
     record.key ? readable(record.key).text : '',
     record.value ? readable(record.value).text : '',
     record.headers.map(({ name, value }) => `${name}=${value?.text ?? ''}`).join('\n'),
+    ...paths.map(path => {
+      const content = fieldContent(record, path);
+      return typeof content === 'string' ? '' : plainText(content.json);
+    }),
   ]);
-  const table = [['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'], ...lines];
+  const names = ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'];
+  const table = [[...names, ...paths.map(path => path.text)], ...lines];
   return `\ufeff${table.map(line => `${line.map(text => cell(text, comma)).join(comma)}\r\n`).join('')}`;
 }
 

@@ -1,4 +1,5 @@
 import type { KafkaRecord, RecordField } from '../api/types.ts';
+import { bytesOfHex, hexOfBytes } from './hex.ts';
 
 /** Whether a field or the list of headers is truncated. */
 export function isCut(record: KafkaRecord): boolean {
@@ -19,6 +20,18 @@ export function schemaLabel({ decoded, schemaId }: RecordField): string | null {
   const id = decoded?.schemaId ?? schemaId;
   const type = decoded?.schemaType ?? 'schema';
   return id === null ? null : `${SCHEMA_TYPES[type] ?? type} ${id}`;
+}
+
+/** The bytes of a field whose text is not what is stored: hex digits, a number, or the payload after a schema id. */
+export function storedBytes({ kind, text, schemaId, sizeBytes }: RecordField): Uint8Array | null {
+  if (kind === 'number') return bytesOfHex(hexDigits(BigInt(text), sizeBytes));
+  if (kind !== 'binary' && schemaId === null) return null;
+  const payload = kind === 'binary' ? text : hexOfBytes(new TextEncoder().encode(text));
+  return bytesOfHex(schemaId === null ? payload : `00${hexDigits(BigInt(schemaId), 4)}${payload}`);
+}
+
+function hexDigits(number: bigint, byteCount: number): string {
+  return number.toString(16).padStart(byteCount * 2, '0');
 }
 
 export function sizeOf(record: KafkaRecord): number {

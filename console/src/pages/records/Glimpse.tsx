@@ -26,7 +26,7 @@ export function Glimpse({ of, sought = '', envelope = 0 }: Props) {
   const start = kind === 'binary' ? 0 : envelope;
   const after = at + sought.length;
   return (
-    <code>
+    <code className="glimpse">
       {schema && (
         <span className="tag" title={of.decoded?.error ?? undefined}>
           {schema}

@@ -18,16 +18,17 @@ import { findFault } from '../../records/json/fault.ts';
 import { readable, schemaLabel } from '../../records/record.ts';
 import { HexView, TextView, TreeView } from './views.tsx';
 
-/** One record, whole. `place` is `partition-offset`. */
-export function RecordDialog({
-  topic,
-  place,
-  onClose,
-}: {
+interface Props {
   topic: string;
+  /** `partition-offset` */
   place: string;
+  /** Undefined if the user cannot resend the record. */
+  onResend: ((record: KafkaRecord) => void) | undefined;
   onClose: () => void;
-}) {
+}
+
+/** One record, whole. */
+export function RecordDialog({ topic, place, onResend, onClose }: Props) {
   const t = useTexts({ en, es });
   const [, partition = 'NaN', offset = 'NaN'] = /^(\d+)-(\d+)$/.exec(place) ?? [];
   const path = topicHref(topic, `records/${partition}/${offset}`);
@@ -44,6 +45,7 @@ export function RecordDialog({
               </span>
               <span className="actions">
                 <Copy text={`${location.origin}${location.pathname}?record=${place}`} label={t.copyLink} />
+                {onResend && <Button onClick={() => record.data && onResend(record.data)}>{t.resend}</Button>}
               </span>
             </p>
             <Part title={t.key} field={key} raw={address(`${path}/raw`, { part: 'key' })} />

@@ -13,13 +13,16 @@ import { Table } from '../../components/Table.tsx';
 import { Bytes, Time } from '../../components/values.tsx';
 import { integer, isToday } from '../../lib/format.ts';
 import { useLanguage, useTexts } from '../../lib/language.tsx';
-import { useUrlState } from '../../lib/url.ts';
+import { useUrlList, useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/records.ts';
 import es from '../../messages/es/records.ts';
+import { parsePath } from '../../records/columns.ts';
 import { envelopeLength } from '../../records/envelope.ts';
 import { toCsv, toJsonLines } from '../../records/export.ts';
 import { isCut, sizeOf } from '../../records/record.ts';
 import { fromAddress, type Search, toAddress } from '../../records/search.ts';
+import { ColumnChooser } from './ColumnChooser.tsx';
+import { FieldCell } from './FieldCell.tsx';
 import { Glimpse } from './Glimpse.tsx';
 import { Produce } from './Produce.tsx';
 import { RecordDialog } from './RecordDialog.tsx';
@@ -31,15 +34,20 @@ import { EXPORT_MEGABYTES_MAX, wholeRecords } from './wholeRecords.ts';
 const PAGE = 100;
 const AGAIN_MS = 3000;
 
-/** The records of a topic. The address holds the search and the record that is open. */
+/** The records of a topic. The address holds the search, the field columns and the record that is open. */
 export function Records({ topic }: { topic: TopicDetail }) {
   const t = useTexts({ en, es });
   const { language } = useLanguage();
   const mayWrite = usePermissions('TOPIC', topic.name).allowsChange('WRITE') && !topic.isInternal;
+  const mayResend = usePermissions('TOPIC').allowsChange('WRITE') && !topic.isInternal;
   const address = toAddress(fromAddress(new URLSearchParams(useSearch()))).toString();
   const search = useMemo(() => fromAddress(new URLSearchParams(address)), [address]);
   const [open, setOpen] = useUrlState('record');
-  const [isProducing, setProducing] = useState(false);
+  const [columns, setColumns] = useUrlList('column');
+  const paths = columns.flatMap(column => parsePath(column) ?? []);
+  const invalidColumns = columns.filter(column => !parsePath(column));
+  const [isChoosing, setChoosing] = useState(false);
+  const [producing, setProducing] = useState<{ original?: KafkaRecord } | null>(null);
   const [exporting, setExporting] = useState<'idle' | 'busy' | ApiError>('idle');
   const { found, run, stop } = useRecords(topic.name, search, PAGE);
   const { end, error, progress, isRunning } = found;
@@ -62,13 +70,21 @@ export function Records({ topic }: { topic: TopicDetail }) {
     return () => clearTimeout(timer);
   }, [isFruitless, run]);
 
+  const columnQuery = new URLSearchParams(columns.map(column => ['column', column])).toString();
+  const pageHref = (searchQuery: string, recordQuery = '') => {
+    const query = [searchQuery, columnQuery, recordQuery].filter(Boolean).join('&');
+    return `${location.pathname}${query && `?${query}`}`;
+  };
   const find = (next: Search) => {
     const wanted = toAddress(next).toString();
     if (wanted === address) void run();
-    else navigate(`${location.pathname}${wanted && `?${wanted}`}`);
+    else navigate(pageHref(wanted));
   };
-  const href = (it: KafkaRecord) =>
-    `${location.pathname}?${address && `${address}&`}record=${it.partition}-${digits(it, 'offset')}`;
+  const href = (it: KafkaRecord) => pageHref(address, `record=${it.partition}-${digits(it, 'offset')}`);
+  const resend = (original: KafkaRecord) => {
+    setOpen('');
+    setProducing({ original });
+  };
   const save = (text: string, ending: string) => {
     const link = document.createElement('a');
     link.href = URL.createObjectURL(new Blob([text]));
@@ -82,7 +98,10 @@ export function Records({ topic }: { topic: TopicDetail }) {
     try {
       const whole = await wholeRecords(topic.name, records);
       if (!whole) throw new ApiError(-1, t.exportTooLarge(EXPORT_MEGABYTES_MAX));
-      save(ending === 'csv' ? toCsv(topic.name, whole, language) : toJsonLines(topic.name, whole), ending);
+      save(
+        ending === 'csv' ? toCsv(topic.name, whole, language, paths) : toJsonLines(topic.name, whole),
+        ending,
+      );
       setExporting('idle');
     } catch (why) {
       setExporting(asApiError(why));
@@ -106,11 +125,15 @@ export function Records({ topic }: { topic: TopicDetail }) {
           )}
         </Note>
       )}
+      {invalidColumns.length > 0 && <Note tone="warn" title={t.invalidColumns(invalidColumns.join(', '))} />}
       <section className="section">
         <div className="page-head small">
           <Status found={found} isLive={isLive} isFiltered={isFiltered} />
           {isRunning && (isLive || isFiltered) && <Button onClick={stop}>{t.stop}</Button>}
           <div className="actions">
+            <Button isPressed={isChoosing} onClick={() => setChoosing(!isChoosing)}>
+              {t.columns}
+            </Button>
             {records.length > 0 && (
               <>
                 {exporting === 'busy' && <progress aria-label={t.export} />}
@@ -119,12 +142,15 @@ export function Records({ topic }: { topic: TopicDetail }) {
               </>
             )}
             {mayWrite && (
-              <Button look="primary" onClick={() => setProducing(true)}>
+              <Button look="primary" onClick={() => setProducing({})}>
                 {t.produce}
               </Button>
             )}
           </div>
         </div>
+        {isChoosing && (
+          <ColumnChooser topic={topic.name} records={records} chosen={columns} onChange={setColumns} />
+        )}
         <div className="records">
           <Table
             label={t.records}
@@ -164,14 +190,23 @@ export function Records({ topic }: { topic: TopicDetail }) {
               {
                 id: 'key',
                 header: t.key,
-                width: '22%',
+                width: paths.length > 0 ? '12%' : '22%',
                 cell: it => (
                   <Glimpse of={it.key} envelope={envelopes.key} sought={search.key || search.text} />
                 ),
               },
+              ...paths.map(path => ({
+                id: `field ${path.text}`,
+                header: path.text.replace(/^value\./, ''),
+                width: '1px',
+                cell: (it: KafkaRecord) => (
+                  <FieldCell topic={topic.name} record={it} path={path} paths={paths} />
+                ),
+              })),
               {
                 id: 'value',
                 header: t.value,
+                isExtra: paths.length > 0,
                 cell: it => <Glimpse of={it.value} envelope={envelopes.value} sought={search.text} />,
               },
               {
@@ -195,9 +230,22 @@ export function Records({ topic }: { topic: TopicDetail }) {
           {records.some(isCut) && <span className="soft">{t.someCut}</span>}
         </div>
       </section>
-      {open !== '' && <RecordDialog key={open} topic={topic.name} place={open} onClose={() => setOpen('')} />}
-      {isProducing && (
-        <Produce topic={topic} onDone={() => isLive || run()} onClose={() => setProducing(false)} />
+      {open !== '' && (
+        <RecordDialog
+          key={open}
+          topic={topic.name}
+          place={open}
+          onResend={mayResend ? resend : undefined}
+          onClose={() => setOpen('')}
+        />
+      )}
+      {producing && (
+        <Produce
+          topic={topic}
+          original={producing.original}
+          onDone={() => isLive || run()}
+          onClose={() => setProducing(null)}
+        />
       )}
     </>
   );

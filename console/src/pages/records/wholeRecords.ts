@@ -5,12 +5,27 @@ import { topicHref } from '../../lib/url.ts';
 import { hexOfBytes } from '../../records/hex.ts';
 import { isCut, sizeOf } from '../../records/record.ts';
 
+export const recordPath = (topic: string, record: KafkaRecord) =>
+  topicHref(topic, `records/${record.partition}/${digits(record, 'offset')}`);
+
+let lastRead: Promise<unknown> = Promise.resolve();
+
+/** Reads a listed record again in full. Calls take turns, because a broker serves few such requests at once. */
+export function readRecord(topic: string, listed: KafkaRecord, signal?: AbortSignal): Promise<KafkaRecord> {
+  const read = lastRead.then(() => get<KafkaRecord>(recordPath(topic, listed), {}, signal));
+  lastRead = read.then(
+    () => {},
+    () => {},
+  );
+  return read;
+}
+
 /** An export is built in the page's memory. */
 export const EXPORT_MEGABYTES_MAX = 100;
 
 /**
  * The records of a list, with those that it has truncated read again in full. Null if they exceed
- * `EXPORT_MEGABYTES_MAX`. They are read one at a time, because a broker serves few such requests at once.
+ * `EXPORT_MEGABYTES_MAX`.
  */
 export async function wholeRecords(topic: string, records: KafkaRecord[]): Promise<KafkaRecord[] | null> {
   let roomBytes = records.reduce((left, it) => left - sizeOf(it), EXPORT_MEGABYTES_MAX * 2 ** 20);
@@ -25,8 +40,8 @@ export async function wholeRecords(topic: string, records: KafkaRecord[]): Promi
 }
 
 async function wholeRecord(topic: string, listed: KafkaRecord): Promise<KafkaRecord> {
-  const path = topicHref(topic, `records/${listed.partition}/${digits(listed, 'offset')}`);
-  const record = await get<KafkaRecord>(path);
+  const path = recordPath(topic, listed);
+  const record = await readRecord(topic, listed);
   // Even a single record has at most 1 MB of binary data.
   const whole = async (part: string, field: RecordField | null): Promise<RecordField | null> => {
     if (!field?.isCut) return field;

@@ -153,6 +153,18 @@ export class JsonTree {
   }
 }
 
+/** The members of an object, or the items of an array, whose names are null. Other values have none. */
+export function jsonMembers(json: string): { name: string | null; json: string }[] {
+  const members = /^[[{]/.test(json) ? findMembers(json, 0) : [];
+  return Array.from({ length: members.length / 3 }, (_, index) => {
+    const [name, start, end] = members.slice(index * 3, index * 3 + 3) as [number, number, number];
+    return {
+      name: name < 0 ? null : JSON.parse(json.slice(name, skipString(json, name))),
+      json: json.slice(start, end),
+    };
+  });
+}
+
 function kindAt(text: string, at: number): Kind {
   const first = text[at];
   if (first === '{') return 'object';
