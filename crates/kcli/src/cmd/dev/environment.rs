@@ -9,11 +9,13 @@ use lab::cluster::{LabNode, SavedCluster};
 use crate::sources;
 
 const REGISTRY_URL: &str = "SCHEMA_REGISTRY_URL";
+const REST_PROXY_URL: &str = "REST_PROXY_URL";
 
 /// The changes to the environment. An inherited variable that belongs to another cluster gets an empty value, which kcli
 /// treats as unset.
 pub(super) fn variables(cluster: &SavedCluster) -> BTreeMap<String, String> {
-    let foreign = sources::connection_variables().chain([REGISTRY_URL.to_owned()]);
+    let services = [REGISTRY_URL, REST_PROXY_URL].map(str::to_owned);
+    let foreign = sources::connection_variables().chain(services);
     let inherited = foreign.filter(|name| env::var_os(name).is_some());
     let mut variables: BTreeMap<_, _> = inherited.map(|name| (name, String::new())).collect();
     let security = match &cluster.admin {
@@ -28,9 +30,11 @@ pub(super) fn variables(cluster: &SavedCluster) -> BTreeMap<String, String> {
         security,
     ];
     let registry = cluster.nodes.iter().find_map(LabNode::registry);
+    let rest_proxy = cluster.nodes.iter().find_map(LabNode::rest_proxy);
     let own = own
         .into_iter()
-        .chain(registry.map(|url| (REGISTRY_URL, url)));
+        .chain(registry.map(|url| (REGISTRY_URL, url)))
+        .chain(rest_proxy.map(|url| (REST_PROXY_URL, url)));
     variables.extend(own.map(|(name, value)| (name.to_owned(), value)));
     variables
 }

@@ -26,6 +26,9 @@ use crate::failure::{CommandFailure, Result};
 pub(crate) use crate::dev_cluster::{DevClusterDir, login_for};
 pub(crate) use reaper::run_as_reaper;
 
+/// The beginning of the hint that names the log of a node that has exited.
+const LOG_HINT: &str = "its log: ";
+
 /// Verbs on it.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
@@ -72,7 +75,7 @@ impl From<Error> for CommandFailure {
             Error::NoNode { .. } => Self::usage(message),
             Error::Ended { last, log, .. } => {
                 let failure = last.into_iter().fold(Self::failed(message), Self::hint);
-                failure.hint(format!("its log: {}", log.display()))
+                failure.hint(format!("{LOG_HINT}{}", log.display()))
             }
             Error::Down { node } => {
                 Self::failed(message).hint(format!("start it with `kcli dev restart {node}`"))

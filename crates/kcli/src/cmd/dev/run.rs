@@ -1,10 +1,10 @@
 //! `kcli dev run`: a temporary cluster that lives as long as a command, or until standard input closes.
 
 use std::ffi::OsString;
-use std::fs::DirBuilder;
+use std::fs::{self, DirBuilder};
 use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -16,17 +16,18 @@ use tokio::signal::unix::{self, SignalKind};
 
 use super::options::{ClusterOptions, FREE_PORTS};
 use super::reaper::ClusterReaper;
-use super::{environment, reconfigure, show, start};
+use super::{LOG_HINT, environment, reconfigure, show, start};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
-use crate::output::write_stdout;
+use crate::output::{note, write_stdout};
 use crate::server_binary;
 
 pub(super) const HELP: &str = "\
-The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS, and the registry in SCHEMA_REGISTRY_URL.
+The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS, SCHEMA_REGISTRY_URL and REST_PROXY_URL.
 Inside it, kcli uses this cluster, including `kcli dev kill`, `pause` and `restart`. When the command
-ends, kcli deletes the cluster and exits with the command's exit code.
+ends, kcli deletes the cluster and exits with the command's exit code. If the command has failed,
+kcli keeps the nodes' logs and prints their directory.
 
 Examples:
   kcli dev run -- mvn test
@@ -99,7 +100,19 @@ pub(super) async fn run(arguments: DevRunArgs, context: &CommandContext) -> Resu
         match command.split_first() {
             Some((program, words)) => {
                 let pid = spawn(Command::new(program).args(words), &cluster, &mut reaper)?;
-                supervise(pid, &mut stops).await
+                let code = supervise(pid, &mut stops).await?;
+                if code == 0 {
+                    return Ok(());
+                }
+                // On Ctrl-C, the command can exit before kcli has seen the signal.
+                if !stops.is_aborted
+                    && code != ExitReason::Interrupted.code()
+                    && let Some(message) = keep_logs(&cluster)
+                {
+                    note(&format!("note: {message}"));
+                }
+                stops.is_aborted |= code > 128;
+                Err(CommandFailure::reported(ExitReason::Command(code)))
             }
             None => stops.interrupt(serve_until_end_of_input(&cluster)).await,
         }
@@ -117,17 +130,43 @@ async fn create(
     context: &CommandContext,
 ) -> Result<SavedCluster> {
     let nodes = options.nodes(&dir)?;
-    DirBuilder::new()
-        .mode(0o700)
-        .create(&dir)
-        .map_err(|error| {
-            CommandFailure::failed(format!("cannot create {}: {error}", dir.display()))
-                .hint("set TMPDIR to a writable directory")
-        })?;
+    create_private_dir(&dir).map_err(|error| {
+        CommandFailure::failed(format!("cannot create {}: {error}", dir.display()))
+            .hint("set TMPDIR to a writable directory")
+    })?;
     let mut cluster = SavedCluster::new(dir, binary, nodes);
     let started = start::format_and_start(&mut cluster, options, context).await;
-    started.map_err(|failure| failure.hint("the temporary cluster was removed with its logs"))?;
+    started.map_err(|mut failure| {
+        // The path of a node's log is about to become invalid.
+        failure.hints.retain(|hint| !hint.starts_with(LOG_HINT));
+        failure.hint_if(keep_logs(&cluster))
+    })?;
     Ok(cluster)
+}
+
+fn create_private_dir(dir: &Path) -> io::Result<()> {
+    DirBuilder::new().mode(0o700).create(dir)
+}
+
+/// Copies the nodes' logs out of the directory that is about to be deleted. Returns a message that says where they are, or
+/// `None` if no node has a log.
+fn keep_logs(cluster: &SavedCluster) -> Option<String> {
+    let mut nodes = cluster
+        .nodes
+        .iter()
+        .filter(|node| node.log.is_file())
+        .peekable();
+    nodes.peek()?;
+    let dir = cluster.dir.with_extension("logs");
+    let copied = create_private_dir(&dir).and_then(|()| {
+        nodes.try_for_each(|node| {
+            fs::copy(&node.log, dir.join(format!("node-{}.log", node.id))).map(drop)
+        })
+    });
+    Some(match copied {
+        Ok(()) => format!("the nodes' logs are kept in {}", dir.display()),
+        Err(error) => format!("cannot keep the nodes' logs in {}: {error}", dir.display()),
+    })
 }
 
 async fn serve_until_end_of_input(cluster: &SavedCluster) -> Result {
@@ -162,17 +201,13 @@ fn spawn(command: &mut Command, cluster: &SavedCluster, reaper: &mut ClusterReap
     Ok(Pid::from_child(&child))
 }
 
-/// Passes signals on until the command exits. The cluster stays up meanwhile, for the command's own teardown.
-async fn supervise(command: Pid, stops: &mut StopRequests) -> Result {
+/// Passes signals on until the command exits, and returns its exit code. The cluster stays up meanwhile, for the command's
+/// own teardown.
+async fn supervise(command: Pid, stops: &mut StopRequests) -> Result<u8> {
     let mut exits = unix::signal(SignalKind::child())?;
     loop {
-        match exited_children().find(|(pid, _)| *pid == command) {
-            Some((_, 0)) => return Ok(()),
-            Some((_, code)) => {
-                stops.is_aborted |= code > 128;
-                return Err(CommandFailure::reported(ExitReason::Command(code)));
-            }
-            None => {}
+        if let Some((_, code)) = exited_children().find(|(pid, _)| *pid == command) {
+            return Ok(code);
         }
         let signal = tokio::select! {
             _ = exits.recv() => continue,

@@ -71,19 +71,34 @@ impl<'a> Workspace<'a> {
     }
 }
 
-pub(super) fn passes_on_streams_and_exit_codes(binary: &Path) {
+pub(super) fn passes_on_streams_and_exit_codes_and_keeps_logs(binary: &Path) {
     let workspace = Workspace::new(binary);
-    for (arguments, code, stdout) in [
-        ("-- sh -c 'cat; exit 42'", 42, "input\n"),
-        ("-- sh -c 'kill -9 $$'", 137, ""),
-        ("-- ./missing", 127, ""),
-        ("--", 2, ""),
-        ("-- /", 126, ""),
-        ("-c num.partitions=x -- cat", 1, ""),
-        ("--profile production -- cat", 2, ""),
+    let rival = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = rival.local_addr().expect("an address");
+    let port_in_use = format!("-c schema.registry.listeners=http://{address} -- cat");
+    let serving = Some("serving clients");
+    // The last column is a text of the log that is kept.
+    for (arguments, code, stdout, logged) in [
+        ("-- cat", 0, "input\n", None),
+        ("-- sh -c 'cat; exit 42'", 42, "input\n", serving),
+        ("-- sh -c 'kill -9 $$'", 137, "", serving),
+        ("-- ./missing", 127, "", None),
+        ("--", 2, "", None),
+        ("-- /", 126, "", None),
+        ("-c num.partitions=x -- cat", 1, "", None),
+        (&port_in_use, 1, "", Some("in use")),
+        ("--profile production -- cat", 2, "", None),
     ] {
         let script = format!("echo input | run --brokers 1 {arguments}");
-        workspace.shell(&script).assert().code(code).stdout(stdout);
+        let run = workspace.shell(&script).assert().code(code).stdout(stdout);
+        if let Some(text) = logged {
+            let stderr = String::from_utf8_lossy(&run.get_output().stderr);
+            let (_, dir) = stderr.split_once("logs are kept in ").expect(&stderr);
+            let dir = Path::new(dir.trim_end());
+            let log = fs::read_to_string(dir.join("node-1.log")).expect("the log");
+            assert!(log.contains(text), "{log}");
+            fs::remove_dir_all(dir).expect("the logs are removed");
+        }
         workspace.check_clean().expect(arguments);
     }
 }
@@ -136,11 +151,12 @@ pub(super) fn ignores_the_settings_of_other_clusters(binary: &Path) {
         printf 'bootstrap-server="127.0.0.1:1"\nsecurity.protocol="SASL_SSL"\n' >.kcli.toml
         export KCLI_PROFILE=missing KCLI_COMMAND_CONFIG=missing KCLI_BOOTSTRAP_SERVERS=127.0.0.1:1
         export KCLI_DEV_DIR=missing KAFKA_NUM_PARTITIONS=x SCHEMA_REGISTRY_URL=inherited
-        run --brokers 1 --secure --registry -- sh -ec '
+        run --brokers 1 --secure --registry --rest-proxy -- sh -ec '
             test "${SCHEMA_REGISTRY_URL%:*}" = http://127.0.0.1
+            kcli dev status -o json | grep "restProxyUrl.: .${REST_PROXY_URL:?}"
             kcli topic create once
             kcli dev run --raudal "$SERVER" --brokers 1 -- sh -ec "
-                kcli topic create once; ! printenv SCHEMA_REGISTRY_URL"
+                kcli topic create once; ! printenv | grep -e ^SCHEMA_REGISTRY_URL -e ^REST_PROXY_URL"
             kcli topic delete once -y'"#;
     workspace.shell(script).assert().success();
 }

@@ -23,8 +23,8 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         super::drain::needs_only_the_other_brokers,
     ),
     (
-        "run_passes_on_streams_and_exit_codes",
-        super::run::passes_on_streams_and_exit_codes,
+        "run_passes_on_streams_and_exit_codes_and_keeps_logs",
+        super::run::passes_on_streams_and_exit_codes_and_keeps_logs,
     ),
     (
         "run_warns_about_a_misspelled_config",
