@@ -1,10 +1,13 @@
 """The fixtures and `Cluster`, as an application's tests use them."""
 
+import json
 import os
 import re
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
+from urllib.request import urlopen
 
 import pytest
 from confluent_kafka import Producer
@@ -46,6 +49,37 @@ def test_leader_says_why_there_is_none(kafka_cluster):
     kafka_cluster.stop(kafka_cluster.leader("orders"))
     with pytest.raises(TimeoutError, match="orders-0"):
         kafka_cluster.leader("orders", timeout=0)
+
+
+@pytest.mark.raudal(topics={"orders": 2}, secure=True)
+class TestMarkers:
+    # kafka-python calls deprecated functions of importlib when it is imported.
+    @pytest.mark.filterwarnings("ignore::DeprecationWarning")
+    @pytest.mark.parametrize("secure", [True, pytest.param(False, marks=pytest.mark.raudal(secure=False))])
+    def test_both_libraries_connect_with_their_configs(self, kafka_broker, secure):
+        from kafka import KafkaProducer
+
+        assert ("sasl.password" in kafka_broker.librdkafka_config) == secure
+        producer = Producer(kafka_broker.librdkafka_config)
+        producer.produce("orders", "one", partition=1)
+        assert producer.flush(60) == 0
+        with closing(KafkaProducer(**kafka_broker.kafka_python_config)) as other:
+            assert other.send("orders", b"two", partition=1).get(60).offset == 1
+
+
+def test_the_rest_proxy_lists_the_initial_topics():
+    with Cluster(topics=["orders", "payments"], rest_proxy=True) as cluster:
+        with urlopen(f"{cluster.rest_proxy_url}/topics") as response:
+            assert sorted(json.load(response)) == ["orders", "payments"]
+
+
+def test_invalid_topics_are_rejected_and_leave_nothing(tmp_path, monkeypatch):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    with pytest.raises(TypeError, match="a list"):
+        Cluster(topics="orders")
+    with pytest.raises(KcliError, match="not a name"):
+        Cluster(topics=["not a name"])
+    assert not list(tmp_path.iterdir())
 
 
 def test_config_reaches_the_brokers():

@@ -2,17 +2,30 @@
 
 import json
 import os
+import re
 import subprocess
 import tempfile
 import time
 import warnings
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
+from typing import Any
 
 KCLI = Path(__file__).resolve().parent / "bin" / "kcli"
 TIMEOUT_SECONDS = 120.0
 POLL_SECONDS = 0.05
 EXIT_NODE_DOWN = 10
+KAFKA_PYTHON_NAMES = {
+    "bootstrap.servers": "bootstrap_servers",
+    "security.protocol": "security_protocol",
+    "ssl.ca.location": "ssl_cafile",
+    "sasl.mechanism": "sasl_mechanism",
+    "sasl.username": "sasl_plain_username",
+    "sasl.password": "sasl_plain_password",
+}
+
+start_listeners: list[Callable[["Cluster"], None]] = []
+"""Called with each cluster when its brokers are ready."""
 
 
 class KcliError(subprocess.CalledProcessError):
@@ -26,28 +39,51 @@ class Cluster:
     """Brokers with the IDs 1 to `brokers`, on free ports and in a temporary directory.
 
     The constructor returns when they are ready, or raises KcliError. `config` has keys of server.properties.
+    `topics` has the names of topics to create, or maps them to their numbers of partitions.
+    `secure` enables TLS, SASL and ACLs; the client configs and `kcli` then authenticate as a super user.
     The cluster is deleted by `close`, at the end of a `with` block, or when this process ends.
     """
 
     bootstrap_servers: str
     schema_registry_url: str | None
+    rest_proxy_url: str | None
     directory: Path
     """Contains each node's configuration, data and log."""
     env: dict[str, str]
     """The variables that `kcli dev run` exports, such as KAFKA_BOOTSTRAP_SERVERS. An empty value means unset."""
 
     def __init__(
-        self, brokers: int = 1, *, registry: bool = False, config: Mapping[str, str | float | bool] | None = None
+        self,
+        brokers: int = 1,
+        *,
+        topics: Iterable[str] | Mapping[str, int] = (),
+        secure: bool = False,
+        registry: bool = False,
+        rest_proxy: bool = False,
+        config: Mapping[str, str | float | bool] | None = None,
     ) -> None:
-        options = [f"--brokers={brokers}", *(["--registry"] if registry else [])]
+        if isinstance(topics, str):
+            raise TypeError(f"topics must be a list or a mapping, such as [{topics!r}]")
+        flags = {"--secure": secure, "--registry": registry, "--rest-proxy": rest_proxy}
+        options = [f"--brokers={brokers}", *(flag for flag, is_set in flags.items() if is_set)]
         for key, value in (config or {}).items():
             options.append(f"--config={key}={str(value).lower() if isinstance(value, bool) else value}")
         self.env = json.loads(self._start(options))["env"]
         self.bootstrap_servers = self.env["KAFKA_BOOTSTRAP_SERVERS"]
         self.schema_registry_url = self.env.get("SCHEMA_REGISTRY_URL") or None
+        self.rest_proxy_url = self.env.get("REST_PROXY_URL") or None
         self.directory = Path(self.env["KCLI_DEV_DIR"])
         # A copy, so that variables that are later set for another cluster do not redirect `kcli`.
         self._kcli_environment = os.environ | self.env
+        try:
+            for listener in start_listeners:
+                listener(self)
+            for topic in topics:
+                partitions = [f"--partitions={topics[topic]}"] if isinstance(topics, Mapping) else []
+                self.kcli("topic", "create", *partitions, "--", topic)
+        except BaseException:
+            self.close()
+            raise
 
     def __enter__(self) -> "Cluster":
         return self
@@ -60,6 +96,25 @@ class Cluster:
         # Closing kcli's input would not suffice, because a forked child holds that pipe open.
         with self._process:
             self._process.terminate()
+
+    @property
+    def librdkafka_config(self) -> dict[str, Any]:
+        """The configs with which confluent-kafka and other clients based on librdkafka connect."""
+        config = {"bootstrap.servers": self.bootstrap_servers}
+        if credentials := self._credentials():
+            config |= {
+                "security.protocol": "SASL_SSL",
+                "ssl.ca.location": str(self.directory / "ca.pem"),
+                "sasl.mechanism": "PLAIN",
+                "sasl.username": credentials[0],
+                "sasl.password": credentials[1],
+            }
+        return config
+
+    @property
+    def kafka_python_config(self) -> dict[str, Any]:
+        """The keyword arguments with which the clients of kafka-python connect."""
+        return {KAFKA_PYTHON_NAMES[key]: value for key, value in self.librdkafka_config.items()}
 
     def kcli(self, *arguments: str | int | Path, input: str = "", timeout: float = TIMEOUT_SECONDS) -> str:
         """Runs kcli against this cluster, and returns its output. Raises KcliError or subprocess.TimeoutExpired."""
@@ -138,6 +193,13 @@ class Cluster:
                 errors.seek(0)
                 raise KcliError(self._process.returncode, command, "", errors.read().decode(errors="replace"))
             return line
+
+    def _credentials(self) -> tuple[str, str] | None:
+        """The administrator's name and password, if the cluster is secured."""
+        if not (properties := self.env.get("KCLI_COMMAND_CONFIG")):
+            return None
+        ((username, password),) = re.findall(r'username="(.*?)" password="(.*?)"', Path(properties).read_text())
+        return username, password
 
     def _running_nodes(self) -> set[int]:
         try:
