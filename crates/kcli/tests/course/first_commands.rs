@@ -15,7 +15,7 @@ use libtest_mimic::Trial;
 
 use crate::lesson::Lesson;
 use crate::page::{Block, Line, Page};
-use crate::programs::{Programs, Server};
+use crate::programs::{ConsoleTools, Programs, Server};
 
 /// A page, the indexes of the `sh` blocks to run in that order, and commands that check the result.
 type Excerpt = (&'static str, &'static [usize], &'static str);
@@ -79,12 +79,12 @@ retry() { until exits "$@"; do sleep 0.2; done; }
 pub(crate) fn trials(programs: &Programs) -> Vec<Trial> {
     let forward: Vec<&Excerpt> = PAGES.iter().collect();
     let reverse = PAGES.iter().rev().collect();
-    let missing = programs.missing(Server::Raudal, "kcli");
+    let missing = programs.missing(Server::Raudal, ConsoleTools::BuiltIn);
     let trial = |(order, pages): (&str, Vec<&'static Excerpt>)| {
         let programs = programs.clone();
         let name = format!("raudal::first_commands_of_all_pages_work_{order}");
         let trial = Trial::test(name, move || {
-            let mut lesson = Lesson::new(&programs, Server::Raudal);
+            let mut lesson = Lesson::new(&programs, Server::Raudal, ConsoleTools::BuiltIn);
             for excerpt in [&README, &TUTORIAL].into_iter().chain(pages) {
                 lesson.run(&blocks(excerpt));
             }

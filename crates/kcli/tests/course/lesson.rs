@@ -2,16 +2,21 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::{self, Write as _};
 use std::process::Command;
 use std::sync::Arc;
 
+use lab::cluster::last_lines;
 use lab::ports::ReservedPort;
 use parking_lot::Mutex;
 use tempfile::TempDir;
 
 use crate::page::{Block, Line};
-use crate::programs::{Programs, Server};
+use crate::programs::{ConsoleTools, Programs, Server};
 use crate::terminal::{Running, signal_group};
+
+/// How many lines of each server's log a failed test prints.
+const LOG_LINES: usize = 40;
 
 /// A folder, ports and terminals for one page. Whatever still runs at the end is killed.
 pub(crate) struct Lesson {
@@ -25,11 +30,11 @@ pub(crate) struct Lesson {
 
 impl Lesson {
     /// A place where nothing runs yet.
-    pub(crate) fn new(programs: &Programs, server: Server) -> Self {
+    pub(crate) fn new(programs: &Programs, server: Server, tools: ConsoleTools) -> Self {
         let dir = tempfile::tempdir().expect("a folder");
         let ports = Ports::default();
         let here = |text: &str| ports.in_test(text);
-        programs.install(server, &dir.path().join("bin"), here);
+        programs.install(server, tools, &dir.path().join("bin"), here);
         Self {
             dir,
             ports,
@@ -92,7 +97,7 @@ impl Lesson {
                 shell.env_remove(name);
             }
         }
-        let mut path = vec![self.dir.path().join("bin")];
+        let mut path = Vec::from(["bin", "target/quick"].map(|dir| self.dir.path().join(dir)));
         path.extend(std::env::split_paths(
             &std::env::var_os("PATH").unwrap_or_default(),
         ));
@@ -121,10 +126,15 @@ impl Drop for Lesson {
             .flatten()
             .flatten()
         {
-            if entry.path().join("cluster.json").is_file() {
+            let path = entry.path();
+            if std::thread::panicking() && path.extension().is_some_and(|end| end == "log") {
+                let lines = last_lines(&path, LOG_LINES).join("\n");
+                drop(writeln!(io::stderr(), "{}:\n{lines}", path.display()));
+            }
+            if path.join("cluster.json").is_file() {
                 let mut wipe = Command::new(env!("CARGO_BIN_EXE_kcli"));
                 wipe.args(["dev", "wipe", "--yes", "--dir"]);
-                drop(wipe.arg(entry.path()).output());
+                drop(wipe.arg(path).output());
             }
         }
         for group in &self.groups {

@@ -33,7 +33,15 @@ listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:19092
 advertised.listeners=PLAINTEXT://localhost:9092
 controller.listener.names=CONTROLLER
 offsets.topic.replication.factor=1
+offsets.topic.num.partitions=3
 log.dirs=data/dev
+";
+
+const LOG4J_PROPERTIES: &str = "\
+log4j.rootLogger=${log.level},out
+log4j.appender.out=org.apache.log4j.ConsoleAppender
+log4j.appender.out.layout=org.apache.log4j.PatternLayout
+log4j.appender.out.layout.ConversionPattern=%d %p %m%n
 ";
 
 /// Whose servers the page is done with.
@@ -55,6 +63,15 @@ impl Server {
     }
 }
 
+/// What `kafka-topics.sh` and the other console tools run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ConsoleTools {
+    /// kcli, once a page has run `kcli compat install`.
+    BuiltIn,
+    /// Kafka's classes, from the jars of `KAFKA_LIBS`.
+    Java,
+}
+
 /// What there is on this machine.
 #[derive(Debug, Clone)]
 pub(crate) struct Programs {
@@ -73,26 +90,32 @@ impl Programs {
     }
 
     /// Why a page cannot be done like that, if so.
-    pub(crate) fn missing(&self, server: Server, way: &str) -> Option<&'static str> {
-        if self.kafka_libs.is_none() && (server == Server::ApacheKafka || way == "kafka") {
+    pub(crate) fn missing(&self, server: Server, tools: ConsoleTools) -> Option<&'static str> {
+        if self.kafka_libs.is_none()
+            && (server == Server::ApacheKafka || tools == ConsoleTools::Java)
+        {
             return Some("needs KAFKA_LIBS");
         }
         (self.raudal.is_none() && server == Server::Raudal).then_some("needs cargo build -p raudal")
     }
 
     /// Writes a folder for the PATH. `port` gives the port that stands for one of the page.
-    pub(crate) fn install(&self, server: Server, bin: &Path, port: impl Fn(&str) -> String) {
+    pub(crate) fn install(
+        &self,
+        server: Server,
+        tools: ConsoleTools,
+        bin: &Path,
+        port: impl Fn(&str) -> String,
+    ) {
         fs::create_dir(bin).expect("a folder");
         let kcli = format!("exec '{}' \"$@\"", env!("CARGO_BIN_EXE_kcli"));
         if let Some(libs) = &self.kafka_libs {
-            let log4j = bin.join("log4j.properties");
-            fs::write(&log4j, "log4j.rootLogger=OFF\n").expect("written");
-            for (name, class) in TOOLS {
-                script(
-                    bin,
-                    name,
-                    &format!("exec {} {class} \"$@\"", java(libs, bin, 256)),
-                );
+            fs::write(bin.join("log4j.properties"), LOG4J_PROPERTIES).expect("written");
+            if tools == ConsoleTools::Java {
+                let java = java(libs, bin, 256, "OFF");
+                for (name, class) in TOOLS {
+                    script(bin, name, &format!("exec {java} {class} \"$@\""));
+                }
             }
             if server == Server::ApacheKafka {
                 fs::write(bin.join("dev.properties"), port(DEV_PROPERTIES)).expect("written");
@@ -115,21 +138,25 @@ esac"
     }
 }
 
-fn java(libs: &Path, bin: &Path, heap_mib: u32) -> String {
+fn java(libs: &Path, bin: &Path, heap_mib: u32, log_level: &str) -> String {
     let (libs, bin) = (libs.display(), bin.display());
     let options = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
-    let log = format!("-Dlog4j.configuration='file:{bin}/log4j.properties'");
+    let log =
+        format!("-Dlog.level={log_level} -Dlog4j.configuration='file:{bin}/log4j.properties'");
     format!("java -Xmx{heap_mib}m {options} {log} -cp '{libs}/*'")
 }
 
-/// Kafka wants its directories formatted first, and to be told that two brokers keep the places of groups.
+/// The first start formats the directories, and fits the offsets topic to two brokers. With its default of 50 partitions,
+/// a killed broker would have to recover as many logs before it is unfenced.
 fn kafka(libs: &Path, bin: &Path) -> String {
-    let java = java(libs, bin, 512);
-    let format = "kafka.tools.StorageTool format --ignore-formatted";
-    let replicas = "offsets.topic.replication.factor";
+    let java = java(libs, bin, 512, "WARN");
     format!(
-        "grep -q '{replicas}' \"$1\" || echo '{replicas}=2' >> \"$1\"
-{java} {format} -t {CLUSTER_ID} -c \"$1\" >/dev/null 2>&1\nexec {java} kafka.Kafka \"$1\""
+        "if ! [ -e \"$1.formatted\" ]; then
+  grep -q '^offsets.topic' \"$1\" ||
+    printf 'offsets.topic.%s\\n' replication.factor=2 num.partitions=3 >> \"$1\"
+  {java} kafka.tools.StorageTool format -t {CLUSTER_ID} -c \"$1\" && touch \"$1.formatted\"
+fi
+exec {java} kafka.Kafka \"$1\""
     )
 }
 
