@@ -6,6 +6,7 @@ mod history;
 mod inflight;
 mod lag;
 mod positions;
+pub mod redrive;
 mod reset;
 mod survey;
 mod target;

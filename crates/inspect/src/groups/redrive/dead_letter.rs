@@ -9,6 +9,8 @@ use types::{Offset, TopicPartition, Uuid};
 
 /// The prefix of the headers that the broker adds to a dead letter.
 const HEADER_PREFIX: &str = "__dlq.errors.";
+/// Kafka's limit. A longer header is not the name of a topic.
+const TOPIC_NAME_BYTES_MAX: usize = 249;
 
 /// A dead letter of the group that is redriven.
 #[derive(Debug)]
@@ -53,26 +55,23 @@ pub(super) enum SourceTransaction {
 }
 
 impl DeadLetter {
-    /// `None` if the record is not a dead letter of this group. Several groups may share a dead-letter topic.
-    pub(super) fn parse(record: ConsumerRecord, group: &str) -> Option<Self> {
-        // The broker's headers come last. Earlier ones with these names were chosen by the record's producer.
-        let position = |name: &str| {
-            (record.headers.iter())
-                .rposition(|header| header.key.strip_prefix(HEADER_PREFIX) == Some(name))
-        };
-        let header =
-            |name: &str| str::from_utf8(record.headers[position(name)?].value.as_deref()?).ok();
+    /// The group that a dead letter names. Several groups may share a dead-letter topic.
+    pub(super) fn group_of(record: &ConsumerRecord) -> Option<&str> {
+        header(record, "group")
+    }
+
+    /// `None` if the record lacks the headers of a dead letter.
+    pub(super) fn parse(record: ConsumerRecord) -> Option<Self> {
+        let position = |name: &str| header_position(&record, name);
+        let header = |name: &str| header(&record, name);
         let optional = |name: &str| header(name).filter(|_| position(name) > position("group"));
-        if header("group")? != group {
-            return None;
-        }
         let topic_id = header("topic.id").and_then(|id| id.parse::<Uuid>().ok());
         // A value that was omitted must not pass for a tombstone, which would delete the key from a compacted topic.
         let has_copy = record.value.is_some() || optional("copy") == Some("complete");
         Some(Self {
             id: DeadLetterId {
                 partition: TopicPartition::new(
-                    header("topic")?,
+                    header("topic").filter(|topic| topic.len() <= TOPIC_NAME_BYTES_MAX)?,
                     header("partition")?.parse().ok()?,
                 ),
                 offset: header("offset")?.parse().ok()?,
@@ -114,6 +113,17 @@ impl DeadLetter {
             timestamp_ms: None,
         }
     }
+}
+
+/// The broker's headers come last. Earlier ones with these names were chosen by the record's producer.
+fn header_position(record: &ConsumerRecord, name: &str) -> Option<usize> {
+    let mut headers = record.headers.iter();
+    headers.rposition(|header| header.key.strip_prefix(HEADER_PREFIX) == Some(name))
+}
+
+fn header<'a>(record: &'a ConsumerRecord, name: &str) -> Option<&'a str> {
+    let value = &record.headers[header_position(record, name)?].value;
+    str::from_utf8(value.as_deref()?).ok()
 }
 
 /// Recognizes dead letters that stand for the same record.
@@ -188,8 +198,10 @@ mod tests {
 
     #[test]
     fn a_producer_cannot_redirect_its_dead_letter() {
+        let group = letter("a", "__dlq.errors.group");
+        assert_eq!(DeadLetter::group_of(&group), Some("workers"));
         let letter = letter("a", "__dlq.errors.topic");
-        let letter = DeadLetter::parse(letter, "workers").expect("a dead letter");
+        let letter = DeadLetter::parse(letter).expect("a dead letter");
         let record = letter.redriven(letter.record.clone());
         assert_eq!((&*record.topic, record.partition), ("jobs", Some(2)));
         assert_eq!(record.headers, []);
@@ -197,7 +209,7 @@ mod tests {
 
     #[test]
     fn a_producer_cannot_set_the_transaction_state() {
-        let letter = DeadLetter::parse(letter("a", "__dlq.errors.transaction"), "workers");
+        let letter = DeadLetter::parse(letter("a", "__dlq.errors.transaction"));
         assert_eq!(
             letter.expect("a dead letter").transaction,
             SourceTransaction::Unknown
@@ -205,19 +217,18 @@ mod tests {
     }
 
     #[test]
-    fn duplicates_have_the_same_group_offset_content_and_leader_epoch() {
+    fn duplicates_have_the_same_offset_content_and_leader_epoch() {
         let parse = |value, epoch: &'static str| {
             let mut record = letter(value, "trace");
             record.headers.push(RecordHeader::new(
                 "__dlq.errors.leader.epoch",
                 Some(epoch.into()),
             ));
-            DeadLetter::parse(record, "workers").expect("a dead letter")
+            DeadLetter::parse(record).expect("a dead letter")
         };
         let mut set = DeadLetterSet::default();
         set.insert(parse("a", "1"));
         assert!(set.contains(&parse("a", "1")) && set.contains(&parse("a", "")));
         assert!(!set.contains(&parse("b", "")) && !set.contains(&parse("a", "2")));
-        assert!(DeadLetter::parse(letter("a", "trace"), "others").is_none());
     }
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use client::consumer::ConsumerRecord;
 use client::{Admin, Consumer, ConsumerConfig, IsolationLevel, OffsetSpec, Reset};
-use inspect::offsets::offsets_at;
 use tokio::time::Instant;
 use types::{Offset, TopicPartition};
 
-use crate::failure::{CommandFailure, Result};
+use super::error::{RedriveError, Result};
+use crate::offsets::offsets_at;
 
 const POLL_WAIT: Duration = Duration::from_millis(100);
 
@@ -67,7 +67,7 @@ impl RangeReader {
             if Instant::now() >= deadline {
                 return Err(match self.consumer.trouble() {
                     Some((_, error)) => error.clone().into(),
-                    None => CommandFailure::failed(format!("reading {} timed out", self.partition)),
+                    None => RedriveError::Failed(format!("reading {} timed out", self.partition)),
                 });
             }
             let mut records = self.consumer.poll(POLL_WAIT).await?;

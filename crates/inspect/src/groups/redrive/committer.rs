@@ -8,8 +8,8 @@ use client::{Admin, ProducerConfig, TransactionConfig, TransactionError, Transac
 use tokio::time::timeout;
 use types::TopicPartition;
 
-use crate::failure::{CommandFailure, Result};
-use crate::output::note;
+use super::RedriveCaller;
+use super::error::{RedriveError, Result};
 
 /// A cluster with fewer brokers than `transaction.state.log.replication.factor` never gets a transaction coordinator.
 const INIT_TIMEOUT: Duration = Duration::from_secs(15);
@@ -24,7 +24,11 @@ pub(super) struct ProgressCommitter<'a> {
 
 impl<'a> ProgressCommitter<'a> {
     /// Fences earlier runs, or warns that it cannot. The progress must be read afterwards.
-    pub(super) async fn take_over(admin: &'a Admin, group: &str) -> Self {
+    pub(super) async fn take_over(
+        admin: &'a Admin,
+        group: &str,
+        caller: &dyn RedriveCaller,
+    ) -> Self {
         let init = TransactionalProducer::init(
             admin.client().clone(),
             ProducerConfig::default(),
@@ -35,8 +39,8 @@ impl<'a> ProgressCommitter<'a> {
             Err(_) => Err("no transaction coordinator has responded".to_owned()),
         };
         if let Err(reason) = &producer {
-            note(&format!(
-                "warning: a second redrive at the same time could repeat records, because the transactional ID \
+            caller.warn(format!(
+                "a second redrive at the same time could repeat records, because the transactional ID \
                  {group} cannot be used: {reason}"
             ));
         }
@@ -67,13 +71,14 @@ impl<'a> ProgressCommitter<'a> {
             producer.send_offsets(&offsets).await?;
             producer.commit().await
         });
-        committed.await.map_err(|error| match (&error, error.cause()) {
-            (TransactionError::Fenced(_) | TransactionError::OutcomeLost(_), _) => {
-                CommandFailure::failed("a newer redrive of this group has taken over, or this one was suspended for too long")
-                    .hint("the next run continues where this one has stopped")
-            }
-            (_, Some(cause)) => cause.clone().into(),
-            (_, None) => CommandFailure::failed(error.to_string()),
-        })
+        committed
+            .await
+            .map_err(|error| match (&error, error.cause()) {
+                (TransactionError::Fenced(_) | TransactionError::OutcomeLost(_), _) => {
+                    RedriveError::Fenced
+                }
+                (_, Some(cause)) => cause.clone().into(),
+                (_, None) => RedriveError::Failed(error.to_string()),
+            })
     }
 }

@@ -4,14 +4,13 @@
 //! uncommitted records by default, and would receive an aborted batch.
 
 use client::producer::{Compression, Record, SealedBatch};
-use client::{Client, Error, Result};
-use mirror::dead_letters::REDRIVE_PRODUCER_IDS;
+use client::{Client, Error, ProducerConfig, Result};
 use protocol::RecordSet;
 use protocol::records::{BatchBuilder, BuildError};
 use tokio::time::{Instant, sleep};
-use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition};
+use types::{Clock as _, ErrorCode, ProducerIdAndEpoch, SystemClock, TopicPartition};
 
-use crate::context::CommandContext;
+use super::REDRIVE_PRODUCER_IDS;
 
 /// Why a batch was not acknowledged.
 #[derive(Debug)]
@@ -47,13 +46,12 @@ impl RedriveBatch<'_> {
     pub(super) async fn send(
         &self,
         client: &Client,
-        context: &CommandContext,
+        config: &ProducerConfig,
     ) -> Result<(), BatchFailure> {
-        let configured = context.settings.producer.compression;
-        let mut result = self.send_as(configured, client, context).await;
+        let mut result = self.send_as(config.compression, client, config).await;
         for compression in [Compression::Gzip, Compression::Zstd] {
             if matches!(&result, Err(BatchFailure::Rejected(error)) if is_too_large(error)) {
-                result = self.send_as(compression, client, context).await;
+                result = self.send_as(compression, client, config).await;
             }
         }
         result
@@ -63,13 +61,13 @@ impl RedriveBatch<'_> {
         &self,
         compression: Compression,
         client: &Client,
-        context: &CommandContext,
+        config: &ProducerConfig,
     ) -> Result<(), BatchFailure> {
-        let records = self.build(compression, context).map_err(|error| {
+        let records = self.build(compression).map_err(|error| {
             let reason = error.to_string();
             BatchFailure::Rejected(Error::InvalidRecord { reason })
         })?;
-        let timeout = context.producer_config().delivery_timeout;
+        let timeout = config.delivery_timeout;
         let (started, mut is_in_doubt) = (Instant::now(), false);
         loop {
             let Err(mut error) = self.append(client, records.clone(), &mut is_in_doubt).await
@@ -97,16 +95,13 @@ impl RedriveBatch<'_> {
         }
     }
 
-    fn build(
-        &self,
-        compression: Compression,
-        context: &CommandContext,
-    ) -> Result<RecordSet, BuildError> {
+    fn build(&self, compression: Compression) -> Result<RecordSet, BuildError> {
+        let now_ms = SystemClock::new().wall_ms();
         let mut builder = BatchBuilder::new(compression);
         builder.set_producer(self.producer.id, self.producer.epoch, 0);
         for record in &self.records {
             let (key, value) = (record.key.as_deref(), record.value.as_deref());
-            builder.append(context.now_ms(), key, value, &record.headers)?;
+            builder.append(now_ms, key, value, &record.headers)?;
         }
         Ok(builder.build()?.bytes.into())
     }

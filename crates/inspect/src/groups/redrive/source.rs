@@ -4,18 +4,17 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use client::IsolationLevel::{self, ReadCommitted, ReadUncommitted};
+use client::OffsetSpec;
 use client::admin::{AskError, ResourceKind};
 use client::consumer::ConsumerRecord;
 use client::producer::Record;
-use client::{Admin, ConsumerConfig, OffsetSpec};
 use types::{ErrorCode, Offset, ProducerIdAndEpoch, TopicPartition, Uuid};
 
 use super::dead_letter::{DeadLetter, SourceTransaction, hash_of};
+use super::error::{RedriveError, Result};
 use super::progress::PendingRedrive;
 use super::reader::{RangeReader, log_range};
-use super::{RedriveScope, config_value};
-use crate::failure::{CommandFailure, Result};
-use crate::output::note;
+use super::{Redrive, config_value};
 
 /// What is done with a dead letter.
 #[derive(Debug)]
@@ -29,16 +28,15 @@ pub(super) enum RedriveVerdict {
     /// The dead letter has a copy, but its source partition does not exist.
     NoPartition,
     /// This record cannot be produced. It is kept until it can, or until the user skips it.
-    Rejected(CommandFailure),
+    Rejected(RedriveError),
     /// The obstacle is temporary or is not the record's, so the record is always kept.
-    Deferred(CommandFailure),
+    Deferred(RedriveError),
 }
 
 /// A source partition as it was before the run produced anything to it.
 #[derive(Debug)]
 pub(super) struct RedriveSource<'a> {
-    admin: &'a Admin,
-    config: &'a ConsumerConfig,
+    redrive: &'a Redrive<'a>,
     partition: TopicPartition,
     topic_id: Uuid,
     pub(super) log: Range<Offset>,
@@ -62,10 +60,10 @@ impl<'a> RedriveSource<'a> {
     /// # Errors
     /// The user may not describe the topic, or the partition is offline.
     pub(super) async fn open(
-        admin: &'a Admin,
-        config: &'a ConsumerConfig,
+        redrive: &'a Redrive<'a>,
         partition: &TopicPartition,
     ) -> Result<Option<Self>> {
+        let admin = redrive.admin;
         // A topic that the user may not describe is not listed either, and must not pass for deleted.
         let topic = match admin.client().fresh_topic(&partition.topic).await {
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
@@ -87,10 +85,9 @@ impl<'a> RedriveSource<'a> {
             &partition.topic,
             "cleanup.policy",
         );
-        let policy = if_authorized(policy.await)?;
+        let policy = if_authorized(policy.await.map_err(Into::into))?;
         Ok(Some(Self {
-            admin,
-            config,
+            redrive,
             partition: partition.clone(),
             topic_id: topic.id,
             last_stable_offset: stable.transpose()?.map_or(log.start, |found| found.offset),
@@ -105,25 +102,22 @@ impl<'a> RedriveSource<'a> {
     }
 
     /// Decides whether the record of a dead letter can be produced, and is still valid.
-    pub(super) async fn check(
-        &mut self,
-        letter: &DeadLetter,
-        scope: &RedriveScope,
-    ) -> Result<RedriveVerdict> {
-        if !scope.options.assume_genuine && self.bypasses_deny(&letter.record.topic).await? {
+    pub(super) async fn check(&mut self, letter: &DeadLetter) -> Result<RedriveVerdict> {
+        let redrive = self.redrive;
+        if !redrive.options.assume_genuine && self.bypasses_deny(&letter.record.topic).await? {
             return Ok(rejected(
                 "a user whom a DENY ACL forbids to write to the topic may have written their dead letters",
                 "--assume-genuine",
             ));
         }
-        if may_have_stale_offset(letter, scope) && !scope.options.assume_same_offsets {
+        if may_have_stale_offset(letter, redrive) && !redrive.options.assume_same_offsets {
             return Ok(rejected(
                 "their dead letters have no copy, and a mirror or a migration may have put other records at their offsets",
                 "--assume-same-offsets",
             ));
         }
         let is_committed = letter.transaction == SourceTransaction::Committed;
-        let stored = if !letter.has_copy || !scope.copies_have_headers {
+        let stored = if !letter.has_copy || !redrive.copies_have_headers {
             self.original(letter).await?
         } else if is_committed {
             None
@@ -137,14 +131,14 @@ impl<'a> RedriveSource<'a> {
             return Ok(RedriveVerdict::Missing);
         };
         let needs_proof = stored.is_none()
-            && !scope.options.assume_committed
+            && !redrive.options.assume_committed
             && self.may_be_aborted(letter).await?;
         let mut warnings = Vec::new();
         match &stored {
             _ if is_committed => {}
             Some(stored) if stored.producer_id < 0 => {}
             Some(stored) if stored.offset >= self.last_stable_offset => {
-                return Ok(RedriveVerdict::Deferred(CommandFailure::failed("a transaction is still open")));
+                return Ok(RedriveVerdict::Deferred(RedriveError::Failed("a transaction is still open".to_owned())));
             }
             Some(stored) => {
                 if self.get(stored.offset, ReadCommitted).await?.is_none() {
@@ -161,7 +155,7 @@ impl<'a> RedriveSource<'a> {
                 "were not checked for aborted transactions, because the source records are deleted or you may not read them",
             ),
         }
-        if original.key.is_some() && !scope.options.overwrite_keys {
+        if original.key.is_some() && !redrive.options.overwrite_keys {
             if self.is_compacted.is_none() {
                 warnings.push("replace newer values if the topic is compacted, but you may not describe its configs");
             } else if self.is_compacted == Some(true) {
@@ -184,6 +178,7 @@ impl<'a> RedriveSource<'a> {
             return Ok(known);
         }
         let topic = self
+            .redrive
             .admin
             .client()
             .fresh_topic(&self.partition.topic)
@@ -192,8 +187,12 @@ impl<'a> RedriveSource<'a> {
             .partition(self.partition.partition)
             .map_or(-1, |found| found.leader);
         let topics = [&*topic.name, dead_letter_topic];
-        let bypasses = match Box::pin(self.admin.ask(leader, "redrive bypasses deny", &topics))
-            .await
+        let bypasses = match Box::pin(self.redrive.admin.ask(
+            leader,
+            "redrive bypasses deny",
+            &topics,
+        ))
+        .await
         {
             Err(AskError::Failed(error)) if error.code() != Some(ErrorCode::UnsupportedVersion) => {
                 return Err(error.into());
@@ -220,8 +219,8 @@ impl<'a> RedriveSource<'a> {
                 return Ok(true);
             }
         };
-        note(&format!(
-            "warning: {obstacle} {}, so the last batch of an interrupted run may be repeated",
+        self.redrive.caller.warn(format!(
+            "{obstacle} {}, so the last batch of an interrupted run may be repeated",
             self.partition
         ));
         Ok(false)
@@ -234,6 +233,7 @@ impl<'a> RedriveSource<'a> {
         }
         if self.has_transactions.is_none() {
             let described = self
+                .redrive
                 .admin
                 .describe_producers(std::slice::from_ref(&self.partition))
                 .await;
@@ -303,7 +303,11 @@ impl<'a> RedriveSource<'a> {
             ] {
                 let mut reader = self.reader(range, level);
                 while let Some(record) = reader.next_record().await? {
-                    let latest = self.latest_values.entry(hash_of(&record.key)).or_default();
+                    let key = hash_of(&record.key);
+                    if !self.latest_values.contains_key(&key) {
+                        self.redrive.add_entry()?;
+                    }
+                    let latest = self.latest_values.entry(key).or_default();
                     *latest = (record.offset, hash_of(&record.value)).max(*latest);
                 }
             }
@@ -321,20 +325,26 @@ impl<'a> RedriveSource<'a> {
     }
 
     fn reader(&self, range: Range<Offset>, level: IsolationLevel) -> RangeReader {
-        RangeReader::new(self.admin, self.config, &self.partition, range, level)
+        RangeReader::new(
+            self.redrive.admin,
+            &self.redrive.options.consumer,
+            &self.partition,
+            range,
+            level,
+        )
     }
 }
 
 /// Whether only an offset identifies the record, and that offset may be another cluster's. Kafka writes dead letters
 /// without a producer ID, whereas Raudal's mirror has one. MirrorMaker 2 may have none, but leaves its topics.
-fn may_have_stale_offset(letter: &DeadLetter, scope: &RedriveScope) -> bool {
+fn may_have_stale_offset(letter: &DeadLetter, redrive: &Redrive<'_>) -> bool {
     !letter.has_copy
         && letter.id.topic_id.is_none()
-        && (letter.record.producer_id >= 0 || scope.is_mirror_target)
+        && (letter.record.producer_id >= 0 || redrive.is_mirror_target)
 }
 
 fn rejected(reason: &str, option: &str) -> RedriveVerdict {
-    RedriveVerdict::Rejected(CommandFailure::failed(format!(
+    RedriveVerdict::Rejected(RedriveError::Failed(format!(
         "{reason} ({option} produces them anyway)"
     )))
 }
@@ -342,7 +352,7 @@ fn rejected(reason: &str, option: &str) -> RedriveVerdict {
 /// Redriving a copy requires only the right to write to its topic, so a check that needs more is optional.
 fn if_authorized<T>(result: Result<T>) -> Result<Option<T>> {
     match result {
-        Err(failure) if failure.code() == Some(ErrorCode::TopicAuthorizationFailed) => Ok(None),
+        Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => Ok(None),
         result => result.map(Some),
     }
 }

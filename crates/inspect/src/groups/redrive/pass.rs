@@ -7,27 +7,25 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::ops::Range;
+use std::sync::atomic::Ordering;
 
+use client::IsolationLevel;
 use client::consumer::ConsumerRecord;
 use client::producer::Record;
-use client::{Admin, IsolationLevel};
 use protocol::records::BatchBuilder;
+use tokio::time::Instant;
 use types::{Offset, ProducerIdAndEpoch, TopicPartition};
 
 use super::committer::ProgressCommitter;
+use super::counts::RedriveReport;
 use super::dead_letter::{DeadLetter, DeadLetterSet, SourceTransaction};
+use super::error::{RedriveError, Result};
 use super::progress::PendingRedrive;
 use super::reader::RangeReader;
-use super::report::CountsBySource;
 use super::sender::{BatchFailure, RedriveBatch, next_producer};
 use super::source::{RedriveSource, RedriveVerdict};
-use super::{DeadLetterPartition, RedriveScope};
-use crate::context::CommandContext;
-use crate::exit::ExitReason;
-use crate::failure::{CommandFailure, Result};
+use super::{DeadLetterPartition, Redrive};
 
-/// How many source partitions keep their latest reads in memory.
-const CACHED_SOURCES_MAX: usize = 64;
 /// The total size of the records of a round, unless it has only one.
 const ROUND_BYTES: usize = 512 * 1024;
 
@@ -51,9 +49,8 @@ impl CheckedLetter {
 
 /// The state of a pass.
 pub(super) struct RedrivePass<'a> {
-    admin: &'a Admin,
-    context: &'a CommandContext,
-    scope: &'a RedriveScope,
+    redrive: &'a Redrive<'a>,
+    started: Instant,
     /// `None` in a pass that only counts.
     committer: Option<ProgressCommitter<'a>>,
     /// The producer ID and epoch of the latest batch.
@@ -64,21 +61,17 @@ pub(super) struct RedrivePass<'a> {
     finished: DeadLetterSet,
     round: Vec<CheckedLetter>,
     round_bytes: usize,
-    /// The results so far.
-    pub(super) counts: CountsBySource,
+    /// The records of all rounds that were produced, or would be.
+    redriven_count: usize,
+    report: RedriveReport,
 }
 
 impl<'a> RedrivePass<'a> {
-    pub(super) fn new(
-        admin: &'a Admin,
-        context: &'a CommandContext,
-        scope: &'a RedriveScope,
-        committer: Option<ProgressCommitter<'a>>,
-    ) -> Self {
+    pub(super) fn new(redrive: &'a Redrive<'a>, committer: Option<ProgressCommitter<'a>>) -> Self {
+        redrive.entry_count.store(0, Ordering::Relaxed);
         Self {
-            admin,
-            context,
-            scope,
+            redrive,
+            started: Instant::now(),
             committer,
             producer: None,
             sources: HashMap::new(),
@@ -86,13 +79,19 @@ impl<'a> RedrivePass<'a> {
             finished: DeadLetterSet::default(),
             round: Vec::new(),
             round_bytes: 0,
-            counts: CountsBySource::new(),
+            redriven_count: 0,
+            report: RedriveReport::default(),
         }
     }
 
     /// Handles all unfinished dead letters. One that is produced is finished only after its topic has acknowledged it.
-    pub(super) async fn run(&mut self) -> Result {
-        let mut partitions = self.scope.partitions.clone();
+    pub(super) async fn run(mut self) -> RedriveReport {
+        self.report.error = self.redrive_all().await.err();
+        self.report
+    }
+
+    async fn redrive_all(&mut self) -> Result {
+        let mut partitions = self.redrive.partitions.clone();
         // A user who may not commit the progress is refused before anything is produced.
         for part in &partitions {
             self.commit(part).await?;
@@ -102,12 +101,13 @@ impl<'a> RedrivePass<'a> {
         }
         for part in &mut partitions {
             let pending = self.load_finished(part).await?;
-            Box::pin(self.recover(part, pending)).await.map_err(|failure| {
-                failure.hint("an earlier run has left a batch unconfirmed; no other dead letter is produced until that batch succeeds")
-            })?;
+            let recovered = Box::pin(self.recover(part, pending)).await;
+            recovered.map_err(|error| RedriveError::PendingBatch(error.into()))?;
         }
-        for part in partitions.iter_mut().filter(|part| !part.is_finished()) {
-            self.redrive(part).await?;
+        for part in &mut partitions {
+            if !part.is_finished() {
+                Box::pin(self.redrive_partition(part)).await?;
+            }
         }
         Ok(())
     }
@@ -118,11 +118,15 @@ impl<'a> RedrivePass<'a> {
         let mut reader = self.reader(part, part.log.start..part.progress.end());
         while let Some(record) = reader.next_record().await? {
             self.check_interrupt()?;
+            if self.started.elapsed() >= self.redrive.options.limits.duration_max {
+                return Err(RedriveError::TooLarge);
+            }
             let offset = record.offset;
             part.progress.on_read(offset, record.leader_epoch);
-            let Some(letter) = self.parse(record) else {
+            let Some(letter) = self.parse(record, false) else {
                 continue;
             };
+            self.redrive.add_entry()?;
             let pending = part.progress.pending.as_ref();
             if part.progress.is_finished(offset) {
                 self.finished.insert(letter);
@@ -137,23 +141,20 @@ impl<'a> RedrivePass<'a> {
     async fn recover(
         &mut self,
         part: &mut DeadLetterPartition,
-        letters: Vec<DeadLetter>,
+        mut letters: Vec<DeadLetter>,
     ) -> Result {
         let Some((pending, first)) = part.progress.pending.take().zip(letters.first()) else {
             return Ok(());
         };
         let partition = first.id.partition.clone();
-        let config = &self.context.settings.consumer;
-        let is_written = match RedriveSource::open(self.admin, config, &partition).await? {
+        let is_written = match RedriveSource::open(self.redrive, &partition).await? {
             Some(source) => source.has_batch(&pending).await?,
             None => false,
         };
         let mut batch = Vec::new();
         // After a failover, other dead letters may have these offsets.
-        for letter in letters
-            .into_iter()
-            .filter(|letter| letter.id.partition == partition)
-        {
+        letters.retain(|letter| letter.id.partition == partition);
+        for letter in letters {
             let verdict = if is_written {
                 RedriveVerdict::Duplicate
             } else {
@@ -187,14 +188,24 @@ impl<'a> RedrivePass<'a> {
         self.commit(part).await
     }
 
-    async fn redrive(&mut self, part: &mut DeadLetterPartition) -> Result {
+    async fn redrive_partition(&mut self, part: &mut DeadLetterPartition) -> Result {
         let (mut next, mut capacity) = (part.progress.start(), part.progress.capacity());
         let mut reader = self.reader(part, next..part.log.end);
+        let mut end = part.log.end;
         while let Some(record) = reader.next_record().await? {
             self.check_interrupt()?;
             let offset = record.offset;
+            if self.is_at_limit() {
+                self.complete_round(part).await?;
+                capacity = part.progress.capacity();
+                // The records that the round could not produce do not count.
+                if self.is_at_limit() {
+                    end = offset;
+                    break;
+                }
+            }
             part.progress.on_read(offset, record.leader_epoch);
-            let Some(letter) = self.parse(record) else {
+            let Some(letter) = self.parse(record, !part.progress.is_finished(offset)) else {
                 continue;
             };
             let span = next..offset + 1;
@@ -214,25 +225,24 @@ impl<'a> RedrivePass<'a> {
                 capacity = part.progress.capacity();
             }
             if capacity == 0 && span.start > part.progress.start() {
-                return Err(CommandFailure::failed(format!(
-                    "the redrive stopped at offset {offset} of {}, because too many dead letters are kept",
-                    part.partition
-                ))
-                .hint("remove the causes above, or give up the rejected records with --skip-rejected"));
+                return Err(RedriveError::TooManyKept(part.partition.clone(), offset));
             }
+            self.redrive.add_entry()?;
             let verdict = Box::pin(self.check(&letter)).await;
-            if let RedriveVerdict::Produce(record, _) = &verdict {
-                let size = BatchBuilder::record_size_max(
-                    record.key.as_deref(),
-                    record.value.as_deref(),
-                    &record.headers,
-                );
-                if self.round_bytes + size > ROUND_BYTES {
-                    capacity -= self.round.len();
-                    self.complete_round(part).await?;
-                }
-                self.round_bytes += size;
+            let (key, value, headers) = match &verdict {
+                RedriveVerdict::Produce(record, _) => (&record.key, &record.value, &record.headers),
+                _ => (
+                    &letter.record.key,
+                    &letter.record.value,
+                    &letter.record.headers,
+                ),
+            };
+            let size = BatchBuilder::record_size_max(key.as_deref(), value.as_deref(), headers);
+            if self.round_bytes + size > ROUND_BYTES {
+                capacity -= self.round.len();
+                self.complete_round(part).await?;
             }
+            self.round_bytes += size;
             self.round.push(CheckedLetter {
                 span,
                 letter,
@@ -241,16 +251,41 @@ impl<'a> RedrivePass<'a> {
         }
         self.complete_round(part).await?;
         if next == part.progress.start() {
-            part.progress.finish(next..part.log.end);
+            part.progress.finish(next..end);
         }
-        self.commit(part).await
+        self.commit(part).await?;
+        if end < part.log.end {
+            return Err(RedriveError::LimitReached);
+        }
+        Ok(())
     }
 
-    /// The dead letter, with the name that its source topic has in this cluster.
-    fn parse(&self, record: ConsumerRecord) -> Option<DeadLetter> {
-        let mut letter = DeadLetter::parse(record, &self.scope.group)?;
+    /// Whether the pass must stop if all records of the current round are produced.
+    fn is_at_limit(&self) -> bool {
+        let limits = &self.redrive.options.limits;
+        self.redriven_count + self.round.len() >= limits.records_max
+            || self.report.sources.len() >= limits.sources_max
+            || self.started.elapsed() >= limits.duration_max
+    }
+
+    /// A dead letter of the group, with the name that its source topic has in this cluster. Any other record is counted
+    /// if no earlier run has passed it.
+    fn parse(&mut self, record: ConsumerRecord, is_new: bool) -> Option<DeadLetter> {
+        let foreign = &mut self.report.foreign;
+        let letter = match DeadLetter::group_of(&record) {
+            Some(group) if group == self.redrive.group => DeadLetter::parse(record),
+            Some(other) => {
+                if is_new {
+                    foreign.count_other_group(other);
+                }
+                return None;
+            }
+            None => None,
+        };
+        foreign.without_headers += usize::from(is_new && letter.is_none());
+        let mut letter = letter?;
         let topic = &mut letter.id.partition.topic;
-        *topic = format!("{}{topic}", self.scope.remote_prefix).into();
+        *topic = format!("{}{topic}", self.redrive.remote_prefix).into();
         Some(letter)
     }
 
@@ -265,12 +300,10 @@ impl<'a> RedrivePass<'a> {
         self.limit_cached_sources(partition);
         let mut source = match self.sources.remove(partition) {
             Some(source) => source,
-            None => {
-                RedriveSource::open(self.admin, &self.context.settings.consumer, partition).await
-            }
+            None => RedriveSource::open(self.redrive, partition).await,
         };
         let verdict = match &mut source {
-            Ok(Some(source)) => source.check(letter, self.scope).await,
+            Ok(Some(source)) => source.check(letter).await,
             Ok(None) if letter.has_copy => Ok(RedriveVerdict::NoPartition),
             Ok(None) => Ok(RedriveVerdict::Missing),
             Err(failure) => Err(failure.clone()),
@@ -286,7 +319,7 @@ impl<'a> RedrivePass<'a> {
         if !self.cached_sources.contains(used) {
             self.cached_sources.push_back(used.clone());
         }
-        if self.cached_sources.len() > CACHED_SOURCES_MAX
+        if self.cached_sources.len() > self.redrive.options.limits.cached_sources_max
             && let Some(oldest) = self.cached_sources.pop_front()
             && let Some(Ok(Some(source))) = self.sources.get_mut(&oldest)
         {
@@ -376,7 +409,7 @@ impl<'a> RedrivePass<'a> {
             producer,
             records,
         };
-        Box::pin(batch.send(self.admin.client(), self.context)).await
+        Box::pin(batch.send(self.redrive.admin.client(), &self.redrive.options.producer)).await
     }
 
     /// Counts dead letters whose verdicts are final, and finishes those that are not kept.
@@ -387,8 +420,17 @@ impl<'a> RedrivePass<'a> {
             verdict,
         } in letters
         {
-            let counts = self.counts.entry(letter.id.partition.clone()).or_default();
-            if counts.count(letter.id.offset, verdict, self.scope.options.skip_rejected) {
+            self.redriven_count += usize::from(matches!(verdict, RedriveVerdict::Produce(..)));
+            let counts = self
+                .report
+                .sources
+                .entry(letter.id.partition.clone())
+                .or_default();
+            if counts.count(
+                letter.id.offset,
+                verdict,
+                self.redrive.options.skip_rejected,
+            ) {
                 part.progress.finish(span);
                 self.finished.insert(letter);
             }
@@ -406,18 +448,18 @@ impl<'a> RedrivePass<'a> {
         }
     }
 
-    /// Ctrl-C takes effect only where all that was produced is also committed.
+    /// An interrupt takes effect only where all that was produced is also committed.
     fn check_interrupt(&self) -> Result {
-        if self.context.interrupt.is_cancelled() {
-            return Err(CommandFailure::reported(ExitReason::Interrupted));
+        if self.redrive.caller.is_interrupted() {
+            return Err(RedriveError::Interrupted);
         }
         Ok(())
     }
 
     fn reader(&self, part: &DeadLetterPartition, range: Range<Offset>) -> RangeReader {
-        let config = &self.context.settings.consumer;
+        let config = &self.redrive.options.consumer;
         RangeReader::new(
-            self.admin,
+            self.redrive.admin,
             config,
             &part.partition,
             range,
