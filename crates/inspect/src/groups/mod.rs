@@ -20,7 +20,7 @@ pub use lag::{
     GroupLag, OffsetsByPartition, PartitionProgress, TotalLag, committed, group_lags, group_lags_in,
 };
 pub use positions::{GroupOffsetKind, is_due_to_members};
-pub use reset::{OffsetChange, ResetFacts};
+pub use reset::{OffsetChange, OffsetLookup, PartitionResetError, ResetPlan, plan_reset};
 pub use target::ResetTarget;
 pub use topic::{TopicScope, list_of_topic};
 

@@ -1,62 +1,171 @@
-//! Computes the new offset of each partition in a reset. Sends no requests.
+//! Plans the reset of a group's offsets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use client::{Admin, Error, IsolationLevel, OffsetSpec, Result};
 use types::{Offset, TopicPartition};
 
 use super::{GroupOffsetKind, ResetTarget};
-use crate::offsets::OffsetLookupResults;
+use crate::offsets::offsets_at;
+use crate::survey::ClusterSurvey;
 
-/// What coordinators and leaders have told for a reset.
-#[derive(Debug)]
-pub struct ResetFacts {
-    /// The kind of offsets that the group has.
-    pub kind: GroupOffsetKind,
-    /// The group's current offsets.
-    pub before: BTreeMap<TopicPartition, Offset>,
-    /// The offsets of another group or of a file, if that is the target.
-    pub elsewhere: BTreeMap<TopicPartition, Offset>,
-    /// The start offsets of the logs.
-    pub starts: OffsetLookupResults,
-    /// The end offsets of the logs.
-    pub ends: OffsetLookupResults,
-    /// The offsets for a time, if that is the target.
-    pub by_time: Option<OffsetLookupResults>,
+/// How the offsets of logs are looked up.
+#[derive(Debug, Clone, Copy)]
+pub enum OffsetLookup<'a> {
+    /// With retries, until the client's timeout.
+    Retrying(&'a Admin),
+    /// With one short attempt for each broker.
+    Survey(&'a ClusterSurvey),
 }
 
-impl ResetFacts {
-    /// The change of one partition.
-    ///
-    /// # Errors
-    /// A sentence, if no offset is known.
-    pub fn plan(
-        &self,
-        partition: &TopicPartition,
-        target: &ResetTarget,
-    ) -> Result<OffsetChange, String> {
-        let found = match &self.by_time {
-            Some(by_time) => Some(answered(by_time, partition)?),
-            None => self.elsewhere.get(partition).copied(),
+/// What a reset would do.
+#[derive(Debug)]
+pub struct ResetPlan {
+    /// All offsets that the group has now.
+    pub before: BTreeMap<TopicPartition, Offset>,
+    /// The partitions that have a new offset, in order.
+    pub changes: Vec<OffsetChange>,
+    /// The partitions that cannot be reset.
+    pub errors: BTreeMap<TopicPartition, PartitionResetError>,
+}
+
+/// Why a partition cannot be reset.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum PartitionResetError {
+    /// Its leader has not returned an offset.
+    #[error("the offset of {0} was not reset: {1}")]
+    Unavailable(TopicPartition, Box<Error>),
+    /// The cluster's metadata does not have it.
+    #[error("{0} does not exist")]
+    NoSuchPartition(TopicPartition),
+    /// The target is relative, and the group has no offset.
+    #[error("{0}: there is no committed offset to shift")]
+    NothingToShift(TopicPartition),
+    /// The target is another group or a file, which has no offset for it.
+    #[error("{0}: there is no offset to copy for this partition")]
+    NothingToCopy(TopicPartition),
+}
+
+/// Plans a reset, and changes nothing. No new offset is derived from one that could not be read.
+///
+/// Without `partitions`, it covers those in which the group has an offset, or the group or file to copy from.
+///
+/// # Errors
+/// An offset of the group, or of the group to copy from, cannot be read.
+pub async fn plan_reset(
+    lookup: OffsetLookup<'_>,
+    group: &str,
+    kind: GroupOffsetKind,
+    target: &ResetTarget,
+    partitions: Option<BTreeSet<TopicPartition>>,
+) -> Result<ResetPlan> {
+    let admin = match lookup {
+        OffsetLookup::Retrying(admin) => admin,
+        OffsetLookup::Survey(survey) => survey.admin(),
+    };
+    let before = Box::pin(kind.read(admin, group)).await?;
+    let mut source = match target {
+        ResetTarget::Group(other) => {
+            let kind = Box::pin(GroupOffsetKind::of_group(admin, other)).await?;
+            Box::pin(kind.read(admin, other)).await?
+        }
+        ResetTarget::File(_, offsets) => offsets.clone(),
+        _ => before.clone(),
+    };
+    let mut planner = ResetPlanner {
+        lookup,
+        partitions: partitions.unwrap_or_else(|| source.keys().cloned().collect()),
+        errors: BTreeMap::new(),
+    };
+    let starts = planner.offsets(OffsetSpec::Earliest).await?;
+    let ends = planner.offsets(OffsetSpec::Latest).await?;
+    if let ResetTarget::Time(ms) = target {
+        source = planner.offsets(OffsetSpec::Timestamp(*ms)).await?;
+    }
+    let (mut changes, mut errors) = (Vec::new(), planner.errors);
+    for partition in planner.partitions {
+        let log = (starts[&partition], ends[&partition]);
+        let from_source = source.get(&partition).copied();
+        match wanted_offset(&partition, target, from_source, log) {
+            Ok(wanted) => {
+                let mut change = OffsetChange {
+                    before: before.get(&partition).copied(),
+                    partition,
+                    after: wanted,
+                    wanted: None,
+                    log,
+                    clears_delivery_state: kind == GroupOffsetKind::ShareStart,
+                };
+                change.move_to(wanted);
+                changes.push(change);
+            }
+            Err(error) => drop(errors.insert(partition, error)),
+        }
+    }
+    Ok(ResetPlan {
+        before,
+        changes,
+        errors,
+    })
+}
+
+/// The partitions for which all lookups have succeeded so far, and the errors of the others.
+struct ResetPlanner<'a> {
+    lookup: OffsetLookup<'a>,
+    partitions: BTreeSet<TopicPartition>,
+    errors: BTreeMap<TopicPartition, PartitionResetError>,
+}
+
+impl ResetPlanner<'_> {
+    /// Returns an offset for each partition that remains. A leader that hangs therefore delays only one lookup.
+    async fn offsets(&mut self, spec: OffsetSpec) -> Result<BTreeMap<TopicPartition, Offset>> {
+        let level = IsolationLevel::ReadUncommitted;
+        let mut results = match self.lookup {
+            OffsetLookup::Retrying(admin) => {
+                Box::pin(offsets_at(admin, &self.partitions, spec)).await?
+            }
+            OffsetLookup::Survey(survey) => {
+                Box::pin(survey.offsets(&self.partitions, spec, level)).await
+            }
         };
-        let known = Known {
-            before: self.before.get(partition).copied(),
-            found,
-            log_start: answered(&self.starts, partition)?,
-            log_end: answered(&self.ends, partition)?,
-        };
-        Ok(OffsetChange {
-            clears_delivery_state: self.kind == GroupOffsetKind::ShareStart,
-            ..decide(partition, target, known)?
-        })
+        let mut offsets = BTreeMap::new();
+        self.partitions.retain(|key| {
+            let error = match results.remove(key) {
+                Some(Ok(offset)) => {
+                    offsets.insert(key.clone(), offset);
+                    return true;
+                }
+                Some(Err(error)) => PartitionResetError::Unavailable(key.clone(), error.into()),
+                None => PartitionResetError::NoSuchPartition(key.clone()),
+            };
+            self.errors.insert(key.clone(), error);
+            false
+        });
+        Ok(offsets)
     }
 }
 
-/// The offset that the partition's leader returned.
-fn answered(offsets: &OffsetLookupResults, partition: &TopicPartition) -> Result<Offset, String> {
-    match offsets.get(partition) {
-        Some(Ok(offset)) => Ok(*offset),
-        Some(Err(error)) => Err(format!("the offset of {partition} was not reset: {error}")),
-        None => Err(format!("{partition} does not exist")),
+/// The offset for a target, which may be outside of the log. `source` is the offset that the target refers to: that of a
+/// time, of another group or of a file, or else the group's own.
+fn wanted_offset(
+    partition: &TopicPartition,
+    target: &ResetTarget,
+    source: Option<Offset>,
+    (log_start, log_end): (Offset, Offset),
+) -> Result<Offset, PartitionResetError> {
+    // A leader returns -1 for a time after all records.
+    let source = source.filter(|offset| *offset >= 0);
+    match target {
+        ResetTarget::Start => Ok(log_start),
+        ResetTarget::End => Ok(log_end),
+        ResetTarget::Offset(offset) => Ok(*offset),
+        ResetTarget::Current | ResetTarget::Time(_) => Ok(source.unwrap_or(log_end)),
+        ResetTarget::Shift(count) => source
+            .map(|before| before.saturating_add(*count))
+            .ok_or_else(|| PartitionResetError::NothingToShift(partition.clone())),
+        ResetTarget::Group(_) | ResetTarget::File(..) => {
+            source.ok_or_else(|| PartitionResetError::NothingToCopy(partition.clone()))
+        }
     }
 }
 
@@ -77,78 +186,14 @@ pub struct OffsetChange {
     pub clears_delivery_state: bool,
 }
 
-/// The offsets known of a partition.
-#[derive(Debug, Clone, Copy)]
-struct Known {
-    /// What is committed now.
-    before: Option<Offset>,
-    /// The offset from another source: the log for a time, another group, or a file. Negative if the source says that
-    /// there is none; `None` if it says nothing about this partition.
-    found: Option<Offset>,
-    /// The start offset of the log.
-    log_start: Offset,
-    /// The end offset of the log (exclusive).
-    log_end: Offset,
-}
-
-/// The new offset for a partition. It is always within the log: a consumer with an offset outside of it would apply
-/// `auto.offset.reset`.
-///
-/// # Errors
-/// A sentence, if no offset is known.
-fn decide(
-    partition: &TopicPartition,
-    target: &ResetTarget,
-    known: Known,
-) -> Result<OffsetChange, String> {
-    let found = known.found.filter(|offset| *offset >= 0);
-    let wanted = match target {
-        ResetTarget::Start => known.log_start,
-        ResetTarget::End => known.log_end,
-        ResetTarget::Current => known.before.unwrap_or(known.log_end),
-        // Only if the log itself says that no record is that recent, everything is skipped.
-        ResetTarget::Time(_) => match known.found {
-            Some(_) => found.unwrap_or(known.log_end),
-            None => {
-                return Err(format!(
-                    "{partition}: the offset for that timestamp was not looked up"
-                ));
-            }
-        },
-        ResetTarget::Offset(offset) => *offset,
-        ResetTarget::Shift(count) => match known.before {
-            Some(before) => before.saturating_add(*count),
-            None => {
-                return Err(format!(
-                    "{partition}: there is no committed offset to shift"
-                ));
-            }
-        },
-        ResetTarget::Group(other) => match found {
-            Some(offset) => offset,
-            None => {
-                return Err(format!(
-                    "{partition}: group {other} has no committed offset for this partition"
-                ));
-            }
-        },
-        ResetTarget::File(path) => match found {
-            Some(offset) => offset,
-            None => return Err(format!("{partition}: not listed in {}", path.display())),
-        },
-    };
-    let after = wanted.clamp(known.log_start, known.log_end.max(known.log_start));
-    Ok(OffsetChange {
-        partition: partition.clone(),
-        before: known.before,
-        after,
-        wanted: (wanted != after).then_some(wanted),
-        log: (known.log_start, known.log_end),
-        clears_delivery_state: false,
-    })
-}
-
 impl OffsetChange {
+    /// Sets the new offset, but keeps it within the log: a consumer would otherwise apply `auto.offset.reset`.
+    pub fn move_to(&mut self, wanted: Offset) {
+        let (start, end) = self.log;
+        self.after = wanted.clamp(start, end.max(start));
+        self.wanted = (wanted != self.after).then_some(wanted);
+    }
+
     /// Whether anything changes.
     pub fn is_change(&self) -> bool {
         self.clears_delivery_state || self.before != Some(self.after)
@@ -167,7 +212,7 @@ impl OffsetChange {
         }
     }
 
-    /// The number of events that the group skips, or reads again if negative.
+    /// The number of records that the group skips, or reads again if negative.
     pub fn distance(&self) -> Option<i64> {
         Some(self.after - self.before?)
     }
@@ -177,60 +222,45 @@ impl OffsetChange {
 mod tests {
     use super::*;
 
-    fn after(target: &ResetTarget, before: Option<i64>, found: Option<i64>) -> Result<i64, String> {
-        let known = Known {
-            before,
-            found,
-            log_start: 10,
-            log_end: 20,
-        };
-        let partition = TopicPartition::new("t", 0);
-        decide(&partition, target, known).map(|change| change.after)
-    }
-
     #[test]
     fn each_target_has_its_offset() {
         let other = ResetTarget::Group("b".to_owned());
-        for (target, before, found, expected) in [
-            (ResetTarget::Start, Some(15), None, 10),
-            (ResetTarget::End, Some(15), None, 20),
-            (ResetTarget::Current, Some(15), None, 15),
-            (ResetTarget::Current, None, None, 20),
-            (ResetTarget::Time(1), Some(15), Some(12), 12),
-            (ResetTarget::Time(1), Some(15), Some(-1), 20),
-            (ResetTarget::Shift(-2), Some(15), None, 13),
-            (ResetTarget::Offset(17), None, None, 17),
-            (other.clone(), Some(15), Some(11), 11),
+        for (target, source, expected) in [
+            (ResetTarget::Start, Some(15), Some(10)),
+            (ResetTarget::End, Some(15), Some(20)),
+            (ResetTarget::Current, Some(15), Some(15)),
+            (ResetTarget::Current, None, Some(20)),
+            (ResetTarget::Time(1), Some(12), Some(12)),
+            (ResetTarget::Time(1), Some(-1), Some(20)),
+            (ResetTarget::Shift(-2), Some(15), Some(13)),
+            (ResetTarget::Shift(i64::MAX), Some(15), Some(i64::MAX)),
+            (ResetTarget::Shift(1), None, None),
+            (ResetTarget::Offset(17), None, Some(17)),
+            (other.clone(), Some(11), Some(11)),
+            (other, None, None),
         ] {
-            assert_eq!(after(&target, before, found), Ok(expected), "{target:?}");
+            let wanted = wanted_offset(&TopicPartition::new("t", 0), &target, source, (10, 20));
+            assert_eq!(wanted.ok(), expected, "{target:?}");
         }
-        assert!(after(&ResetTarget::Shift(1), None, None).is_err());
-        assert!(after(&ResetTarget::Time(1), Some(15), None).is_err());
-        assert!(after(&other, Some(15), None).is_err());
     }
 
     #[test]
     fn new_offsets_are_always_within_the_log() {
-        for (target, expected) in [
-            (ResetTarget::Shift(-100), 10),
-            (ResetTarget::Shift(i64::MAX), 20),
-            (ResetTarget::Offset(3), 10),
-            (ResetTarget::Offset(30), 20),
-        ] {
-            assert_eq!(after(&target, Some(15), None), Ok(expected), "{target:?}");
-        }
-        let known = Known {
+        let mut change = OffsetChange {
+            partition: TopicPartition::new("t", 0),
             before: Some(15),
-            found: None,
-            log_start: 10,
-            log_end: 20,
+            after: 15,
+            wanted: None,
+            log: (10, 20),
+            clears_delivery_state: false,
         };
-        let change = decide(
-            &TopicPartition::new("t", 0),
-            &ResetTarget::Offset(30),
-            known,
-        );
-        let change = change.expect("a change");
-        assert_eq!(change.remark(), "30 is out of range: the log ends at 20");
+        for (wanted, after, remark) in [
+            (3, 10, "3 is out of range: the log starts at 10"),
+            (30, 20, "30 is out of range: the log ends at 20"),
+            (15, 15, "no change"),
+        ] {
+            change.move_to(wanted);
+            assert_eq!((change.after, &*change.remark()), (after, remark));
+        }
     }
 }

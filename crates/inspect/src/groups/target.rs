@@ -1,8 +1,9 @@
 //! The target of an offset reset.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use types::TimestampMs;
+use types::{Offset, TimestampMs, TopicPartition};
 
 use crate::{numbers, time_spec};
 
@@ -23,8 +24,8 @@ pub enum ResetTarget {
     Offset(i64),
     /// The committed offset of another group.
     Group(String),
-    /// The offsets in a file.
-    File(PathBuf),
+    /// A file, and the offsets that the caller has read from it. [`Self::parse`] does not read it.
+    File(PathBuf, BTreeMap<TopicPartition, Offset>),
 }
 
 impl ResetTarget {
@@ -47,7 +48,9 @@ impl ResetTarget {
         }
         match text.split_once(':') {
             Some(("group", name)) if !name.is_empty() => return Ok(Self::Group(name.to_owned())),
-            Some(("file", path)) if !path.is_empty() => return Ok(Self::File(path.into())),
+            Some(("file", path)) if !path.is_empty() => {
+                return Ok(Self::File(path.into(), BTreeMap::new()));
+            }
             _ => {}
         }
         if let Some(time) = text.strip_prefix('@') {
@@ -81,7 +84,10 @@ mod tests {
             ("-5000000000", ResetTarget::Shift(-5_000_000_000)),
             ("42", ResetTarget::Offset(42)),
             ("group:b", ResetTarget::Group("b".to_owned())),
-            ("file:a.csv", ResetTarget::File("a.csv".into())),
+            (
+                "file:a.csv",
+                ResetTarget::File("a.csv".into(), BTreeMap::new()),
+            ),
         ] {
             assert_eq!(ResetTarget::parse(text, NOW), Ok(target), "{text}");
         }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! names (which groups) ─▶ inspect::groups (description + committed offsets + ends of the logs) ─▶ lag, describe
-//! reset: target (--to and Kafka's words) ─▶ plan (before and after, within the logs) ─▶ asked, committed
+//! reset: target (--to and Kafka's words) ─▶ inspect::groups::plan_reset ─▶ confirmation ─▶ commit
 //! ```
 
 mod delete;
@@ -21,7 +21,7 @@ use clap::Subcommand;
 use crate::context::CommandContext;
 use crate::failure::Result;
 
-pub(crate) use reset::{GroupResetArgs, PlannedOffset};
+pub(crate) use reset::{ResetTargetArgs, plan_group};
 
 /// Verbs on groups.
 #[derive(Debug, Subcommand)]
@@ -35,7 +35,7 @@ pub(crate) enum Command {
     Lag(lag::GroupLagArgs),
     /// Reset a group's offsets, after a preview and a confirmation
     #[command(visible_alias = "seek")]
-    Reset(Box<GroupResetArgs>),
+    Reset(Box<reset::GroupResetArgs>),
     /// Rewind groups to the offsets that they had committed at an earlier time
     Rewind(reset::rewind::GroupRewindArgs),
     /// Delete groups and all their offsets

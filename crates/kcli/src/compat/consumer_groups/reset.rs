@@ -1,17 +1,18 @@
 //! `--reset-offsets`: `kcli group reset` plans it.
 
-use std::ffi::OsString;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use clap::Args;
 use client::Admin;
-use inspect::groups::{GroupOffsetKind, describe_one};
+use inspect::groups::{GroupOffsetKind, OffsetChange, ResetTarget, describe_one};
 use types::{Clock as _, ErrorCode, SystemClock};
 
-use crate::cmd::group::{GroupResetArgs, PlannedOffset};
-use crate::compat::client_settings;
+use crate::cmd::group::{ResetTargetArgs, plan_group};
 use crate::compat::columns::{self, row};
 use crate::compat::message::{self, refused_with_class as refused};
 use crate::failure::{CommandFailure, Result};
+use crate::notation::PartitionSelector;
 use crate::output::{note, print_text};
 
 /// The options of `--reset-offsets`.
@@ -59,7 +60,7 @@ struct CompatResetTargetArgs {
     to_offset: Option<i64>,
     /// Reset to the offsets in a CSV file
     #[arg(long, value_name = "FILE")]
-    from_file: Option<String>,
+    from_file: Option<PathBuf>,
 }
 
 impl CompatResetOffsetsArgs {
@@ -72,13 +73,38 @@ impl CompatResetOffsetsArgs {
         is_for_one: bool,
         admin: &Admin,
     ) -> Result {
-        let place = self.place.word()?;
+        let target = self.place.target()?;
         if topics.is_empty() && !self.all_topics && self.place.from_file.is_none() {
             return Err(CommandFailure::usage(
                 "no topic specified: add --topic NAME or --all-topics",
             ));
         }
-        let mut plans = Vec::new();
+        let topics = topics.iter().map(|topic| PartitionSelector::parse(topic));
+        let topics = topics
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(CommandFailure::usage)?;
+        let mut done = Vec::new();
+        let result = Box::pin(self.reset(kind, groups, &topics, &target, admin, &mut done)).await;
+        // Offsets that were changed before a failure are printed too.
+        if result.is_ok() || (self.execute && !done.is_empty()) {
+            if !self.execute && !self.dry_run {
+                note("note: nothing is changed without --execute");
+            }
+            self.print(&done, is_for_one)?;
+        }
+        result
+    }
+
+    /// Adds each offset that is planned or, with `--execute`, committed to `done`.
+    async fn reset<'a>(
+        &self,
+        kind: GroupOffsetKind,
+        groups: &'a [String],
+        topics: &[PartitionSelector],
+        target: &ResetTarget,
+        admin: &Admin,
+        done: &mut Vec<(&'a String, OffsetChange)>,
+    ) -> Result {
         for group in groups {
             if let Some(state) = busy_state(group, admin).await? {
                 if kind == GroupOffsetKind::ShareStart {
@@ -92,67 +118,33 @@ impl CompatResetOffsetsArgs {
                 print_text(&told)?;
                 continue;
             }
-            let planned = self.plan(kind, group, topics, &place, admin).await?;
+            let mut changes = plan(kind, group, topics, target, admin).await?;
+            let mut errors = BTreeMap::new();
             if self.execute {
-                let orders = planned.iter().map(|it| (it.partition.clone(), it.offset));
-                let results = kind
-                    .write(admin, group, &orders.collect::<Vec<_>>())
-                    .await
-                    .map_err(refused)?;
-                results
-                    .into_values()
-                    .collect::<Result<Vec<_>, _>>()
-                    .map_err(refused)?;
+                let orders = changes
+                    .iter()
+                    .map(|change| (change.partition.clone(), change.after));
+                let results = kind.write(admin, group, &orders.collect::<Vec<_>>()).await;
+                let results = results.map_err(refused)?.into_iter();
+                errors.extend(results.filter_map(|(key, result)| Some((key, result.err()?))));
+                changes.retain(|change| !errors.contains_key(&change.partition));
             }
-            plans.extend(planned.into_iter().map(|planned| (group, planned)));
+            done.extend(changes.into_iter().map(|change| (group, change)));
+            if let Some((_, error)) = errors.pop_first() {
+                return Err(refused(error));
+            }
         }
-        if !self.execute && !self.dry_run {
-            note("note: nothing is changed without --execute");
-        }
-        self.print(&plans, is_for_one)
+        Ok(())
     }
 
-    async fn plan(
-        &self,
-        kind: GroupOffsetKind,
-        group: &str,
-        topics: &[String],
-        place: &str,
-        admin: &Admin,
-    ) -> Result<Vec<PlannedOffset>> {
-        let mut words: Vec<OsString> = vec![place.into()];
-        words.extend(topics.iter().map(|topic| format!("--topic={topic}").into()));
-        words.extend(["--".into(), group.into()]);
-        let reset = client_settings::own::<GroupResetArgs>(words)?.command;
-        let planned = reset
-            .planned(admin, kind, SystemClock::new().wall_ms())
-            .await;
-        let planned =
-            planned.map_err(|failure| match failure.code().and_then(message::of_code) {
-                Some(words) => CommandFailure {
-                    message: words.to_owned(),
-                    ..failure
-                },
-                None => failure,
-            })?;
-        for late in planned.iter().filter(|it| it.is_after_all_events) {
-            let (topic, index) = (&late.partition.topic, late.partition.partition);
-            let why = "is empty. Falling back to latest known offset.";
-            print_text(&format!(
-                "\nWarn: Partition {index} from topic {topic} {why}\n"
-            ))?;
-        }
-        Ok(planned)
-    }
-
-    fn print(&self, plans: &[(&String, PlannedOffset)], is_for_one: bool) -> Result {
-        let fields = |(group, planned): &(&String, PlannedOffset)| {
+    fn print(&self, plans: &[(&String, OffsetChange)], is_for_one: bool) -> Result {
+        let fields = |(group, planned): &(&String, OffsetChange)| {
             let partition = &planned.partition;
             vec![
                 (*group).clone(),
                 partition.topic.to_string(),
                 partition.partition.to_string(),
-                planned.offset.to_string(),
+                planned.after.to_string(),
             ]
         };
         if self.export {
@@ -170,6 +162,46 @@ impl CompatResetOffsetsArgs {
     }
 }
 
+/// The new offsets of all selected partitions.
+///
+/// # Errors
+/// One of them cannot be reset. As with Kafka's tool, the group then keeps all its offsets.
+async fn plan(
+    kind: GroupOffsetKind,
+    group: &str,
+    topics: &[PartitionSelector],
+    target: &ResetTarget,
+    admin: &Admin,
+) -> Result<Vec<OffsetChange>> {
+    let planned = plan_group(admin, kind, group, target.clone(), topics).await;
+    let (changes, failures) = planned.map_err(|mut failure| {
+        if let Some(words) = failure.code().and_then(message::of_code) {
+            words.clone_into(&mut failure.message);
+        }
+        failure
+    })?;
+    if !failures.is_empty() {
+        for failure in failures {
+            note(&format!("error: {failure}"));
+        }
+        return Err(CommandFailure::failed(format!(
+            "no offset of group {group} was changed"
+        )));
+    }
+    let is_time = matches!(target, ResetTarget::Time(_));
+    for late in changes
+        .iter()
+        .filter(|change| is_time && change.after == change.log.1)
+    {
+        let (topic, index) = (&late.partition.topic, late.partition.partition);
+        let why = "is empty. Falling back to latest known offset.";
+        print_text(&format!(
+            "\nWarn: Partition {index} from topic {topic} {why}\n"
+        ))?;
+    }
+    Ok(changes)
+}
+
 /// The state of a group that has members, which is not reset.
 async fn busy_state(group: &str, admin: &Admin) -> Result<Option<String>> {
     match describe_one(admin, group).await {
@@ -181,32 +213,25 @@ async fn busy_state(group: &str, admin: &Admin) -> Result<Option<String>> {
 }
 
 impl CompatResetTargetArgs {
-    /// The option of `kcli group reset`, which has the same names.
-    fn word(&self) -> Result<String> {
-        let flags = [
-            (self.to_earliest, "--to-earliest"),
-            (self.to_latest, "--to-latest"),
-            (self.to_current, "--to-current"),
-        ];
-        let flag = flags
-            .into_iter()
-            .find(|(is_set, _)| *is_set)
-            .map(|(_, flag)| flag.to_owned());
-        let with_value = [
-            ("to-datetime", self.to_datetime.clone()),
-            ("by-duration", self.by_duration.clone()),
-            ("shift-by", self.shift_by.map(|it| it.to_string())),
-            ("to-offset", self.to_offset.map(|it| it.to_string())),
-            ("from-file", self.from_file.clone()),
-        ];
-        let option = with_value
-            .into_iter()
-            .find_map(|(name, value)| Some(format!("--{name}={}", value?)));
-        flag.or(option).ok_or_else(|| {
-            CommandFailure::usage("no target offset specified").hint(
+    fn target(&self) -> Result<ResetTarget> {
+        let options = ResetTargetArgs {
+            to: None,
+            to_earliest: self.to_earliest,
+            to_latest: self.to_latest,
+            to_current: self.to_current,
+            to_datetime: self.to_datetime.clone(),
+            by_duration: self.by_duration.clone(),
+            shift_by: self.shift_by,
+            to_offset: self.to_offset,
+            from_file: self.from_file.clone(),
+        };
+        options
+            .target(SystemClock::new().wall_ms())?
+            .ok_or_else(|| {
+                CommandFailure::usage("no target offset specified").hint(
                 "add one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime, \
                  --by-duration, --shift-by or --from-file",
             )
-        })
+            })
     }
 }

@@ -5,15 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
-use client::{IsolationLevel, OffsetSpec};
 use inspect::groups::{
-    GroupLag, GroupOffsetKind, OffsetChange, ResetFacts, ResetTarget, is_due_to_members,
+    GroupOffsetKind, OffsetChange, OffsetLookup, ResetTarget, is_due_to_members, plan_reset,
 };
-use inspect::offsets::known;
 use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use serde::{Deserialize, Serialize};
-use types::{Offset, TimestampMs, TopicPartition};
+use types::{TimestampMs, TopicPartition};
 use utoipa::ToSchema;
 
 use super::find;
@@ -100,21 +98,46 @@ pub(super) async fn reset_offsets(
     if has_members && !reset.dry_run {
         return Err(is_active(&name));
     }
-    let facts = facts(&survey, &group_lag, &target, reset.topics.as_deref());
-    let (keys, facts) = Box::pin(facts).await?;
-    let planned = keys
-        .into_iter()
-        .map(|key| (key.clone(), facts.plan(&key, &target)));
-    let mut planned: BTreeMap<_, _> = planned.collect();
+    if let ResetTarget::Group(other) = &target {
+        find::listed(&survey, other).await?;
+    }
+    let kind = GroupOffsetKind::of_type(&group_lag.group.group_type);
+    let selected = reset
+        .topics
+        .map(|topics| named(&survey, &topics))
+        .transpose()?;
+    let plan = plan_reset(
+        OffsetLookup::Survey(&survey),
+        &name,
+        kind,
+        &target,
+        selected,
+    );
+    let plan = Box::pin(plan).await?;
+    let mut planned = BTreeMap::new();
+    planned.extend(
+        plan.errors
+            .into_iter()
+            .map(|(key, error)| (key, Err(error.to_string()))),
+    );
+    planned.extend(
+        plan.changes
+            .into_iter()
+            .map(|change| (change.partition.clone(), Ok(change))),
+    );
+    if planned.is_empty() {
+        let error = ApiError::bad_input("there are no offsets to reset");
+        return Err(error.hint("specify the topics whose offsets to reset"));
+    }
     if !reset.dry_run {
-        commit(&user, facts.kind, &name, &mut planned).await?;
+        commit(&user, kind, &name, &mut planned).await?;
     }
     let partitions = planned.into_iter().map(|(key, change)| ResetPartition {
         topic: key.topic.to_string(),
         partition: key.partition,
-        before: facts.before.get(&key).copied(),
+        before: plan.before.get(&key).copied(),
         after: change.as_ref().ok().map(|it| it.after),
-        log_end: known(&facts.ends, &key),
+        log_end: change.as_ref().ok().map(|change| change.log.1),
         error: change.err(),
     });
     Ok(Json(ResetOffsetsResponse {
@@ -145,7 +168,7 @@ pub(super) async fn delete_group(
 /// Files are kcli's alone: here they would be the server's.
 fn target(text: &str, now_ms: TimestampMs) -> Result<ResetTarget> {
     match ResetTarget::parse(text, now_ms) {
-        Ok(ResetTarget::File(_)) | Err(_) => {
+        Ok(ResetTarget::File(..)) | Err(_) => {
             let error =
                 ApiError::bad_input(excerpt(format_args!("a group cannot be reset to {text:?}")));
             Err(error.hint("use start, end, current, 42, +10, -10, @TIME or group:OTHER"))
@@ -158,66 +181,6 @@ fn is_active(name: &str) -> ApiError {
     ApiError::conflict(format!("group {name} has members: nothing was changed")).hint(
         "a running consumer would overwrite the offsets: stop all consumers of the group first",
     )
-}
-
-/// The partitions to reset, and what is known of them.
-async fn facts(
-    survey: &ClusterSurvey,
-    group_lag: &GroupLag,
-    target: &ResetTarget,
-    topics: Option<&[ResetTopic]>,
-) -> Result<(BTreeSet<TopicPartition>, ResetFacts)> {
-    let before = positions(survey, group_lag).await?;
-    let elsewhere = match target {
-        ResetTarget::Group(other) => {
-            let (_, other) = find::group_lag(survey, other).await?;
-            Some(positions(survey, &other).await?)
-        }
-        _ => None,
-    };
-    let keys = match topics {
-        Some(topics) => named(survey, topics)?,
-        None => elsewhere
-            .as_ref()
-            .unwrap_or(&before)
-            .keys()
-            .cloned()
-            .collect(),
-    };
-    if keys.is_empty() {
-        let error = ApiError::bad_input("there are no offsets to reset");
-        return Err(error.hint("specify the topics whose offsets to reset"));
-    }
-    let (starts, ends) = survey.bounds(&keys).await;
-    let any = IsolationLevel::ReadUncommitted;
-    let by_time = match target {
-        ResetTarget::Time(ms) => Some(survey.offsets(&keys, OffsetSpec::Timestamp(*ms), any).await),
-        _ => None,
-    };
-    let facts = ResetFacts {
-        kind: GroupOffsetKind::of_type(&group_lag.group.group_type),
-        before,
-        elsewhere: elsewhere.unwrap_or_default(),
-        starts,
-        ends,
-        by_time,
-    };
-    Ok((keys, facts))
-}
-
-async fn positions(
-    survey: &ClusterSurvey,
-    group_lag: &GroupLag,
-) -> Result<BTreeMap<TopicPartition, Offset>> {
-    if group_lag.is_share() {
-        // `group_lag` does not distinguish a start offset that could not be read from one that is not set.
-        let group = &group_lag.group.group_id;
-        let offsets = GroupOffsetKind::ShareStart.read(survey.admin(), group);
-        return Ok(offsets.await?);
-    }
-    let all = group_lag.partitions.iter();
-    let all = all.filter_map(|it| Some((it.partition.clone(), it.position()?)));
-    Ok(all.collect())
 }
 
 fn named(survey: &ClusterSurvey, topics: &[ResetTopic]) -> Result<BTreeSet<TopicPartition>> {

@@ -6,26 +6,26 @@ pub(super) mod rewind;
 pub(super) mod scope;
 mod target;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::{GroupDescription, GroupType};
-use client::{Admin, Error, OffsetSpec};
+use client::{Admin, Error};
 use inspect::groups::{
-    GroupOffsetKind, OffsetChange, ResetFacts, ResetTarget, describe_one, is_due_to_members,
+    GroupOffsetKind, OffsetChange, OffsetLookup, PartitionResetError, ResetTarget, describe_one,
+    is_due_to_members, plan_reset,
 };
-use inspect::offsets::offsets_at;
 use serde_json::Value;
-use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
+use types::{ErrorCode, Offset, TopicPartition};
 
-use self::target::ResetTargetArgs;
+pub(crate) use self::target::ResetTargetArgs;
 use super::names;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::notation::PartitionSelector;
-use crate::output::{CommandReport, OutputFormat, note, write_stdout};
+use crate::output::{CommandReport, OutputFormat, note, note_hints, write_stdout};
 use crate::{complete, time_spec};
 
 const EXAMPLES: &str = "\
@@ -82,22 +82,17 @@ pub(crate) struct GroupResetArgs {
 
 type Offsets = BTreeMap<TopicPartition, Offset>;
 
-/// The new offset of a partition, for tools that show it and ask in their own way.
-#[derive(Debug, Clone)]
-pub(crate) struct PlannedOffset {
-    pub(crate) partition: TopicPartition,
-    pub(crate) offset: Offset,
-    /// Whether the requested time is after all records, so that the offset is the log end offset.
-    pub(crate) is_after_all_events: bool,
-}
-
 /// Plans the new offsets, shows them, asks, and commits them.
 pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Result {
     let group = names::one(reset.group.as_ref(), reset.kafkas.as_ref())?;
-    let target = reset.place.target(context.now_ms())?;
+    let target = reset.place.target(context.now_ms())?.ok_or_else(|| {
+        CommandFailure::usage(
+            "no target offset specified: add --to start, end, @TIME, +N, -N, N, group:OTHER or file:FILE",
+        )
+    })?;
     let admin = context.admin().await?;
     let may_be_new =
-        !reset.topics.is_empty() || matches!(target, ResetTarget::File(_) | ResetTarget::Group(_));
+        !reset.topics.is_empty() || matches!(target, ResetTarget::File(..) | ResetTarget::Group(_));
     let group_type = type_if_without_members(&admin, &group, may_be_new).await?;
     let is_new = group_type.is_none();
     let kind = match &group_type {
@@ -108,7 +103,8 @@ pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Resu
         }
         Some(group_type) => GroupOffsetKind::of_type(group_type),
     };
-    let (changes, mut failures) = reset.plan(&admin, kind, &group, &target).await?;
+    let (changes, mut failures) =
+        plan_group(&admin, kind, &group, target.clone(), &reset.topics).await?;
     let is_asked_for = context.is_confirmed || reset.execute;
     if reset.export {
         write_stdout(file::export(&changes).as_bytes())?;
@@ -122,6 +118,7 @@ pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Resu
     }
     if !is_asked_for {
         show(&changes, context)?;
+        warn_of(&failures);
         let new = if is_new { ", which is new" } else { "" };
         let plural = if moved.len() == 1 {
             "partition"
@@ -181,89 +178,43 @@ fn active(group: &GroupDescription) -> CommandFailure {
     ))
 }
 
-impl GroupResetArgs {
-    /// The offsets that it would commit.
-    ///
-    /// # Errors
-    /// The offset of a partition is unknown.
-    pub(crate) async fn planned(
-        &self,
-        admin: &Admin,
-        kind: GroupOffsetKind,
-        now_ms: TimestampMs,
-    ) -> Result<Vec<PlannedOffset>> {
-        let group = names::one(self.group.as_ref(), self.kafkas.as_ref())?;
-        let target = self.place.target(now_ms)?;
-        let (changes, failures) = self.plan(admin, kind, &group, &target).await?;
-        if let Some(failure) = failures.into_iter().next() {
-            return Err(failure);
-        }
-        let is_time = matches!(target, ResetTarget::Time(_));
-        let planned = changes.into_iter().map(|change| PlannedOffset {
-            is_after_all_events: is_time && change.after == change.log.1,
-            partition: change.partition,
-            offset: change.after,
-        });
-        Ok(planned.collect())
+/// The changes for a group, and a failure for each selected partition that cannot be reset.
+///
+/// # Errors
+/// A selected topic does not exist, the group's offsets cannot be read, or there is nothing to reset.
+pub(crate) async fn plan_group(
+    admin: &Admin,
+    kind: GroupOffsetKind,
+    group: &str,
+    mut target: ResetTarget,
+    topics: &[PartitionSelector],
+) -> Result<(Vec<OffsetChange>, Vec<CommandFailure>)> {
+    if let ResetTarget::File(path, offsets) = &mut target {
+        *offsets = file::read(path, group)?;
     }
-
-    async fn plan(
-        &self,
-        admin: &Admin,
-        kind: GroupOffsetKind,
-        group: &str,
-        target: &ResetTarget,
-    ) -> Result<(Vec<OffsetChange>, Vec<CommandFailure>)> {
-        let before = offsets_of(admin, kind, group).await?;
-        let elsewhere = match target {
-            ResetTarget::Group(other) => {
-                let kind = GroupOffsetKind::of_group(admin, other).await?;
-                Some(offsets_of(admin, kind, other).await?)
-            }
-            ResetTarget::File(path) => Some(file::read(path, group)?),
-            _ => None,
-        };
-        let partitions = match &elsewhere {
-            Some(known) => self.chosen(known),
-            None if self.topics.is_empty() => before.keys().cloned().collect(),
-            None => scope::partitions(admin, &self.topics).await?,
-        };
-        if partitions.is_empty() {
-            return Err(nothing_to_go_from(group, target));
-        }
-        let starts = offsets_at(admin, &partitions, OffsetSpec::Earliest).await?;
-        let ends = offsets_at(admin, &partitions, OffsetSpec::Latest).await?;
-        let by_time = match target {
-            ResetTarget::Time(ms) => {
-                Some(offsets_at(admin, &partitions, OffsetSpec::Timestamp(*ms)).await?)
-            }
-            _ => None,
-        };
-        let facts = ResetFacts {
-            kind,
-            before,
-            elsewhere: elsewhere.unwrap_or_default(),
-            starts,
-            ends,
-            by_time,
-        };
-        let (mut changes, mut failures) = (Vec::new(), Vec::new());
-        for partition in &partitions {
-            match facts.plan(partition, target) {
-                Ok(change) => changes.push(change),
-                Err(text) => failures.push(CommandFailure::failed(text)),
-            }
-        }
-        Ok((changes, failures))
+    let partitions = scope::partitions(admin, topics).await?;
+    let partitions = (!topics.is_empty()).then_some(partitions);
+    let plan = plan_reset(
+        OffsetLookup::Retrying(admin),
+        group,
+        kind,
+        &target,
+        partitions,
+    )
+    .await?;
+    let errors = plan.errors.into_values();
+    let (unlisted, errors): (Vec<_>, Vec<_>) =
+        errors.partition(|error| matches!(error, PartitionResetError::NothingToCopy(_)));
+    if plan.changes.is_empty() && errors.is_empty() {
+        return Err(nothing_to_reset(group, &target));
     }
-
-    /// The partitions to reset, of those for which another source has offsets.
-    fn chosen(&self, known: &Offsets) -> BTreeSet<TopicPartition> {
-        let is_meant = |key: &&TopicPartition| {
-            self.topics.is_empty() || self.topics.iter().any(|part| part.contains(key))
-        };
-        known.keys().filter(is_meant).cloned().collect()
+    for error in unlisted {
+        note(&format!("note: {error}, so it is skipped"));
     }
+    let failures = errors
+        .iter()
+        .map(|error| CommandFailure::failed(error.to_string()));
+    Ok((plan.changes, failures.collect()))
 }
 
 async fn offsets_of(admin: &Admin, kind: GroupOffsetKind, group: &str) -> Result<Offsets> {
@@ -273,13 +224,13 @@ async fn offsets_of(admin: &Admin, kind: GroupOffsetKind, group: &str) -> Result
     }
 }
 
-fn nothing_to_go_from(group: &str, target: &ResetTarget) -> CommandFailure {
+fn nothing_to_reset(group: &str, target: &ResetTarget) -> CommandFailure {
     match target {
         ResetTarget::Group(other) => {
             CommandFailure::failed(format!("group {other} has no offsets"))
                 .hint("see `kcli group list`")
         }
-        ResetTarget::File(path) => {
+        ResetTarget::File(path, _) => {
             CommandFailure::failed(format!("{}: no offsets of group {group}", path.display()))
         }
         _ => CommandFailure::failed(format!("group {group} has no offsets yet"))
@@ -348,6 +299,13 @@ fn show(changes: &[OffsetChange], context: &CommandContext) -> Result {
     Ok(())
 }
 
+/// Names what the plan leaves out, before the question.
+fn warn_of(failures: &[CommandFailure]) {
+    for failure in failures {
+        note(&format!("warning: {failure}"));
+    }
+}
+
 fn print(changes: &[OffsetChange], result: &str, context: &CommandContext) -> Result {
     let one = |change: &OffsetChange| match change.is_change() {
         true => plan::json(change, result),
@@ -362,10 +320,7 @@ fn print(changes: &[OffsetChange], result: &str, context: &CommandContext) -> Re
 fn finish(failures: &[CommandFailure]) -> Result {
     for failure in failures {
         note(&format!("error: {failure}"));
-        failure
-            .hints
-            .iter()
-            .for_each(|hint| note(&format!("  hint: {hint}")));
+        note_hints(failure);
     }
     match failures.is_empty() {
         true => Ok(()),

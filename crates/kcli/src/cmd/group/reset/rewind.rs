@@ -2,18 +2,19 @@
 //!
 //! A reset to a time goes by the timestamps of records, so a group that was behind would skip what it has read since.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
 use client::{Admin, Consumer, ConsumerConfig, IsolationLevel, OffsetSpec};
-use inspect::groups::{CommitHistory, GroupOffsetKind, OffsetChange, ResetFacts, ResetTarget};
+use inspect::groups::{
+    CommitHistory, GroupOffsetKind, OffsetChange, OffsetLookup, ResetTarget, plan_reset,
+};
 use inspect::offsets::offsets_at;
 use tokio::time::Instant;
 use types::{OFFSETS_TOPIC, TimestampMs};
 
 use super::scope;
-use super::{carry_out, finish, offsets_of, refuse_if_moved, type_if_without_members};
+use super::{carry_out, finish, offsets_of, refuse_if_moved, type_if_without_members, warn_of};
 use crate::cmd::group::names::GroupIdArgs;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
@@ -93,6 +94,7 @@ pub(crate) async fn run(args: GroupRewindArgs, context: &CommandContext) -> Resu
                 .text(&output)?
                 .trim_end(),
         );
+        warn_of(&failures);
         let plural = if moved == 1 { "group" } else { "groups" };
         context
             .confirm(&format!(
@@ -176,46 +178,32 @@ async fn plan(
     let kind = group_type
         .as_ref()
         .map_or(GroupOffsetKind::Committed, GroupOffsetKind::of_type);
-    let before = offsets_of(admin, kind, &group).await?;
-    let committed = |partition| {
-        history
-            .lowest(&group, partition)
-            .filter(|_| kind == GroupOffsetKind::Committed)
+    let (target, fallback) = match record_time {
+        Some(ms) => (ResetTarget::Time(ms), "record time"),
+        None => (ResetTarget::Start, "log start"),
     };
-    let partitions: BTreeSet<_> = before.keys().cloned().collect();
-    let by_time = match record_time {
-        Some(ms) => Some(offsets_at(admin, &partitions, OffsetSpec::Timestamp(ms)).await?),
-        None => None,
-    };
-    let facts = ResetFacts {
-        kind,
-        starts: offsets_at(admin, &partitions, OffsetSpec::Earliest).await?,
-        ends: offsets_at(admin, &partitions, OffsetSpec::Latest).await?,
-        elsewhere: super::Offsets::new(),
-        before,
-        by_time,
-    };
+    let plan = plan_reset(OffsetLookup::Retrying(admin), &group, kind, &target, None).await?;
+    let errors = plan.errors.values();
+    failures.extend(errors.map(|error| CommandFailure::failed(format!("group {group}: {error}"))));
     let mut changes = Vec::new();
-    for partition in &partitions {
-        let (target, mut source) = match (committed(partition), record_time) {
-            (Some(offset), _) => (ResetTarget::Offset(offset), "commit"),
-            (None, Some(ms)) => (ResetTarget::Time(ms), "record time"),
-            (None, None) => (ResetTarget::Start, "log start"),
-        };
-        match facts.plan(partition, &target) {
-            Ok(mut change) => {
-                change.after = change.after.min(change.before.unwrap_or(change.after));
-                if let Some(offset) = committed(partition).filter(|offset| *offset < change.after) {
-                    note(&format!(
-                        "warning: group {group} cannot process offsets {offset} to {} of {partition} again, because they are deleted",
-                        change.after - 1
-                    ));
-                    source = "log start";
-                }
-                changes.push((change, source));
-            }
-            Err(text) => failures.push(CommandFailure::failed(format!("group {group}: {text}"))),
+    for mut change in plan.changes {
+        let committed = history.lowest(&group, &change.partition);
+        let committed = committed.filter(|_| kind == GroupOffsetKind::Committed);
+        let mut source = fallback;
+        if let Some(offset) = committed {
+            change.move_to(offset);
+            source = "commit";
         }
+        change.after = change.after.min(change.before.unwrap_or(change.after));
+        if let Some(offset) = committed.filter(|offset| *offset < change.after) {
+            note(&format!(
+                "warning: group {group} cannot process offsets {offset} to {} of {} again, because they are deleted",
+                change.after - 1,
+                change.partition
+            ));
+            source = "log start";
+        }
+        changes.push((change, source));
     }
     Ok(GroupRewind {
         group,

@@ -1,5 +1,6 @@
 //! The new position of a group: `--to`, and the equivalent options of Kafka's tool.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -12,67 +13,54 @@ use crate::time_spec;
 /// The options for the new position, of which one is needed. All but the first are Kafka's.
 #[derive(Debug, Args)]
 #[group(multiple = false)]
-pub(super) struct ResetTargetArgs {
+pub(crate) struct ResetTargetArgs {
     #[arg(
         long,
         value_name = "PLACE",
         allow_hyphen_values = true,
         help = "The new position: start, end, @TIME, +N, -N, N, group:OTHER, file:FILE or current"
     )]
-    to: Option<String>,
+    pub(crate) to: Option<String>,
     #[arg(long, hide = true)]
-    to_earliest: bool,
+    pub(crate) to_earliest: bool,
     #[arg(long, hide = true)]
-    to_latest: bool,
+    pub(crate) to_latest: bool,
     #[arg(long, hide = true)]
-    to_current: bool,
+    pub(crate) to_current: bool,
     #[arg(long, hide = true, value_name = "DATETIME")]
-    to_datetime: Option<String>,
+    pub(crate) to_datetime: Option<String>,
     #[arg(long, hide = true, value_name = "DURATION")]
-    by_duration: Option<String>,
+    pub(crate) by_duration: Option<String>,
     #[arg(long, hide = true, value_name = "N", allow_negative_numbers = true)]
-    shift_by: Option<i64>,
+    pub(crate) shift_by: Option<i64>,
     #[arg(long, hide = true, value_name = "OFFSET")]
-    to_offset: Option<i64>,
+    pub(crate) to_offset: Option<i64>,
     #[arg(long, hide = true, value_name = "FILE")]
-    from_file: Option<PathBuf>,
+    pub(crate) from_file: Option<PathBuf>,
 }
 
 impl ResetTargetArgs {
-    /// The position, from whichever option was given.
-    pub(super) fn target(&self, now_ms: TimestampMs) -> Result<ResetTarget> {
-        let read = match &self.to {
-            Some(text) => ResetTarget::parse(text, now_ms),
-            None => self.kafkas(now_ms),
-        };
-        read.map_err(CommandFailure::usage)
-    }
-
-    fn kafkas(&self, now_ms: TimestampMs) -> Result<ResetTarget, String> {
-        let simple = [
-            (self.to_earliest, ResetTarget::Start),
-            (self.to_latest, ResetTarget::End),
-            (self.to_current, ResetTarget::Current),
+    /// The position from whichever option was given, if any.
+    pub(crate) fn target(&self, now_ms: TimestampMs) -> Result<Option<ResetTarget>> {
+        let time = |text: String| time_spec::parse(&text, now_ms).map(ResetTarget::Time);
+        let file = |path| Ok(ResetTarget::File(path, BTreeMap::new()));
+        let given = [
+            self.to
+                .as_ref()
+                .map(|text| ResetTarget::parse(text, now_ms)),
+            self.to_earliest.then_some(Ok(ResetTarget::Start)),
+            self.to_latest.then_some(Ok(ResetTarget::End)),
+            self.to_current.then_some(Ok(ResetTarget::Current)),
+            self.to_datetime.as_deref().map(in_utc).map(time),
+            self.by_duration
+                .as_ref()
+                .map(|text| time(format!("-{text}"))),
+            self.shift_by.map(ResetTarget::Shift).map(Ok),
+            self.to_offset.map(ResetTarget::Offset).map(Ok),
+            self.from_file.clone().map(file),
         ];
-        if let Some((_, target)) = simple.into_iter().find(|(is_set, _)| *is_set) {
-            return Ok(target);
-        }
-        if let Some(text) = &self.to_datetime {
-            return time_spec::parse(&in_utc(text), now_ms).map(ResetTarget::Time);
-        }
-        if let Some(text) = &self.by_duration {
-            return time_spec::parse(&format!("-{text}"), now_ms).map(ResetTarget::Time);
-        }
-        if let Some(path) = &self.from_file {
-            return Ok(ResetTarget::File(path.clone()));
-        }
-        let shift = self.shift_by.map(ResetTarget::Shift);
-        let offset = self.to_offset.map(ResetTarget::Offset);
-        shift.or(offset).ok_or_else(|| {
-            "no target offset specified: add --to start, end, @TIME, +N, -N, N, group:OTHER or \
-             file:FILE"
-                .to_owned()
-        })
+        let target = given.into_iter().flatten().next();
+        target.transpose().map_err(CommandFailure::usage)
     }
 }
 
