@@ -5,14 +5,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Parser};
-use client::{Admin, Client};
+use client::{Admin, Client, IsolationLevel};
 use protocol::ApiKey;
+use regex::Regex;
 use tokio::time::Instant;
 use types::ErrorCode;
 
 use super::{client_settings, cluster, options};
 use crate::cmd::consume::{self, ConsumeArgs, FORMATTER_KEYS};
 use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::output::note;
 use crate::session::{until_interrupted, with_context};
 
@@ -58,8 +60,8 @@ struct Options {
     #[arg(long, value_name = "MS")]
     timeout_ms: Option<u64>,
     /// The isolation level: `read_committed` or `read_uncommitted`
-    #[arg(long, value_name = "LEVEL")]
-    isolation_level: Option<String>,
+    #[arg(long, value_name = "LEVEL", value_parser = consume::isolation_level)]
+    isolation_level: Option<IsolationLevel>,
     /// A properties file with consumer configs
     #[arg(long, visible_alias = "consumer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
@@ -95,8 +97,12 @@ pub(super) struct FormatterOptions {
 }
 
 impl FormatterOptions {
-    /// The arguments of `kcli consume` that do the same.
-    pub(super) fn to_words(&self) -> Result<Vec<OsString>> {
+    /// The arguments of `kcli consume` with this formatter and these limits, as both console consumers need them.
+    pub(super) fn consume_args(
+        &self,
+        max_messages: Option<i64>,
+        idle_max_ms: u64,
+    ) -> Result<ConsumeArgs> {
         if let Some(class) = self
             .formatter
             .as_deref()
@@ -106,34 +112,35 @@ impl FormatterOptions {
                 CommandFailure::usage(format!("--formatter {class}: kcli cannot run Java classes"));
             return Err(failure.hint("`kcli consume __consumer_offsets --decode offsets` shows what groups have committed"));
         }
-        let mut words = Vec::new();
+        let mut args = ConsumeArgs::default();
+        args.commit = true;
+        args.max_messages = max_messages.and_then(|count| u64::try_from(count).ok());
+        args.timeout_ms = Some(idle_max_ms);
         for (of, class) in [
             ("key", &self.key_deserializer),
             ("value", &self.value_deserializer),
         ] {
             if let Some(class) = class {
-                words.push(format!("--formatter-property={of}.deserializer={class}").into());
+                args.properties
+                    .push((format!("{of}.deserializer"), class.clone()));
             }
         }
-        let properties = client_settings::of_file(self.formatter_config.as_deref())?;
-        for property in properties.iter().chain(&self.formatter_property) {
-            words.extend(client_settings::known(
-                "formatter-property",
-                property,
-                FORMATTER_KEYS,
-            ));
-        }
-        Ok(words)
+        args.properties.extend(client_settings::line_properties(
+            "formatter-property",
+            self.formatter_config.as_deref(),
+            &self.formatter_property,
+            FORMATTER_KEYS,
+        )?);
+        Ok(args)
     }
 }
 
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
-    let words = options.to_words()?;
-    let named = client_settings::own::<ConsumeArgs>(words.clone())?;
+    let (global, mut args) = options.to_args()?;
     let idle_max = Duration::from_millis(options.idle_max_ms());
-    with_context(&named.global, async |context| {
+    with_context(&global, async |context| {
         let admin = cluster::admin(context, idle_max).await?;
         if let Some(topic) = &options.topic
             && !wait_for_topic(topic, admin.client(), idle_max).await?
@@ -141,27 +148,20 @@ pub(super) fn run(words: &[OsString]) -> Result {
             note("Processed a total of 0 messages");
             return Ok(());
         }
-        let joins = options.partition.is_none() && context.settings.group.group_id.is_empty();
-        let mut own = if joins {
-            own_group(&admin).await?
-        } else {
-            Vec::new()
-        };
-        own.extend(words);
-        let own = client_settings::own::<ConsumeArgs>(own)?;
-        let run = async || consume::run(own.command, context).await;
+        if options.partition.is_none() && context.settings.group.group_id.is_empty() {
+            use_temporary_group(&mut args, &admin).await?;
+        }
+        let run = async || consume::run(args, context).await;
         until_interrupted(run, true, context).await
     })
 }
 
-/// The words for a group that no other consumer is in, so that new partitions and topics are read, too. Brokers that can
+/// Selects a group that no other consumer is in, so that new partitions and topics are read, too. Brokers that can
 /// assign partitions themselves do it at once, the others after a few seconds.
-async fn own_group(admin: &Admin) -> Result<Vec<OsString>> {
+async fn use_temporary_group(args: &mut ConsumeArgs, admin: &Admin) -> Result {
     let id = rand::random_range(0..100_000);
-    let mut words = vec![
-        format!("--group=console-consumer-{id}").into(),
-        "--commit=false".into(),
-    ];
+    args.group = Some(format!("console-consumer-{id}"));
+    args.commit = false;
     let versions = admin.api_versions(None).await?;
     let assigns = versions
         .finalized_features
@@ -172,9 +172,9 @@ async fn own_group(admin: &Admin) -> Result<Vec<OsString>> {
             .ranges
             .contains_key(&ApiKey::ConsumerGroupHeartbeat.to_wire())
     {
-        words.push("--group-protocol=consumer".into());
+        args.group_protocol = Some("consumer".to_owned());
     }
-    Ok(words)
+    Ok(())
 }
 
 /// Waits for the topic, which brokers may make when a consumer asks for it. `false` if the time is up.
@@ -208,39 +208,29 @@ impl Options {
         self.timeout_ms.unwrap_or(u64::MAX)
     }
 
-    /// The words of `kcli consume` that do the same.
-    fn to_words(&self) -> Result<Vec<OsString>> {
-        let mut words =
-            client_settings::connection_args(&self.bootstrap_server, self.command_config.as_ref());
-        let group_id = [("group.id", self.group.clone())];
-        words.extend(client_settings::words(&self.command_property, &group_id)?);
-        let mut add = |name: &str, value: Option<String>| {
-            words.extend(value.map(|value| OsString::from(format!("--{name}={value}"))));
-        };
-        let offset = self.offset.as_deref().map(offset).transpose()?;
-        add("offset", offset.or_else(|| self.first_of_one()));
-        add("partition", self.partition.map(|it| it.to_string()));
-        add("include", self.include.as_deref().map(whole_name_pattern));
-        add(
-            "max-messages",
-            self.max_messages
-                .and_then(|it| u64::try_from(it).ok())
-                .map(|it| it.to_string()),
-        );
-        add("timeout-ms", Some(self.idle_max_ms().to_string()));
-        add("isolation-level", self.isolation_level.clone());
-        words.extend(self.formatter.to_words()?);
-        if self.from_beginning && self.partition.is_none() {
-            words.push("--from-beginning".into());
+    /// The arguments of `kcli consume` that do the same.
+    fn to_args(&self) -> Result<(GlobalArgs, ConsumeArgs)> {
+        let global = client_settings::global_args(
+            Some(self.bootstrap_server.clone()),
+            self.command_config.clone(),
+            &self.command_property,
+            &[("group.id", self.group.clone())],
+        )?;
+        let mut args = self
+            .formatter
+            .consume_args(self.max_messages, self.idle_max_ms())?;
+        args.topics.extend(self.topic.clone());
+        args.partitions = self.partition.map(|index| vec![index]);
+        args.offset = self.offset.as_deref().map(offset).transpose()?;
+        args.from_beginning = self.from_beginning;
+        if let Some(pattern) = &self.include {
+            let regex = Regex::new(&whole_name_pattern(pattern));
+            args.regex = Some(regex.map_err(|error| {
+                CommandFailure::usage(format!("invalid --include {pattern}: {error}"))
+            })?);
         }
-        if let Some(topic) = &self.topic {
-            words.extend(["--".into(), topic.into()]);
-        }
-        Ok(words)
-    }
-
-    fn first_of_one(&self) -> Option<String> {
-        (self.from_beginning && self.partition.is_some()).then(|| "start".to_owned())
+        args.isolation_level = self.isolation_level;
+        Ok((global, args))
     }
 }
 
@@ -280,19 +270,19 @@ fn offset(text: &str) -> Result<String> {
 mod tests {
     use super::*;
 
-    fn words(line: &str) -> Vec<OsString> {
+    fn args(line: &str) -> String {
         let words: Vec<_> = line.split(' ').map(OsString::from).collect();
         let options: Options = options::parse(&words).expect(line);
-        options.to_words().expect(line)
+        format!("{:?}", options.to_args().expect(line))
     }
 
     #[test]
     fn the_spellings_of_kafka_2_and_3_mean_the_same() {
         assert_eq!(
-            words(
+            args(
                 "--broker-list a:1 --whitelist x,y.* --formatter kafka.tools.DefaultMessageFormatter"
             ),
-            words("--bootstrap-server a:1 --include x|y.*")
+            args("--bootstrap-server a:1 --include x|y.*")
         );
         assert_eq!(
             whole_name_pattern("x{1,2}, [,-.],y"),

@@ -8,6 +8,7 @@ use clap::Parser;
 use super::{client_settings, cluster, options};
 use crate::cmd::produce::{self, ProduceArgs, READER_KEYS};
 use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::output::note;
 use crate::session::{until_interrupted, with_context};
 
@@ -87,17 +88,17 @@ struct Options {
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
-    let own = client_settings::own::<ProduceArgs>(options.into_words()?)?;
-    with_context(&own.global, async |context| {
+    let (global, produce) = options.into_args()?;
+    with_context(&global, async |context| {
         cluster::admin(context, context.settings.producer.block_max).await?;
-        let run = async || produce::run(own.command, context).await;
+        let run = async || produce::run(produce, context).await;
         until_interrupted(run, true, context).await
     })
 }
 
 impl Options {
-    /// The words of `kcli produce` that do the same.
-    fn into_words(self) -> Result<Vec<OsString>> {
+    /// The arguments of `kcli produce` that do the same.
+    fn into_args(self) -> Result<(GlobalArgs, ProduceArgs)> {
         if let Some(class) = self
             .line_reader
             .filter(|class| !LINE_READERS.contains(&class.as_str()))
@@ -124,21 +125,21 @@ impl Options {
             ("linger.ms", self.timeout),
             ("max.in.flight.requests.per.connection", max_in_flight),
         ];
-        let mut words = vec!["--quiet".into()];
-        words.extend(client_settings::connection_args(
-            &self.bootstrap_server,
-            self.command_config.as_ref(),
-        ));
-        words.extend(client_settings::words(&self.command_property, &settings)?);
-        let properties = client_settings::of_file(self.reader_config.as_deref())?;
-        for property in properties.into_iter().chain(self.reader_property) {
-            words.extend(client_settings::known(
-                "reader-property",
-                &property,
-                READER_KEYS,
-            ));
-        }
-        words.extend(["--".into(), self.topic.into()]);
-        Ok(words)
+        let mut global = client_settings::global_args(
+            Some(self.bootstrap_server),
+            self.command_config,
+            &self.command_property,
+            &settings,
+        )?;
+        global.quiet = true;
+        let mut produce = ProduceArgs::default();
+        produce.topic = self.topic;
+        produce.properties = client_settings::line_properties(
+            "reader-property",
+            self.reader_config.as_deref(),
+            &self.reader_property,
+            READER_KEYS,
+        )?;
+        Ok((global, produce))
     }
 }

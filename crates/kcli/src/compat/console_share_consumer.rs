@@ -5,11 +5,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Parser;
+use client::share::AcknowledgeType;
 
 use super::console_consumer::{FormatterOptions, wait_for_topic};
 use super::{client_settings, cluster, options};
 use crate::cmd::consume::{self, ConsumeArgs};
 use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::output::note;
 use crate::session::{until_interrupted, with_context};
 
@@ -59,15 +61,15 @@ struct Options {
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
-    let own = client_settings::own::<ConsumeArgs>(options.to_words()?)?;
+    let (global, args) = options.to_args()?;
     let idle_max = Duration::from_millis(options.idle_max_ms());
-    with_context(&own.global, async |context| {
+    with_context(&global, async |context| {
         let admin = cluster::admin(context, idle_max).await?;
         if !wait_for_topic(&options.topic, admin.client(), idle_max).await? {
             note("Processed a total of 0 messages");
             return Ok(());
         }
-        let run = async || consume::run(own.command, context).await;
+        let run = async || consume::run(args, context).await;
         until_interrupted(run, true, context).await
     })
 }
@@ -78,7 +80,7 @@ impl Options {
     }
 
     /// The arguments of `kcli consume` that do the same.
-    fn to_words(&self) -> Result<Vec<OsString>> {
+    fn to_args(&self) -> Result<(GlobalArgs, ConsumeArgs)> {
         let mut configs = client_settings::of_file(self.command_config.as_deref())?;
         configs.extend(self.command_property.iter().cloned());
         let values = |key| {
@@ -93,36 +95,33 @@ impl Options {
                 "--group and group.id name different share groups: {group} and {other}"
             )));
         }
-        let mut words =
-            client_settings::connection_args(&self.bootstrap_server, self.command_config.as_ref());
         let mut others = self.command_property.clone();
         others.retain(|config| {
             [GROUP_KEY, ACQUIRE_MODE_KEY]
                 .iter()
                 .all(|key| value_of(config, key).is_none())
         });
-        words.extend(client_settings::words(&others, &[])?);
-        let decision = self
+        let global = client_settings::global_args(
+            Some(self.bootstrap_server.clone()),
+            self.command_config.clone(),
+            &others,
+            &[],
+        )?;
+        let mut args = self
+            .formatter
+            .consume_args(self.max_messages, self.idle_max_ms())?;
+        args.topics.push(self.topic.clone());
+        args.share_group = Some(group.to_owned());
+        args.acknowledge = self
             .reject
-            .then_some("reject")
-            .or(self.release.then_some("release"));
-        let max_messages = self.max_messages.filter(|count| *count >= 0);
-        let flags = [
-            ("share-group", Some(group.to_owned())),
-            ("acknowledge", decision.map(str::to_owned)),
-            (
-                "acquire-mode",
-                values(ACQUIRE_MODE_KEY).next_back().map(str::to_lowercase),
-            ),
-            ("max-messages", max_messages.map(|count| count.to_string())),
-            ("timeout-ms", Some(self.idle_max_ms().to_string())),
-        ];
-        for (name, value) in flags {
-            words.extend(value.map(|value| OsString::from(format!("--{name}={value}"))));
+            .then_some(AcknowledgeType::Reject)
+            .or(self.release.then_some(AcknowledgeType::Release));
+        if let Some(mode) = values(ACQUIRE_MODE_KEY).next_back() {
+            let invalid =
+                |error| CommandFailure::usage(format!("{ACQUIRE_MODE_KEY}={mode}: {error}"));
+            args.acquire_mode = Some(consume::acquire_mode(&mode.to_lowercase()).map_err(invalid)?);
         }
-        words.extend(self.formatter.to_words()?);
-        words.extend(["--".into(), (&self.topic).into()]);
-        Ok(words)
+        Ok((global, args))
     }
 }
 
@@ -136,36 +135,38 @@ fn value_of<'a>(config: &'a str, key: &str) -> Option<&'a str> {
 mod tests {
     use super::*;
 
-    fn words(line: &str) -> Result<Vec<OsString>> {
+    fn args(line: &str) -> Result<ConsumeArgs> {
         let line = format!("--bootstrap-server a:1 --topic t {line}");
         let words: Vec<_> = line.split_whitespace().map(OsString::from).collect();
-        options::parse::<Options>(&words)?.to_words()
+        Ok(options::parse::<Options>(&words)?.to_args()?.1)
     }
 
     #[test]
     fn the_group_comes_from_the_option_or_the_config_and_both_must_agree() {
-        let has = |line: &str, word: &str| words(line).expect(line).contains(&word.into());
-        assert!(has("", "--share-group=console-share-consumer"));
-        assert!(has("--consumer-property group.id=g", "--share-group=g"));
-        assert!(has(
-            "--group g --command-property group.id=g",
-            "--share-group=g"
-        ));
-        assert!(words("--group g --command-property group.id=h").is_err());
+        for (line, group) in [
+            ("", "console-share-consumer"),
+            ("--consumer-property group.id=g", "g"),
+            ("--group g --command-property group.id=g", "g"),
+        ] {
+            assert_eq!(args(line).expect(line).share_group.as_deref(), Some(group));
+        }
+        assert!(args("--group g --command-property group.id=h").is_err());
     }
 
     #[test]
-    fn kcli_accepts_the_translated_options() {
-        let line = "--reject --max-messages 3 --command-property share.acquire.mode=record_limit \
+    fn the_options_become_those_of_kcli_consume() {
+        let line = "--reject --max-messages 3 --command-property share.acquire.mode=RECORD_LIMIT \
                     --property print.delivery=true";
-        let words = words(line).expect("valid");
-        for word in [
-            "--acknowledge=reject",
-            "--acquire-mode=record_limit",
-            "--formatter-property=print.delivery=true",
-        ] {
-            assert!(words.contains(&word.into()), "{word}");
-        }
-        assert!(client_settings::own::<ConsumeArgs>(words).is_ok());
+        let args = args(line).expect("valid");
+        assert_eq!(args.acknowledge, Some(AcknowledgeType::Reject));
+        assert_eq!(args.max_messages, Some(3));
+        assert_eq!(
+            args.acquire_mode,
+            consume::acquire_mode("record_limit").ok()
+        );
+        assert_eq!(
+            args.properties,
+            [("print.delivery".to_owned(), "true".to_owned())]
+        );
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use clap::{ArgGroup, Args, Parser, ValueEnum, value_parser};
+use clap::{ArgGroup, Parser, ValueEnum, value_parser};
 use client::producer::Record;
 use client::{Producer, TransactionConfig, TransactionalProducer};
 use hdrhistogram::Histogram;
@@ -19,6 +19,7 @@ use super::{client_settings, cluster, options};
 use crate::cmd::perf::load::{self, LoadProducer, SentRecord};
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::output::print_text;
 use crate::session::with_context;
 use crate::text_file::{self, NonUnicodePolicy};
@@ -112,10 +113,6 @@ enum PayloadSource {
     Monotonic,
 }
 
-/// A kcli command that has only the global options.
-#[derive(Debug, Args)]
-struct NoArguments {}
-
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse_plain(words)?;
@@ -128,10 +125,10 @@ pub(super) fn run(words: &[OsString]) -> Result {
         ));
     }
     let transactions = options.transactions(&properties)?;
-    let own = client_settings::own::<NoArguments>(options.client_words()?)?;
+    let global = options.global_args()?;
     let mut random = StdRng::seed_from_u64(options.random_seed.cast_unsigned());
     let payloads = options.payloads(&mut random)?;
-    with_context(&own.global, async |context| {
+    with_context(&global, async |context| {
         let mut producer = Box::pin(options.producer(transactions, context)).await?;
         let topic = Arc::<str>::from(options.topic.as_str());
         let records = (0..options.num_records).map(|index| Record {
@@ -171,7 +168,7 @@ impl Options {
     }
 
     /// The global options of kcli that configure the same client.
-    fn client_words(&self) -> Result<Vec<OsString>> {
+    fn global_args(&self) -> Result<GlobalArgs> {
         let mut typed = vec!["allow.auto.create.topics=true".to_owned()];
         let is_for_client = |pair: &&String| {
             !matches!(
@@ -181,11 +178,7 @@ impl Options {
         };
         typed.extend(self.command_property.iter().filter(is_for_client).cloned());
         let servers = [("bootstrap.servers", self.bootstrap_server.clone())];
-        let mut words = client_settings::words(&typed, &servers)?;
-        if let Some(file) = &self.command_config {
-            words.extend(["--command-config".into(), file.into()]);
-        }
-        Ok(words)
+        client_settings::global_args(None, self.command_config.clone(), &typed, &servers)
     }
 
     fn transactions(&self, properties: &[String]) -> Result<Option<TransactionConfig>> {

@@ -34,17 +34,17 @@ enum DecodeFormat {
 }
 
 /// The arguments of `kcli consume`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct ConsumeArgs {
     /// The topics to consume or, without a group, partitions as TOPIC/N
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
-    pub(super) topics: Vec<String>,
+    pub(crate) topics: Vec<String>,
     /// Also consume the topics in whose name this regular expression finds a match
     #[arg(long, visible_alias = "include", value_name = "RE")]
-    pub(super) regex: Option<Regex>,
+    pub(crate) regex: Option<Regex>,
     /// Start at the earliest available record
     #[arg(long, conflicts_with = "offset")]
-    from_beginning: bool,
+    pub(crate) from_beginning: bool,
     /// The start offset or range: start, end, 42, -10, +10, @TIME, 10:20, :end (see: kcli help offsets)
     #[arg(
         long,
@@ -52,7 +52,7 @@ pub(crate) struct ConsumeArgs {
         allow_hyphen_values = true,
         add = ArgValueCompleter::new(complete::offsets)
     )]
-    offset: Option<String>,
+    pub(crate) offset: Option<String>,
     /// Start at the last N records of each partition; same as --offset -N
     #[arg(long, value_name = "N", conflicts_with_all = ["offset", "from_beginning"])]
     tail: Option<u32>,
@@ -63,16 +63,16 @@ pub(crate) struct ConsumeArgs {
         value_name = "N",
         value_delimiter = ','
     )]
-    pub(super) partitions: Option<Vec<i32>>,
+    pub(crate) partitions: Option<Vec<i32>>,
     /// Exit after this many records
     #[arg(short = 'n', long, value_name = "N")]
-    pub(super) max_messages: Option<u64>,
+    pub(crate) max_messages: Option<u64>,
     /// Exit at the current end of each partition
     #[arg(short = 'e', long)]
     pub(super) exit_at_end: bool,
     /// Exit if no record arrives for this many milliseconds; same as --timeout
     #[arg(long, value_name = "MS")]
-    timeout_ms: Option<u64>,
+    pub(crate) timeout_ms: Option<u64>,
     /// The output template for each record: %k %v %t %p %o %h{..} %d{..} (see: kcli help format)
     #[arg(short = 'f', long, value_name = "TEMPLATE", value_parser = RecordTemplate::parse)]
     format: Option<RecordTemplate>,
@@ -104,32 +104,32 @@ pub(crate) struct ConsumeArgs {
     pub(super) registry: RegistryLocationArgs,
     /// The isolation level; `read_committed` skips aborted transactions and waits for open ones [default: `read_uncommitted`]
     #[arg(long, value_name = "LEVEL", value_parser = isolation_level)]
-    isolation_level: Option<IsolationLevel>,
+    pub(crate) isolation_level: Option<IsolationLevel>,
     /// Kafka's console consumer properties: print.key, key.separator, line.separator, null.literal, value.deserializer
     #[arg(long = "formatter-property", alias = "property", value_name = "KEY=VALUE", value_parser = property)]
-    properties: Vec<(String, String)>,
+    pub(crate) properties: Vec<(String, String)>,
     /// Join this consumer group: share the partitions with its members, resume from its committed offsets, and commit offsets
     #[arg(short = 'g', long, value_name = "GROUP")]
-    group: Option<String>,
+    pub(crate) group: Option<String>,
     /// With --group: whether to commit the offsets of printed records
     #[arg(long, value_name = "BOOL", default_value_t = true, action = ArgAction::Set,
           num_args = 0..=1, default_missing_value = "true", require_equals = true)]
-    commit: bool,
+    pub(crate) commit: bool,
     /// With --group: the rebalance protocol, classic or consumer (broker-side assignment, KIP-848)
     #[arg(long, value_name = "NAME")]
-    group_protocol: Option<String>,
+    pub(crate) group_protocol: Option<String>,
     /// With --group: the instance ID for static membership, which avoids a rebalance on restart
     #[arg(long, value_name = "ID")]
     group_instance_id: Option<String>,
     /// Join this share group: share the records with its members as in a queue, and acknowledge each record after it is printed
     #[arg(long, value_name = "GROUP")]
-    pub(super) share_group: Option<String>,
+    pub(crate) share_group: Option<String>,
     /// With --share-group: how printed records are acknowledged: accept, release or reject [default: accept]
     #[arg(long, value_name = "HOW", requires = "share_group", value_parser = acknowledge_type)]
-    pub(super) acknowledge: Option<AcknowledgeType>,
+    pub(crate) acknowledge: Option<AcknowledgeType>,
     /// With --share-group: `batch_optimized` acquires whole batches, `record_limit` no more records than requested [default: `record_limit` with -n, else `batch_optimized`]
     #[arg(long, value_name = "MODE", requires = "share_group", value_parser = acquire_mode)]
-    pub(super) acquire_mode: Option<ShareAcquireMode>,
+    pub(crate) acquire_mode: Option<ShareAcquireMode>,
     /// With --share-group: also print each record's delivery count
     #[arg(long, requires = "share_group")]
     print_delivery: bool,
@@ -367,7 +367,7 @@ impl ConsumeArgs {
     }
 }
 
-fn isolation_level(text: &str) -> Result<IsolationLevel, String> {
+pub(crate) fn isolation_level(text: &str) -> Result<IsolationLevel, String> {
     match text {
         "read_uncommitted" => Ok(IsolationLevel::ReadUncommitted),
         "read_committed" => Ok(IsolationLevel::ReadCommitted),
@@ -384,7 +384,7 @@ fn acknowledge_type(text: &str) -> Result<AcknowledgeType, String> {
     }
 }
 
-fn acquire_mode(text: &str) -> Result<ShareAcquireMode, String> {
+pub(crate) fn acquire_mode(text: &str) -> Result<ShareAcquireMode, String> {
     match text {
         "batch_optimized" => Ok(ShareAcquireMode::BatchOptimized),
         "record_limit" => Ok(ShareAcquireMode::RecordLimit),

@@ -17,7 +17,7 @@ mod start;
 mod termination;
 mod unstable_partitions;
 
-pub(crate) use args::ConsumeArgs;
+pub(crate) use args::{ConsumeArgs, acquire_mode, isolation_level};
 pub(crate) use formatter::KEYS as FORMATTER_KEYS;
 pub(crate) use printer::CSV_HEADER;
 pub(crate) use run::run;

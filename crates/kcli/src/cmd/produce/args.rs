@@ -44,12 +44,12 @@ Examples:
   kcli produce cities --commit-every 10000 big  after a failure, report exactly where to resume";
 
 /// Produce records to a topic, one record per input line.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_help = FILES)]
 pub(crate) struct ProduceArgs {
     /// The topic to produce to, or a partition as TOPIC/N
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
-    pub(super) topic: String,
+    pub(crate) topic: String,
     /// The files to read, or - for standard input [default: standard input]
     #[arg(value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
@@ -110,7 +110,7 @@ pub(crate) struct ProduceArgs {
     pub(super) print_offsets: bool,
     /// A property of Kafka's console producer, such as parse.key, parse.headers, key.separator or null.marker
     #[arg(long = "reader-property", alias = "property", value_name = "KEY=VALUE", value_parser = property)]
-    properties: Vec<(String, String)>,
+    pub(crate) properties: Vec<(String, String)>,
 }
 
 impl ProduceArgs {

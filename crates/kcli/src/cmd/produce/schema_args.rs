@@ -10,7 +10,7 @@ use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 
 /// The options that select the schemas of keys and values.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(super) struct ProduceSchemaArgs {
     /// Read each value as JSON, and write it with this subject's Avro, Protobuf or JSON schema
     #[arg(long, value_name = "SUBJECT")]

@@ -12,7 +12,7 @@ use crate::{quantity, time_spec};
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(5 * 60);
 
 /// Each of these flags turns transactions on.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(super) struct TransactionArgs {
     /// Produce all records in one transaction: `read_committed` consumers see them only after the input has ended
     #[arg(long)]

@@ -28,7 +28,7 @@ const REFERENCE_BYTES_MAX: usize = 4 << 20;
 const SCHEMA_NOT_FOUND: u16 = 40403;
 
 /// The options that select a schema registry.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct RegistryLocationArgs {
     /// The comma-separated URLs of a Confluent-compatible schema registry [default: schema.registry.url, or else the cluster's own registry]
     #[arg(long, value_name = "URL")]
