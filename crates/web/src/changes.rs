@@ -26,6 +26,18 @@ pub(crate) async fn carry_out<T, F: Future<Output = client::Result<T>>>(
     change: impl FnOnce(Admin) -> F,
 ) -> Result<T> {
     let _permit = CHANGE_PERMITS.acquire().await;
+    let change = Box::pin(change(connect(user).await?));
+    match within(CHANGE_WITHIN, "the change", change).await {
+        Err(error @ Error::TimedOut { .. }) => {
+            let late = ApiError::new(StatusCode::GATEWAY_TIMEOUT, error.to_string());
+            Err(late.hint("the change may still take effect: check before you retry"))
+        }
+        result => Ok(result?),
+    }
+}
+
+/// An admin client of the user with connections of its own, and the timeouts of a change.
+pub(crate) async fn connect(user: &RequestUser) -> Result<Admin> {
     let client = user.admin().client();
     let cluster = client.cluster();
     let others = cluster.brokers.values().map(|it| it.address.clone());
@@ -40,14 +52,7 @@ pub(crate) async fn carry_out<T, F: Future<Output = client::Result<T>>>(
         ..client.config().clone()
     };
     let own = Box::pin(client.connect_again_with(config)).await?;
-    let change = Box::pin(change(Admin::new(own)));
-    match within(CHANGE_WITHIN, "the change", change).await {
-        Err(error @ Error::TimedOut { .. }) => {
-            let late = ApiError::new(StatusCode::GATEWAY_TIMEOUT, error.to_string());
-            Err(late.hint("the change may still take effect: check before you retry"))
-        }
-        result => Ok(result?),
-    }
+    Ok(Admin::new(own))
 }
 
 /// The result of a request about one thing.

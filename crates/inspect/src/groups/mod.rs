@@ -5,6 +5,7 @@ mod describe;
 mod history;
 mod inflight;
 mod lag;
+mod offset_deletion;
 mod positions;
 pub mod redrive;
 mod reset;

@@ -2,8 +2,7 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::Admin;
-use inspect::groups::{GroupOffsetKind, committed, describe_one};
+use inspect::groups::{GroupOffsetKind, describe_one};
 use types::{ErrorCode, TopicPartition};
 
 use super::names;
@@ -11,7 +10,9 @@ use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
+use crate::nearest::did_you_mean;
 use crate::notation::PartitionSelector;
+use crate::topics::partition_hint;
 
 /// Delete a group's offsets for topics that it is not consuming. A share group must have no members.
 #[derive(Debug, Args)]
@@ -38,12 +39,15 @@ pub(crate) struct GroupDeleteOffsetsArgs {
 pub(crate) async fn run(delete: GroupDeleteOffsetsArgs, context: &CommandContext) -> Result {
     let group = names::one(delete.group.as_ref(), delete.kafkas.as_ref())?;
     let admin = context.admin().await?;
-    if GroupOffsetKind::of_group(&admin, &group).await? == GroupOffsetKind::ShareStart {
-        return of_share_group(&admin, &group, &delete.topic, context).await;
+    let kind = GroupOffsetKind::of_group(&admin, &group).await?;
+    let is_share = kind == GroupOffsetKind::ShareStart;
+    if is_share && delete.topic.iter().any(|part| part.partitions.is_some()) {
+        return Err(CommandFailure::usage(
+            "the offsets of a share group can be deleted only for whole topics",
+        ));
     }
-    let found = committed(&admin, &[&group]).await?.remove(&group);
-    let offsets = match found.unwrap_or_else(|| Ok(std::collections::BTreeMap::new())) {
-        Ok(offsets) if !offsets.is_empty() => offsets,
+    let offsets = match kind.deletable(&admin, &group).await {
+        Ok(offsets) if is_share || !offsets.is_empty() => offsets,
         Ok(_) => {
             return Err(match describe_one(&admin, &group).await {
                 Ok(_) => CommandFailure::failed(format!("group {group} has no offsets")),
@@ -54,105 +58,80 @@ pub(crate) async fn run(delete: GroupDeleteOffsetsArgs, context: &CommandContext
     };
     let (mut wanted, mut items) = (Vec::new(), Vec::new());
     for part in &delete.topic {
-        let mut of_part: Vec<TopicPartition> = match &part.partitions {
+        let topic = part.topic.as_str();
+        let mut selected: Vec<_> = match &part.partitions {
             Some(indexes) => indexes
                 .iter()
-                .map(|i| TopicPartition::new(part.topic.as_str(), *i))
+                .map(|index| TopicPartition::new(topic, *index))
                 .collect(),
             None => offsets
                 .keys()
-                .filter(|key| *key.topic == *part.topic)
+                .filter(|key| part.contains(key))
                 .cloned()
                 .collect(),
         };
-        if of_part.is_empty() {
-            let text = format!(
-                "group {group} has no committed offsets for topic {}",
-                part.topic
-            );
-            items.push(ItemResult::failed(
-                part.topic.as_str(),
-                CommandFailure::failed(text).hint_if(crate::topics::partition_hint(&part.topic)),
-            ));
+        if selected.is_empty() {
+            let noun = if is_share {
+                "offsets"
+            } else {
+                "committed offsets"
+            };
+            let failure =
+                CommandFailure::failed(format!("group {group} has no {noun} for topic {topic}"))
+                    .hint_if(did_you_mean(topic, offsets.keys().map(|key| &*key.topic)))
+                    .hint_if(partition_hint(topic));
+            items.push(ItemResult::failed(topic, failure));
         }
-        wanted.append(&mut of_part);
+        // A share group has one result for each topic.
+        if is_share {
+            selected.truncate(1);
+        }
+        wanted.append(&mut selected);
     }
-    let before = |key: &TopicPartition| offsets.get(key).map(|committed| committed.offset);
-    if context.is_dry_run {
-        let planned = wanted.iter().map(|key| {
-            ItemResult::done(key.to_string(), "would be deleted").with("COMMITTED", before(key))
-        });
-        items.extend(planned);
-        return items::finish(context, "PARTITION", &items);
-    }
-    if !wanted.is_empty() {
-        let plural = if wanted.len() == 1 {
-            "offset"
+    wanted.sort();
+    wanted.dedup();
+    let name = |key: &TopicPartition| {
+        if is_share {
+            key.topic.to_string()
         } else {
-            "offsets"
+            key.to_string()
+        }
+    };
+    let done = |key: &TopicPartition, result| {
+        let item = ItemResult::done(name(key), result);
+        if is_share {
+            return item;
+        }
+        item.with("COMMITTED", offsets.get(key).copied().flatten())
+    };
+    if context.is_dry_run {
+        items.extend(wanted.iter().map(|key| done(key, "would be deleted")));
+    } else if !wanted.is_empty() {
+        let question = if is_share {
+            let topics: Vec<_> = wanted.iter().map(name).collect();
+            format!(
+                "delete the offsets and the delivery state of group {group} in {}",
+                topics.join(", ")
+            )
+        } else {
+            let plural = if wanted.len() == 1 { "" } else { "s" };
+            format!("delete {} offset{plural} of group {group}", wanted.len())
         };
-        context
-            .confirm(&format!(
-                "delete {} {plural} of group {group}",
-                wanted.len()
-            ))
-            .await?;
-        let deleted = match admin.delete_offsets(&group, &wanted).await {
+        context.confirm(&question).await?;
+        let deleted = match kind.delete(&admin, &group, &wanted).await {
             Ok(deleted) => deleted,
             Err(error) => return Err(names::explain(&admin, &group, error).await),
         };
-        for (key, result) in deleted {
-            items.push(match result {
-                Ok(()) => {
-                    ItemResult::done(key.to_string(), "deleted").with("COMMITTED", before(&key))
-                }
-                Err(error) => ItemResult::failed(key.to_string(), explain(&group, error)),
-            });
-        }
-    }
-    items::finish(context, "PARTITION", &items)
-}
-
-/// Deletes start offsets and delivery state, which is possible only for whole topics.
-async fn of_share_group(
-    admin: &Admin,
-    group: &str,
-    parts: &[PartitionSelector],
-    context: &CommandContext,
-) -> Result {
-    if parts.iter().any(|part| part.partitions.is_some()) {
-        return Err(CommandFailure::usage(
-            "the offsets of a share group can be deleted only for whole topics",
-        ));
-    }
-    let found = admin.share_offsets(&[group]).await?.remove(group);
-    let offsets = found.transpose()?.unwrap_or_default();
-    let (mut topics, mut items) = (Vec::new(), Vec::new());
-    for topic in parts.iter().map(|part| part.topic.as_str()) {
-        if !offsets.keys().any(|key| *key.topic == *topic) {
-            let text = format!("group {group} has no offsets for topic {topic}");
-            items.push(ItemResult::failed(topic, CommandFailure::failed(text)));
-        } else if context.is_dry_run {
-            items.push(ItemResult::done(topic, "would be deleted"));
-        } else if !topics.contains(&topic) {
-            topics.push(topic);
-        }
-    }
-    if !topics.is_empty() {
-        let list = topics.join(", ");
-        let question =
-            format!("delete the offsets and the delivery state of group {group} in {list}");
-        context.confirm(&question).await?;
-        let deleted = match admin.delete_share_offsets(group, &topics).await {
-            Ok(deleted) => deleted,
-            Err(error) => return Err(names::explain(admin, group, error).await),
-        };
-        items.extend(deleted.into_iter().map(|(topic, result)| match result {
-            Ok(()) => ItemResult::done(topic, "deleted"),
-            Err(error) => ItemResult::failed(topic, error.into()),
+        items.extend(deleted.into_iter().map(|(key, result)| match result {
+            Ok(()) => done(&key, "deleted"),
+            Err(error) => ItemResult::failed(name(&key), explain(&group, error)),
         }));
     }
-    items::finish(context, "TOPIC", &items)
+    items::finish(
+        context,
+        if is_share { "TOPIC" } else { "PARTITION" },
+        &items,
+    )
 }
 
 fn explain(group: &str, error: client::Error) -> CommandFailure {

@@ -4,6 +4,7 @@ mod balance;
 mod drain;
 mod events;
 mod fields;
+mod group_routes;
 mod group_types;
 mod load;
 mod migrate;

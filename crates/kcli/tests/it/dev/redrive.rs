@@ -15,7 +15,7 @@ use crate::cluster::Cluster;
 const AUTHORIZER: &str = "-c allow.everyone.if.no.acl.found=true \
                           -c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-fn queue(binary: &Path) -> Cluster {
+pub(super) fn queue(binary: &Path) -> Cluster {
     let cluster = Cluster::new(1);
     let start = format!("{} {AUTHORIZER}", cluster.start_line(binary));
     for line in [
@@ -30,7 +30,7 @@ fn queue(binary: &Path) -> Cluster {
     cluster
 }
 
-fn reject(cluster: &Cluster, count: usize) {
+pub(super) fn reject(cluster: &Cluster, count: usize) {
     let letter_count = || records(cluster, "dlq.jobs").as_array().map_or(0, Vec::len);
     let total = letter_count() + count;
     cluster
@@ -351,4 +351,55 @@ pub(crate) fn concurrent_runs_produce_each_record_once(binary: &Path) {
     let values = fields(&records(&cluster, "jobs"), &["value"]);
     let (originals, redriven) = values.as_array().expect("a list").split_at(jobs.len());
     assert_eq!(originals, redriven);
+}
+
+pub(crate) fn counts_foreign_records_and_rejects_an_unknown_group(binary: &Path) {
+    let cluster = queue(binary);
+    produce(&cluster, "jobs", &vec![json!({ "value": "job" }); 3]);
+    reject(&cluster, 3);
+    let spring = json!({ "value": "job", "headers": [{ "key": "kafka_dlt-original-topic", "value": "jobs" }] });
+    produce(&cluster, "dlq.jobs", &vec![spring; 2]);
+    cluster
+        .kcli("group reset billing --topics jobs --to end --yes")
+        .ok();
+    cluster
+        .kcli("group reset idle --share --topics jobs --to end --yes")
+        .ok();
+    let run = |group: &str, status| {
+        let line = format!("group redrive {group} --from dlq.jobs --yes");
+        cluster.kcli(&line).exits(status).stderr
+    };
+    for (group, status, reason) in [
+        ("wrokers", 1, "did you mean workers?"),
+        ("billing", 1, "not a share group"),
+        ("idle", 0, "no new dead letters"),
+    ] {
+        let stderr = run(group, status);
+        for text in [
+            reason,
+            "3 dead letters of other groups, including workers",
+            "2 records without",
+        ] {
+            assert!(stderr.contains(text), "{text}: {stderr}");
+        }
+    }
+    let groups = cluster.kcli("group list -o name").ok().stdout;
+    assert_eq!(
+        Vec::from_iter(groups.lines()),
+        ["billing", "idle", "idle.redrive", "workers"]
+    );
+
+    // A deleted group is known by its dead letters, and afterwards by its progress.
+    wait_for_value(&json!(0), || {
+        json!(cluster.kcli("group delete workers --yes").status)
+    });
+    assert!(run("wrokers", 1).contains("did you mean workers?"));
+    assert_eq!(
+        redrive(&cluster, "workers --from dlq.jobs", 0),
+        json!([3, [], []])
+    );
+    for group in ["workers", "idle"] {
+        let stderr = run(group, 0);
+        assert!(!stderr.contains("skipped"), "{stderr}");
+    }
 }

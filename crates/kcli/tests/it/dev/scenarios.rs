@@ -140,6 +140,14 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         super::redrive::never_revives_an_aborted_record,
     ),
     (
+        "a_redrive_counts_foreign_records_and_rejects_an_unknown_group",
+        super::redrive::counts_foreign_records_and_rejects_an_unknown_group,
+    ),
+    (
+        "the_console_redrives_and_deletes_offsets",
+        super::group_routes::console_redrives_and_deletes_offsets,
+    ),
+    (
         "a_streams_group_shows_its_tasks",
         group_types::streams_group_shows_its_tasks,
     ),

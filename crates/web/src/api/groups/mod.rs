@@ -2,10 +2,12 @@
 
 mod blocked;
 mod change;
+mod delete_offsets;
 mod detail;
 pub(super) mod find;
 mod inflight;
 mod list;
+mod redrive;
 
 use utoipa_axum::router::OpenApiRouter;
 
@@ -19,4 +21,6 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(blocked::list_blocked_groups))
         .routes(routes!(inflight::list_in_flight))
         .routes(routes!(change::reset_offsets))
+        .routes(routes!(delete_offsets::delete_topic_offsets))
+        .routes(routes!(redrive::redrive_dead_letters))
 }
