@@ -3,6 +3,7 @@
 //! Broker 1 always stays up. Replicas are assigned by hand, so that each outage takes away the same data in every run.
 
 mod commands;
+mod resets;
 
 use std::fs;
 use std::path::Path;
@@ -55,6 +56,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
 
 fn check(binary: &Path, outage: Outage) {
     let broken = BrokenCluster::start(binary, outage);
+    resets::check(&broken);
     commands::check(&broken);
 }
 
