@@ -111,12 +111,12 @@ pub(super) async fn redrive_dead_letters(
 ) -> Result<Json<RedriveResponse>> {
     // Finding the group first rejects a user who may not describe it before the body is parsed.
     let group = find::listed(&ClusterSurvey::of_cluster(user.admin()).await?, &name).await?;
+    let (RedriveRequest { limit, dry_run }, _) = read_json(&user, request, BODY_BYTES_MAX).await?;
     if group.group_type != GroupType::Share {
         return Err(ApiError::conflict(format!(
             "group {name} is not a share group"
         )));
     }
-    let (RedriveRequest { limit, dry_run }, _) = read_json(&user, request, BODY_BYTES_MAX).await?;
     let records_max = limit.unwrap_or(RECORDS_MAX);
     if !(1..=RECORDS_MAX).contains(&records_max) {
         return Err(ApiError::bad_input(format!(

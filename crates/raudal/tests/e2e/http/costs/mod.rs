@@ -108,6 +108,9 @@ async fn console(meter: &mut CostMeter, port: &MeteredPort) {
             reset,
         )
         .await;
+    // The route parses the body before it finds that the group is not a share group.
+    let route = "POST /api/v1/groups/{group}/redrive";
+    meter.largest(port, route, 409, &json!({})).await;
 }
 
 async fn console_administration(meter: &mut CostMeter, port: &MeteredPort) {
