@@ -60,6 +60,34 @@ export default {
     'All records from the new start offset on are delivered again, even those that were accepted.',
   shareDeleteHint:
     'This deletes the group, its start offsets and its delivery state. No records are deleted.',
+  deleteOffsets: 'Delete offsets',
+  deleteOffsetsHint:
+    'This deletes the group’s committed offsets in one topic. A consumer that subscribes to it again starts according to auto.offset.reset.',
+  shareDeleteOffsetsHint:
+    'This deletes the group’s start offsets and delivery state in one topic. A consumer that subscribes to it again starts according to share.auto.offset.reset.',
+  subscribed: 'Members of the group are subscribed to this topic. Stop them first.',
+  noOffset: 'no offset',
+  offsetsDeleted: 'The offsets were deleted',
+  redrive: 'Redrive dead letters',
+  redriveMore: 'Continue',
+  redriveHint:
+    'This appends each dead letter once to its source partition. All groups that read the topic receive the record again.',
+  toRedrive: (count: number, topic: string) => `Dead letters to redrive from ${topic}: ${count}`,
+  redriven: (count: number, topic: string) => `Dead letters redriven from ${topic}: ${count}`,
+  outcomes: {
+    records: 'records',
+    duplicates: 'duplicates',
+    aborted: 'aborted',
+    missing: 'missing',
+    kept: 'kept',
+  },
+  ofOtherGroups: (count: number) => `Skipped dead letters of other groups: ${count}`,
+  withoutHeaders: (count: number) => `Skipped records without a share group’s dead-letter headers: ${count}`,
+  redriveNotes: 'Warnings',
+  keptHint:
+    'The next redrive retries the kept dead letters. To produce or skip them anyway, use kcli group redrive.',
+  redriveIncomplete:
+    'The topic has more records than one request handles. The next request continues where it stops. kcli group redrive has no such limit.',
   blocked: 'blocked',
   blockedTitle: 'This share group is blocked',
   blockedHint:

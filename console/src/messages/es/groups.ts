@@ -62,6 +62,34 @@ const es: typeof en = {
     'Se entregan de nuevo todos los registros a partir del nuevo offset de inicio, incluso los ya aceptados.',
   shareDeleteHint:
     'Se borran el grupo, sus offsets de inicio y su estado de entrega. No se borra ningún registro.',
+  deleteOffsets: 'Borrar offsets',
+  deleteOffsetsHint:
+    'Se borran los offsets confirmados del grupo en un topic. Un consumidor que vuelva a suscribirse empieza según auto.offset.reset.',
+  shareDeleteOffsetsHint:
+    'Se borran los offsets de inicio y el estado de entrega del grupo en un topic. Un consumidor que vuelva a suscribirse empieza según share.auto.offset.reset.',
+  subscribed: 'Hay miembros del grupo suscritos a este topic. Detenlos antes.',
+  noOffset: 'sin offset',
+  offsetsDeleted: 'Se han borrado los offsets',
+  redrive: 'Reenviar la DLQ',
+  redriveMore: 'Continuar',
+  redriveHint:
+    'Cada registro de la DLQ se añade una vez a su partición de origen. Todos los grupos que leen el topic lo reciben de nuevo.',
+  toRedrive: (count, topic) => `Registros por reenviar desde ${topic}: ${count}`,
+  redriven: (count, topic) => `Registros reenviados desde ${topic}: ${count}`,
+  outcomes: {
+    records: 'registros',
+    duplicates: 'duplicados',
+    aborted: 'abortados',
+    missing: 'perdidos',
+    kept: 'retenidos',
+  },
+  ofOtherGroups: count => `Registros omitidos de otros grupos: ${count}`,
+  withoutHeaders: count => `Registros omitidos sin las cabeceras de DLQ de un share group: ${count}`,
+  redriveNotes: 'Advertencias',
+  keptHint:
+    'El próximo reenvío reintenta los registros retenidos. Para producirlos u omitirlos de todos modos, usa kcli group redrive.',
+  redriveIncomplete:
+    'El topic tiene más registros de los que procesa una petición. La siguiente continúa donde esta se detiene. kcli group redrive no tiene ese límite.',
   blocked: 'bloqueado',
   blockedTitle: 'Este share group está bloqueado',
   blockedHint:

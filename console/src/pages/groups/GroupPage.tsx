@@ -16,18 +16,21 @@ import { useTexts } from '../../lib/language.tsx';
 import { topicHref } from '../../lib/url.ts';
 import en from '../../messages/en/groups.ts';
 import es from '../../messages/es/groups.ts';
-import { DeleteGroup, Reset } from './dialogs.tsx';
+import { DeleteGroup, DeleteOffsets, Reset } from './dialogs.tsx';
 import { InFlightRecords } from './InFlightRecords.tsx';
 import { LagCharts } from './LagCharts.tsx';
+import { Redrive } from './Redrive.tsx';
 import { useBlockedCauses } from './useBlockedCauses.ts';
+
+const DIALOGS = { reset: Reset, redrive: Redrive, deleteOffsets: DeleteOffsets, delete: DeleteGroup };
 
 /** One group: how far it has read in each partition, whether it keeps up, and who is in it. */
 export function GroupPage({ name }: { name: string }) {
   const t = useTexts({ en, es });
   const { allowsChange } = usePermissions('GROUP', name);
   const group = useApi<GroupDetail>(groupPath(name), { every: 3000 });
-  const [action, setAction] = useState<'reset' | 'delete' | null>(null);
-  const Open = action === 'reset' ? Reset : DeleteGroup;
+  const [action, setAction] = useState<keyof typeof DIALOGS | null>(null);
+  const Open = action && DIALOGS[action];
   return (
     <div className="page">
       <div className="page-head">
@@ -40,6 +43,10 @@ export function GroupPage({ name }: { name: string }) {
           {group.data && allowsChange('READ') && (
             <Button onClick={() => setAction('reset')}>{t.reset}</Button>
           )}
+          {group.data?.type === 'share' && <RedriveButton name={name} onClick={() => setAction('redrive')} />}
+          {group.data && group.data.partitions.length > 0 && allowsChange('DELETE') && (
+            <Button onClick={() => setAction('deleteOffsets')}>{t.deleteOffsets}</Button>
+          )}
           {group.data && allowsChange('DELETE') && (
             <Button look="danger" onClick={() => setAction('delete')}>
               {t.delete}
@@ -48,9 +55,16 @@ export function GroupPage({ name }: { name: string }) {
         </div>
       </div>
       <Answer of={group}>{group => <Content group={group} />}</Answer>
-      {action && group.data && <Open group={group.data} onClose={() => setAction(null)} />}
+      {Open && group.data && <Open group={group.data} onClose={() => setAction(null)} />}
     </div>
   );
+}
+
+/** A redrive commits its progress as the offsets of another group. */
+function RedriveButton({ name, onClick }: { name: string; onClick: () => void }) {
+  const t = useTexts({ en, es });
+  const { allowsChange } = usePermissions('GROUP', `${name}.redrive`);
+  return allowsChange('READ') && <Button onClick={onClick}>{t.redrive}</Button>;
 }
 
 function Content({ group }: { group: GroupDetail }) {

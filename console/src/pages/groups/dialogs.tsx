@@ -1,8 +1,8 @@
 import { useState } from 'react';
 import { useLocation } from 'wouter';
-import { failIfAny, groupPath, send } from '../../api/client.ts';
+import { failIfAny, groupPath, part, send } from '../../api/client.ts';
 import { usePreview } from '../../api/query.ts';
-import type { GroupDetail, ResetDone, Reset as ResetRequest } from '../../api/types.ts';
+import type { DeletedOffsets, GroupDetail, ResetDone, Reset as ResetRequest } from '../../api/types.ts';
 import { Select } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
 import { ErrorNote, Note } from '../../components/notes.tsx';
@@ -74,6 +74,47 @@ export function Reset({ group, onClose }: Props) {
         />
       </div>
       {preview.error && <ErrorNote error={preview.error} />}
+    </Dialog>
+  );
+}
+
+/** Deletes a group's offsets in one topic, after showing them. */
+export function DeleteOffsets({ group, onClose }: Props) {
+  const t = useTexts({ en, es });
+  const toast = useToast();
+  const topics = [...new Set(group.partitions.map(it => it.topic))];
+  const [topic, setTopic] = useState(topics[0] ?? '');
+  const partitions = group.partitions.filter(it => it.topic === topic);
+  const isShare = group.type === 'share';
+  const isInUse = group.members.some(member => isShare || member.partitions.some(it => it.topic === topic));
+  const remove = async () => {
+    const path = `${groupPath(group.group, '/offsets')}&topic=${part(topic)}`;
+    failIfAny((await send<DeletedOffsets>('DELETE', path)).partitions);
+    toast(t.offsetsDeleted);
+  };
+  return (
+    <Dialog
+      title={t.deleteOffsets}
+      action={t.deleteOffsets}
+      onAction={remove}
+      onClose={onClose}
+      isDangerous
+      isReady={partitions.length > 0}
+      changes={partitions.map(it => ({
+        what: `${it.topic}/${it.partition}`,
+        before: <Offset of={it.committed ?? it.startOffset} />,
+        after: t.noOffset,
+      }))}
+    >
+      {isInUse && <Note tone="warn" title={isShare ? t.stopFirst : t.subscribed} />}
+      <p>{isShare ? t.shareDeleteOffsetsHint : t.deleteOffsetsHint}</p>
+      <Select
+        isField
+        label="Topic"
+        value={topic}
+        onChange={setTopic}
+        options={[...new Set([...topics, topic])].map((it): [string, string] => [it, it])}
+      />
     </Dialog>
   );
 }
