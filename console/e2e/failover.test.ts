@@ -86,10 +86,30 @@ test('a lost quorum is the headline, and the state is unknown once no broker res
   const page = await open(cluster.url(), { mayFail: /net::ERR_/ });
   const headline = page.locator('.verdict h2');
   await see(headline, 'The cluster is degraded');
+  await cluster.kcli('topic', 'create', 'rios', '--replica-assignment', '2:1');
   await cluster.kcli('dev', 'kill', '2');
   await see(headline, 'The controller quorum is unavailable');
   await see(page.locator('.state'), 'No quorum');
   await picture(page, 'no-quorum');
+  const main = page.getByRole('main');
+  await see(main, 'Broker 2 is unreachable');
+  expect(await main.innerText()).not.toMatch(/MTU|broker \?/);
+
+  // The metadata still has broker 2 as the leader of `rios`, and the other pages must agree that it is not.
+  for (const [name, text] of [
+    ['Topics', 'offline'],
+    ['Groups', 'This list is incomplete'],
+    ['Transactions', 'This list is incomplete'],
+    ['Reassignments', 'the controllers are not responding'],
+    ['Brokers', 'unreachable'],
+  ] as const) {
+    await link(page.getByRole('navigation', { name: 'Menu' }), name).click();
+    await see(main.getByRole('heading', { level: 1 }), name);
+    await see(main, text);
+    expect(await main.innerText()).not.toMatch(/Brokers? 1\b[^.]* unreachable|No groups yet/);
+    await picture(page, `${name.toLowerCase()}-no-quorum`);
+  }
+  await link(page, 'Overview').click();
   await cluster.kcli('dev', 'kill', '1');
   await see(headline, 'The state of the cluster is unknown');
   await picture(page, 'state-unknown');

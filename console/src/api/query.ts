@@ -1,6 +1,6 @@
 import { type UseQueryResult, useQuery } from '@tanstack/react-query';
 import { type ApiError, get, type Params, send } from './client.ts';
-import type { Cluster } from './types.ts';
+import type { Cluster, Unreached } from './types.ts';
 
 export type Query<T> = UseQueryResult<T, ApiError>;
 
@@ -50,7 +50,13 @@ const MEND_MS = 5000;
 
 function isLacking({ data, error }: { data: unknown; error: ApiError | null }): boolean {
   if (error) return error.status === 0 || error.status >= 500;
-  return Boolean((data as { unreachable?: unknown[] } | undefined)?.unreachable?.length);
+  return omissions(data).unreachable.length > 0;
+}
+
+/** What a response says that it lacks: the brokers that did not respond, and other reasons. */
+export function omissions(data: unknown): { unreachable: Unreached[]; errors: string[] } {
+  const { unreachable = [], errors = [] } = (data ?? {}) as { unreachable?: Unreached[]; errors?: string[] };
+  return { unreachable, errors };
 }
 
 /** A broker waits 5 s for each of the others. One that needs much longer hangs, as after `kcli dev pause`. */

@@ -69,7 +69,7 @@ export function Configs<T extends Config>({ configs, scopesOf, initialFilter, ma
         rowKey={it => it.name}
         sortParam="configSort"
         initialSort="source"
-        empty={<Empty title={t.noMatch} />}
+        empty={<Empty title={t.noMatch} isComplete />}
         columns={[
           {
             id: 'name',

@@ -1,7 +1,7 @@
 import './notes.css';
 import { createContext, type ReactNode, use } from 'react';
 import type { ApiError } from '../api/client.ts';
-import type { Query } from '../api/query.ts';
+import { omissions, type Query } from '../api/query.ts';
 import type { Unreached } from '../api/types.ts';
 import { useTexts } from '../lib/language.tsx';
 import en from '../messages/en/shared.ts';
@@ -22,9 +22,30 @@ export function Note({ tone, title, children }: { tone: Tone; title: ReactNode; 
   );
 }
 
-/** Why there is nothing here, and what would change that. */
-export function Empty({ title, children }: { title: ReactNode; children?: ReactNode }) {
+/** Whether something is missing from the nearest `Answer`. */
+const IsPartial = createContext(false);
+
+/** Shows a claim that a list is empty only if nothing is missing from it. */
+export function IfComplete({ children }: { children: ReactNode }) {
+  const t = useTexts({ en, es });
+  if (!use(IsPartial)) return children;
   return (
+    <Empty title={t.incomplete} isComplete>
+      <p>{t.incompleteHint}</p>
+    </Empty>
+  );
+}
+
+interface EmptyProps {
+  title: ReactNode;
+  /** The list is complete even while brokers are unreachable, for example because it comes from the metadata. */
+  isComplete?: boolean;
+  children?: ReactNode;
+}
+
+/** Why there is nothing here, and what would change that. */
+export function Empty({ title, isComplete, children }: EmptyProps) {
+  const empty = (
     <div className="empty">
       <p>
         <strong>{marked(title)}</strong>
@@ -32,6 +53,7 @@ export function Empty({ title, children }: { title: ReactNode; children?: ReactN
       {children}
     </div>
   );
+  return isComplete ? empty : <IfComplete>{empty}</IfComplete>;
 }
 
 /** The form of every denial. */
@@ -116,15 +138,23 @@ interface AnswerProps<T> {
  * brokers that are missing from it. When a later request fails, the last answer stays, unless its subject is deleted or forbidden by now.
  */
 export function Answer<T>({ of, down = [], children }: AnswerProps<T>) {
+  const t = useTexts({ en, es });
   const named = [...use(Named), ...down];
   const isGone = of.error?.status === 403 || of.error?.status === 404;
   if (of.data !== undefined && !isGone) {
-    const missing = (of.data as { unreachable?: Unreached[] } | null)?.unreachable ?? [];
+    const { unreachable: missing, errors } = omissions(of.data);
     return (
       <Named value={[...named, ...missing.map(it => it.node)]}>
         {of.error && of.error.status !== 0 && <ErrorNote error={of.error} />}
         <Unreachable of={missing.filter(it => !named.includes(it.node))} />
-        {children(of.data)}
+        {errors.length > 0 && (
+          <Note tone="warn" title={t.partial}>
+            <p className="verbatim" lang="en">
+              {errors.join('\n')}
+            </p>
+          </Note>
+        )}
+        <IsPartial value={missing.length + errors.length > 0}>{children(of.data)}</IsPartial>
       </Named>
     );
   }

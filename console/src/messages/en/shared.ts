@@ -47,6 +47,10 @@ export default {
   unreachable: (nodes: string, count: number) =>
     count === 1 ? `Broker ${nodes} is unreachable` : `Brokers ${nodes} are unreachable`,
   unreachableHint: 'Data from unreachable brokers is missing on this page. The rest is up to date.',
+  incomplete: 'This list is incomplete',
+  incompleteHint:
+    'Nothing was found in the available data. The unavailable part of the cluster may have more.',
+  partial: 'Some data is unavailable',
   fenced: (node: number) => `Broker ${node} is down (fenced).`,
   forbidden: 'This user is not authorized',
   requires: (operation: string, topic?: string) =>

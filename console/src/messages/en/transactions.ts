@@ -26,11 +26,10 @@ export default {
   hangingHint:
     'No coordinator will end a hanging transaction. It blocks read_committed consumers until you abort it.',
   unclaimedHint:
-    'No coordinator reports an unclaimed transaction to this user. It counts as hanging 15 minutes after its last record, if all coordinators are up and the user may describe all transactional IDs.',
+    'No coordinator reports an unclaimed transaction to this user, so it is unknown whether it hangs. It counts as hanging 15 minutes after its last record, if all coordinators are up and the user may describe the cluster and all transactional IDs.',
   unchecked: (count: number) =>
     count === 1 ? '1 partition was not checked' : `${count} partitions were not checked`,
   uncheckedHint: 'The check requires a partition leader and the Read permission on the topic.',
-  undescribed: 'Some transactions could not be described',
   cut: (count: number, total: number) =>
     `${count} of ${total} transactions are shown. To list all of them, use “kcli txn”.`,
   abort: 'Abort',

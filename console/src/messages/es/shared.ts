@@ -51,6 +51,10 @@ const es: typeof en = {
       ? `No se puede contactar con el broker ${nodes}`
       : `No se puede contactar con los brokers ${nodes}`,
   unreachableHint: 'En esta página faltan los datos de los brokers inaccesibles. Lo demás está al día.',
+  incomplete: 'Esta lista está incompleta',
+  incompleteHint:
+    'No se encontró nada en los datos disponibles. Puede haber más en la parte del clúster que no está disponible.',
+  partial: 'Algunos datos no están disponibles',
   fenced: node => `El broker ${node} está caído (fenced).`,
   forbidden: 'Este usuario no está autorizado',
   requires: (operation, topic) =>

@@ -28,11 +28,10 @@ const es: typeof en = {
   hangingHint:
     'Ningún coordinador terminará una transacción colgada. Bloquea a los consumidores read_committed hasta que la abortes.',
   unclaimedHint:
-    'Ningún coordinador informa a este usuario de una transacción sin reclamar. Se considera colgada 15 minutos después de su último registro, si todos los coordinadores están activos y el usuario puede describir todos los ID transaccionales.',
+    'Ningún coordinador informa a este usuario de una transacción sin reclamar, por lo que se desconoce si está colgada. Cuenta como colgada 15 minutos después de su último registro, si todos los coordinadores están activos y el usuario puede describir el clúster y todos los ID transaccionales.',
   unchecked: count =>
     count === 1 ? 'No se ha comprobado 1 partición' : `No se han comprobado ${count} particiones`,
   uncheckedHint: 'La comprobación requiere que la partición tenga líder y el permiso Read sobre el topic.',
-  undescribed: 'No se han podido describir algunas transacciones',
   cut: (count, total) => `Se muestran ${count} de ${total} transacciones. Para verlas todas, usa «kcli txn».`,
   abort: 'Abortar',
   abortOf: name => `Abortar ${name}`,

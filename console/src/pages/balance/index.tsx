@@ -4,6 +4,7 @@ import type { BalanceStatus } from '../../api/types.ts';
 import { Button } from '../../components/controls.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
+import { Text } from '../../components/Text.tsx';
 import { Time } from '../../components/values.tsx';
 import { bytes, integer } from '../../lib/format.ts';
 import { useLanguage, useTexts } from '../../lib/language.tsx';
@@ -73,7 +74,9 @@ function GoalNotes({ status: { unmet, waiting, moveCount, stepCount } }: { statu
                 {t.goals[goal]}
                 {typeof broker === 'number' && `, broker ${broker}`}:
               </span>{' '}
-              <span lang="en">{reason}</span>
+              <span lang="en">
+                <Text of={reason} />
+              </span>
             </p>
           ))}
         </Note>
@@ -82,7 +85,7 @@ function GoalNotes({ status: { unmet, waiting, moveCount, stepCount } }: { statu
         <Note tone="info" title={t.waiting}>
           {waiting.map(reason => (
             <p key={reason} className="verbatim" lang="en">
-              {reason}
+              <Text of={reason} />
             </p>
           ))}
         </Note>

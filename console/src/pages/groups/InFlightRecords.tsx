@@ -2,7 +2,7 @@ import { Link } from 'wouter';
 import { groupPath } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
 import type { InFlight, InFlightRange } from '../../api/types.ts';
-import { Answer, Note } from '../../components/notes.tsx';
+import { Answer, IfComplete, Note } from '../../components/notes.tsx';
 import { counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
 import { Duration, Offset } from '../../components/values.tsx';
@@ -33,7 +33,11 @@ export function InFlightRecords({ name }: { name: string }) {
               rowKey={it => `${it.topic}/${it.partition}/${it.firstOffset}`}
               rowHref={recordsHref}
               sortParam="inFlightSort"
-              empty={<p className="soft small">{t.noneInFlight}</p>}
+              empty={
+                <IfComplete>
+                  <p className="soft small">{t.noneInFlight}</p>
+                </IfComplete>
+              }
               columns={[
                 {
                   id: 'partition',

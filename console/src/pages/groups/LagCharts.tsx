@@ -3,7 +3,7 @@ import type { LagHistory } from '../../api/types.ts';
 import { Chart } from '../../components/Chart.tsx';
 import { NO_NODE } from '../../components/chart-options.ts';
 import { Select } from '../../components/controls.tsx';
-import { Answer } from '../../components/notes.tsx';
+import { Answer, IfComplete } from '../../components/notes.tsx';
 import { useMeasured } from '../../lib/charts.ts';
 import { useTexts } from '../../lib/language.tsx';
 import { useUrlState } from '../../lib/url.ts';
@@ -27,7 +27,9 @@ export function LagCharts({ name }: { name: string }) {
       <Answer of={history}>
         {({ points, everyMs, since }) =>
           points.length === 0 ? (
-            <p className="soft small">{charts.none}</p>
+            <IfComplete>
+              <p className="soft small">{charts.none}</p>
+            </IfComplete>
           ) : (
             <div className="charts">
               {(['lag', 'lagSeconds'] as const).map(name => (

@@ -116,7 +116,7 @@ function Reasons({ of }: { of: MirrorView }) {
       {of.readError !== null && (
         <Note tone="warn" title={t.unreadable(of.positionTopic)}>
           <p className="verbatim" lang="en">
-            {of.readError}
+            <Text of={of.readError} />
           </p>
         </Note>
       )}

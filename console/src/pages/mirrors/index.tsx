@@ -1,6 +1,6 @@
 import { useApi } from '../../api/query.ts';
 import type { MirrorListView } from '../../api/types.ts';
-import { Answer, Note } from '../../components/notes.tsx';
+import { Answer, IfComplete, Note } from '../../components/notes.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/mirrors.ts';
 import es from '../../messages/es/mirrors.ts';
@@ -24,15 +24,17 @@ export default function Mirrors() {
           <>
             {omitted > 0 && <Note tone="warn" title={t.omitted(omitted)} />}
             {mirrors.length === 0 ? (
-              <section className="panel section">
-                <h2>{t.none}</h2>
-                <p>{t.noneHint}</p>
-                <pre className="verbatim">{EXAMPLE}</pre>
-                <p>
-                  {t.noneRun} <code>kcli mirror run mm2.properties</code>
-                </p>
-                <p className="soft">{t.noneRights}</p>
-              </section>
+              <IfComplete>
+                <section className="panel section">
+                  <h2>{t.none}</h2>
+                  <p>{t.noneHint}</p>
+                  <pre className="verbatim">{EXAMPLE}</pre>
+                  <p>
+                    {t.noneRun} <code>kcli mirror run mm2.properties</code>
+                  </p>
+                  <p className="soft">{t.noneRights}</p>
+                </section>
+              </IfComplete>
             ) : (
               <p className="soft">
                 {t.scope} <code>kcli mirror status mm2.properties</code>

@@ -39,7 +39,7 @@ export function PartitionMap({ brokers }: { brokers: Broker[] }) {
       <Answer of={partitions}>
         {({ partitions, total }) =>
           partitions.every(it => it.topic === SCHEMAS_TOPIC) ? (
-            <Empty title={t.noTopics}>
+            <Empty title={t.noTopics} isComplete>
               <p>{t.noTopicsHint}</p>
               <code>kcli topic create ciudades -p 3 -r 3</code>
             </Empty>

@@ -11,6 +11,7 @@ import type {
 import { Button, Input, Select } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
 import { ErrorNote, Note } from '../../components/notes.tsx';
+import { Text } from '../../components/Text.tsx';
 import { useToast } from '../../components/Toast.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { subjectHref } from '../../lib/url.ts';
@@ -139,7 +140,7 @@ function CheckResult({ of }: { of: RegisterSchemaResponse }) {
   if (of.version !== null) return <Note tone="info" title={t.exists(of.version)} />;
   const text = (lines: string[]) => (
     <p className="verbatim" lang="en">
-      {lines.join('\n')}
+      <Text of={lines.join('\n')} keep={'\n'} />
     </p>
   );
   return (

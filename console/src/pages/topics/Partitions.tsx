@@ -4,6 +4,7 @@ import type { TopicDetail } from '../../api/types.ts';
 import { usePermissions } from '../../app/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { type Fact, Facts } from '../../components/Facts.tsx';
+import { IfComplete } from '../../components/notes.tsx';
 import { Legend, Replicas } from '../../components/Replicas.tsx';
 import { GroupState, PartitionState, stateRank } from '../../components/states.tsx';
 import { counted, Table } from '../../components/Table.tsx';
@@ -135,9 +136,11 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
           rowHref={it => groupHref(it.group)}
           sortParam="groupSort"
           empty={
-            <p className="soft small">
-              {t.noReaders} <code>kcli consume {topic.name} --group demo</code>
-            </p>
+            <IfComplete>
+              <p className="soft small">
+                {t.noReaders} <code>kcli consume {topic.name} --group demo</code>
+              </p>
+            </IfComplete>
           }
           columns={[
             {

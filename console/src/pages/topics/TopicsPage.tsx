@@ -87,9 +87,9 @@ export function TopicsPage() {
             initialSort="name"
             empty={
               text ? (
-                <Empty title={t.noMatch} />
+                <Empty title={t.noMatch} isComplete />
               ) : (
-                <Empty title={t.none}>
+                <Empty title={t.none} isComplete>
                   <code>kcli topic create ciudades -p 3 -r 3</code>
                 </Empty>
               )

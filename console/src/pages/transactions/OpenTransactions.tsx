@@ -5,7 +5,7 @@ import type { TransactionListView, TransactionView } from '../../api/types.ts';
 import { useSession } from '../../app/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
-import { Answer, Empty, Note } from '../../components/notes.tsx';
+import { Answer, Empty } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { type Column, counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
@@ -65,15 +65,8 @@ export function OpenTransactions({ matches }: { matches: (names: string[]) => bo
     <section className="section">
       <h2>{t.open}</h2>
       <Answer of={answer}>
-        {({ transactions, total, errors }) => (
+        {({ transactions, total }) => (
           <>
-            {errors.length > 0 && (
-              <Note tone="warn" title={t.undescribed}>
-                <p className="verbatim" lang="en">
-                  {errors.join('\n')}
-                </p>
-              </Note>
-            )}
             <Table
               label={t.open}
               rows={transactions.filter(row => matches([row.transactionalId, ...row.partitions]))}

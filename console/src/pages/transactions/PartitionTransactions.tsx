@@ -85,7 +85,7 @@ export function PartitionTransactions({ matches }: { matches: (names: string[]) 
       <h2>{t.inPartitions}</h2>
       <p className="soft small">{t.inPartitionsHint}</p>
       <Answer of={answer}>
-        {({ transactions, total, uncheckedPartitions, errors }) => (
+        {({ transactions, total, uncheckedPartitions }) => (
           <>
             {count('hanging') > 0 && (
               <Note tone="bad" title={t.hanging(count('hanging'))}>
@@ -93,11 +93,8 @@ export function PartitionTransactions({ matches }: { matches: (names: string[]) 
               </Note>
             )}
             {uncheckedPartitions > 0 && (
-              <Note tone={errors.length > 0 ? 'warn' : 'info'} title={t.unchecked(uncheckedPartitions)}>
+              <Note tone="info" title={t.unchecked(uncheckedPartitions)}>
                 <p>{t.uncheckedHint}</p>
-                <p className="verbatim" lang="en">
-                  {errors.join('\n')}
-                </p>
               </Note>
             )}
             <Table
