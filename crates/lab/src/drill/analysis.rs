@@ -16,8 +16,8 @@ use crate::load::numbered::{DeliveredRecord, LiveReads};
 const LATENCY_US_MAX: u64 = 600_000_000;
 /// The largest number of bars in the chart.
 const BUCKETS_MAX: u32 = 600;
-/// A gap counts as caused by a fault if it begins at most this long after the fault or its leader change.
-const GAP_BEGINS_WITHIN: Duration = Duration::from_millis(500);
+/// A gap counts as caused by a fault if it is at most this far from the leader change, or from the fault if there is none.
+const GAP_WITHIN: Duration = Duration::from_millis(500);
 const BUCKET_MIN: Duration = Duration::from_millis(100);
 
 /// A fault that was injected into one node.
@@ -52,6 +52,23 @@ impl DrillGap {
     }
 }
 
+/// A gap that is attributed to a fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FaultGap {
+    /// The gap.
+    pub gap: DrillGap,
+    /// Whether the partition lost its leader. Otherwise the gap is due to a failed follower, or is an ordinary one.
+    pub is_at_leader_change: bool,
+}
+
+impl FaultGap {
+    /// The key by which the failover gap is selected: a gap at a leader change outranks a longer one without.
+    #[must_use]
+    pub fn rank(&self) -> (bool, Duration) {
+        (self.is_at_leader_change, self.gap.length())
+    }
+}
+
 /// The statistics of one partition.
 #[derive(Debug, Clone)]
 pub struct PartitionStatistics {
@@ -69,8 +86,8 @@ pub struct PartitionStatistics {
     pub sent: u64,
     /// Those that were acknowledged.
     pub acked: u64,
-    /// The longest gap caused by a fault.
-    pub failover_gap: Option<DrillGap>,
+    /// The longest gap at a leader change, or at a fault if the leader stayed.
+    pub failover_gap: Option<FaultGap>,
     /// The longest gap that ended after the first fault.
     pub longest_gap: Option<DrillGap>,
     /// The longest such gap for the reader.
@@ -158,17 +175,17 @@ impl DrillRecording<'_> {
     #[must_use]
     pub fn analyse(mut self) -> DrillAnalysis {
         self.events.sort_by_key(|event| event.at);
-        let first_strike = self
+        let first_fault = self
             .injected_faults
             .first()
             .map(|injected_fault| injected_fault.at);
         let partitions: Vec<_> = self
             .ledger
             .iter()
-            .map(|(partition, ledger)| self.figures(*partition, ledger, first_strike))
+            .map(|(partition, ledger)| self.figures(*partition, ledger, first_fault))
             .collect();
         let recovered_at = self.recovered_at();
-        let window = first_strike.zip(recovered_at);
+        let window = first_fault.zip(recovered_at);
         let acks = phases(self.ledger.values().flat_map(acked), window);
         let reads = phases(
             self.live.by_partition.values().flat_map(|all| read(all)),
@@ -200,42 +217,54 @@ impl DrillRecording<'_> {
         })
     }
 
-    /// For each fault, the longest gap of a partition from the fault to its leader change, if it caused one.
-    fn failover_gaps(
-        &self,
-        partition: PartitionIndex,
-        ledger: &PartitionSendLedger,
-    ) -> Vec<DrillGap> {
-        let gaps = gaps(&ledger.ack_times(), self.ended);
-        let torn = self.injected_faults.iter().filter_map(|injected_fault| {
-            let changed_at = self.leader_change(partition, injected_fault);
-            let felt_until = changed_at.unwrap_or(injected_fault.at) + GAP_BEGINS_WITHIN;
-            let torn = gaps.iter().copied();
-            let torn = torn.filter(|gap| gap.end >= injected_fault.at && gap.start <= felt_until);
-            torn.max_by_key(DrillGap::length)
-        });
-        torn.collect()
+    /// The producer's first error since a fault.
+    fn first_error(&self, fault: &InjectedFault) -> Option<&(Duration, String)> {
+        self.troubles.iter().filter(|(at, _)| *at >= fault.at).min()
     }
 
-    /// When the last gap caused by a strike ended.
+    /// For each fault, the longest gap of a partition around its leader change, or around the fault if the leader stayed.
+    fn fault_gaps(&self, partition: PartitionIndex, ledger: &PartitionSendLedger) -> Vec<FaultGap> {
+        let gaps = gaps(&ledger.ack_times(), self.ended);
+        let longest_gap_of = |fault: &InjectedFault| {
+            let changed_at = self.leader_change(partition, fault);
+            let at = changed_at.unwrap_or(fault.at);
+            // An earlier error shows that the failover had begun before the drill's poll saw the new leader.
+            let first_error = self.first_error(fault).map_or(at, |(at, _)| *at);
+            let from = at.saturating_sub(GAP_WITHIN).min(first_error).max(fault.at);
+            let near = gaps.iter().copied();
+            let near = near.filter(|gap| gap.end >= from && gap.start <= at + GAP_WITHIN);
+            Some(FaultGap {
+                gap: near.max_by_key(DrillGap::length)?,
+                is_at_leader_change: changed_at.is_some(),
+            })
+        };
+        self.injected_faults
+            .iter()
+            .filter_map(longest_gap_of)
+            .collect()
+    }
+
+    /// When the last gap caused by a fault ended.
     fn recovered_at(&self) -> Option<Duration> {
-        let torn = self
+        let all: Vec<FaultGap> = self
             .ledger
             .iter()
-            .flat_map(|(partition, ledger)| self.failover_gaps(*partition, ledger));
-        let torn: Vec<DrillGap> = torn.collect();
-        // Partitions without a failover have short gaps, too: the times between two acknowledgements. So only gaps of
-        // at least half the length of the longest one count.
-        let longest = torn.iter().map(DrillGap::length).max()?;
-        let ends = torn.iter().filter(|gap| gap.length() >= longest / 2);
-        ends.map(|gap| gap.end).max()
+            .flat_map(|(partition, ledger)| self.fault_gaps(*partition, ledger))
+            .collect();
+        // Unaffected partitions have short gaps, too: the times between two acknowledgements. So without a leader change,
+        // only gaps of at least half the length of the longest one count.
+        let longest = all.iter().map(|found| found.gap.length()).max()?;
+        all.iter()
+            .filter(|found| found.is_at_leader_change || found.gap.length() >= longest / 2)
+            .map(|found| found.gap.end)
+            .max()
     }
 
     fn figures(
         &self,
         partition: PartitionIndex,
         ledger: &PartitionSendLedger,
-        first_strike: Option<Duration>,
+        first_fault: Option<Duration>,
     ) -> PartitionStatistics {
         let leader_before = self.leaders.get(&partition).copied().unwrap_or(-1);
         let changes = self.events.iter().filter_map(|event| match &event.what {
@@ -245,7 +274,7 @@ impl DrillRecording<'_> {
             _ => None,
         });
         let changes: Vec<_> = changes.collect();
-        let from = first_strike.unwrap_or_default();
+        let from = first_fault.unwrap_or_default();
         let new_leader = changes
             .iter()
             .find(|(at, to)| *at >= from && *to != leader_before);
@@ -264,9 +293,9 @@ impl DrillRecording<'_> {
             sent: ledger.next_sequence(),
             acked: ledger.acked_count(),
             failover_gap: self
-                .failover_gaps(partition, ledger)
+                .fault_gaps(partition, ledger)
                 .into_iter()
-                .max_by_key(DrillGap::length),
+                .max_by_key(FaultGap::rank),
             longest_gap: longest_gap(&ledger.ack_times(), from, self.ended),
             longest_read_gap: longest_gap(&reads.unwrap_or_default(), from, self.ended),
         }
@@ -281,12 +310,7 @@ impl DrillRecording<'_> {
             what: DrillEventKind::Reader { text: text.clone() },
         }));
         for injected_fault in self.injected_faults {
-            let first = self
-                .troubles
-                .iter()
-                .filter(|(at, _)| *at >= injected_fault.at)
-                .min();
-            if let Some((at, text)) = first {
+            if let Some((at, text)) = self.first_error(injected_fault) {
                 let what = DrillEventKind::FirstError { text: text.clone() };
                 let event = DrillEvent { at: *at, what };
                 if !all.contains(&event) {
@@ -294,7 +318,7 @@ impl DrillRecording<'_> {
                 }
             }
         }
-        let gap = longest(partitions, |it| it.failover_gap);
+        let gap = failover(partitions).map(|(figures, found)| (figures.partition, found.gap));
         let gap = gap.or_else(|| longest(partitions, |it| it.longest_gap));
         if let Some((partition, gap)) = gap {
             all.push(DrillEvent {
@@ -348,7 +372,16 @@ impl DrillRecording<'_> {
     }
 }
 
-/// The longest gap that `gap` selects, and its partition.
+/// The failover gap of the whole drill, and its partition.
+#[must_use]
+pub fn failover(partitions: &[PartitionStatistics]) -> Option<(&PartitionStatistics, FaultGap)> {
+    partitions
+        .iter()
+        .filter_map(|figures| Some((figures, figures.failover_gap?)))
+        .max_by_key(|(_, found)| found.rank())
+}
+
+/// The longest gap that `of` selects, and its partition.
 #[must_use]
 pub fn longest(
     partitions: &[PartitionStatistics],
@@ -410,7 +443,7 @@ fn phases(
     let (mut before, mut during, mut after) = (histogram(), histogram(), histogram());
     for (sent, answered) in spans {
         let histogram = match window {
-            Some((blow, _)) if answered < blow => &mut before,
+            Some((fault, _)) if answered < fault => &mut before,
             Some((_, recovered)) if sent <= recovered => &mut during,
             Some(_) => &mut after,
             None => &mut before,

@@ -32,11 +32,12 @@ fn ledger(total_ms: u64, outage: std::ops::Range<u64>) -> PartitionSendLedger {
     }
 }
 
-fn analyse(ledger: &SendLedger, events: Vec<DrillEvent>, struck_at: u64) -> DrillAnalysis {
+/// Node 1, which leads partition 0, fails at 1000 ms.
+fn analyse(ledger: &SendLedger, events: Vec<DrillEvent>, first_error_at: u64) -> DrillAnalysis {
     let injected_faults = [InjectedFault {
         node: 1,
         how: "killed",
-        at: at(struck_at),
+        at: at(1000),
         restored_at: None,
     }];
     let leaders = BTreeMap::from([(0, 1), (1, 2)]);
@@ -46,7 +47,7 @@ fn analyse(ledger: &SendLedger, events: Vec<DrillEvent>, struck_at: u64) -> Dril
         events,
         troubles: &[
             (at(100), "before".to_owned()),
-            (at(1003), "refused".to_owned()),
+            (at(first_error_at), "refused".to_owned()),
         ],
         injected_faults: &injected_faults,
         leaders: &leaders,
@@ -66,18 +67,18 @@ fn leader(ms: u64, to: i32) -> DrillEvent {
 }
 
 #[test]
-fn the_outage_is_the_longest_gap_of_the_struck_partition() {
+fn the_outage_is_the_longest_gap_of_the_affected_partition() {
     let ledger = SendLedger::from([(0, ledger(3000, 1001..1300)), (1, ledger(3000, 0..0))]);
-    let analysis = analyse(&ledger, vec![leader(1200, -1), leader(1250, 3)], 1000);
-    let struck = &analysis.partitions[0];
-    assert!(struck.is_struck);
-    let gap = struck.longest_gap.expect("a gap");
+    let analysis = analyse(&ledger, vec![leader(1200, -1), leader(1250, 3)], 1003);
+    let affected = &analysis.partitions[0];
+    assert!(affected.is_struck);
+    let gap = affected.longest_gap.expect("a gap");
     assert_eq!(
         (gap.start, gap.end, gap.is_open),
         (at(992), at(1300), false)
     );
     assert_eq!(
-        (struck.new_leader_at, struck.leader_after),
+        (affected.new_leader_at, affected.leader_after),
         (Some(at(1250)), 3)
     );
     assert_eq!(analysis.recovered_at, Some(at(1300)));
@@ -87,9 +88,9 @@ fn the_outage_is_the_longest_gap_of_the_struck_partition() {
 }
 
 #[test]
-fn phases_part_at_the_blow_and_at_the_recovery() {
+fn phases_part_at_the_fault_and_at_the_recovery() {
     let ledger = SendLedger::from([(0, ledger(3000, 1001..1300))]);
-    let analysis = analyse(&ledger, vec![], 1000);
+    let analysis = analyse(&ledger, vec![], 1003);
     let phases = analysis.acks;
     assert_eq!(phases.before.count, 100);
     assert!((phases.before.max - 2.0).abs() < 0.1, "{phases:?}");
@@ -102,7 +103,7 @@ fn phases_part_at_the_blow_and_at_the_recovery() {
 #[test]
 fn the_timeline_names_first_error_and_the_borders_of_the_gap() {
     let ledger = SendLedger::from([(0, ledger(3000, 1001..1300))]);
-    let analysis = analyse(&ledger, vec![leader(1250, 3)], 1000);
+    let analysis = analyse(&ledger, vec![leader(1250, 3)], 1003);
     let kinds: Vec<_> = analysis
         .timeline
         .iter()
@@ -119,7 +120,7 @@ fn a_partition_that_never_answers_again_has_an_open_gap() {
             entry.send_outcome = SendOutcome::None;
         }
     }
-    let analysis = analyse(&SendLedger::from([(0, dead)]), vec![], 1000);
+    let analysis = analyse(&SendLedger::from([(0, dead)]), vec![], 1003);
     let gap = analysis.partitions[0].longest_gap.expect("a gap");
     assert_eq!((gap.start, gap.end, gap.is_open), (at(992), at(3000), true));
     assert!(
@@ -133,7 +134,7 @@ fn a_partition_that_never_answers_again_has_an_open_gap() {
 #[test]
 fn the_chart_counts_every_record_once() {
     let ledger = SendLedger::from([(0, ledger(3000, 1001..1300))]);
-    let analysis = analyse(&ledger, vec![], 1000);
+    let analysis = analyse(&ledger, vec![], 1003);
     let sum = |of: fn(&ChartBucket) -> u64| analysis.buckets.iter().map(of).sum::<u64>();
     assert_eq!((sum(|it| it.sent), sum(|it| it.acked)), (300, 300));
     assert!(analysis.buckets.len() <= 31, "{}", analysis.buckets.len());
@@ -144,10 +145,35 @@ fn the_failover_gap_is_at_the_leader_change_even_long_after_the_fault() {
     let ledger = SendLedger::from([(0, ledger(3000, 2001..2150)), (1, ledger(3000, 2001..2900))]);
     // The drill polls the leaders, so it can see the change before, during or after the gap.
     for seen_at in [1980, 2100, 2400] {
-        let analysis = analyse(&ledger, vec![leader(seen_at, 3)], 1000);
-        let (partition, gap) =
-            longest(&analysis.partitions, |figures| figures.failover_gap).expect("a gap");
-        assert_eq!((partition, gap.start, gap.end), (0, at(1992), at(2150)));
+        let analysis = analyse(&ledger, vec![leader(seen_at, 3)], 1003);
+        assert_eq!(failover_of(&analysis), (0, at(1992), at(2150)));
         assert_eq!(analysis.recovered_at, Some(at(2150)));
     }
+}
+
+#[test]
+fn a_longer_gap_just_after_the_fault_is_not_the_failover_gap() {
+    let (early, late) = (ledger(3000, 1001..1400), ledger(3000, 2001..2100));
+    let mut both = late.clone();
+    both.entries[..200].clone_from_slice(&early.entries[..200]);
+    for ledger in [
+        SendLedger::from([(0, late), (1, early)]),
+        SendLedger::from([(0, both)]),
+    ] {
+        let analysis = analyse(&ledger, vec![leader(2050, 3)], 2003);
+        assert_eq!(failover_of(&analysis), (0, at(1992), at(2100)));
+        assert_eq!(analysis.recovered_at, Some(at(2100)));
+    }
+}
+
+#[test]
+fn a_leader_change_that_is_seen_late_has_the_gap_of_the_first_error() {
+    let ledger = SendLedger::from([(0, ledger(3000, 1001..1100))]);
+    let analysis = analyse(&ledger, vec![leader(2500, 3)], 1003);
+    assert_eq!(failover_of(&analysis), (0, at(992), at(1100)));
+}
+
+fn failover_of(analysis: &DrillAnalysis) -> (PartitionIndex, Duration, Duration) {
+    let (figures, FaultGap { gap, .. }) = failover(&analysis.partitions).expect("a gap");
+    (figures.partition, gap.start, gap.end)
 }

@@ -1,13 +1,12 @@
-//! What a drill shows: nodes are struck down while records are written and read, and the events and figures say what
-//! came of it.
+//! The faults, events and statistics of a drill, which fails nodes while records are produced and consumed.
 
 mod analysis;
 mod event;
 mod faults;
 
 pub use analysis::{
-    ChartBucket, DrillAnalysis, DrillGap, DrillRecording, InjectedFault, LatencyPercentiles,
-    PartitionStatistics, PhaseLatencies, longest, ms,
+    ChartBucket, DrillAnalysis, DrillGap, DrillRecording, FaultGap, InjectedFault,
+    LatencyPercentiles, PartitionStatistics, PhaseLatencies, failover, longest, ms,
 };
 pub use event::{DrillEvent, DrillEventKind};
 pub use faults::{CorruptedBatch, NodeIsolation};

@@ -18,7 +18,7 @@ const LISTED_FOR: Duration = Duration::from_secs(5);
 
 /// The nodes that show no sign of having been struck, if the method is not certain to hit the intended process.
 pub(super) fn missed(
-    striker: &FaultInjector,
+    injector: &FaultInjector,
     injected_faults: &[InjectedFault],
     cluster_state: &DrillClusterState,
     notes: &DrillObservations,
@@ -30,7 +30,7 @@ pub(super) fn missed(
         ledger: &notes.loaded.ledger,
         ended: notes.loaded.ended,
     };
-    match striker.is_certain() {
+    match injector.is_certain() {
         true => Vec::new(),
         false => signs.unhurt(injected_faults),
     }

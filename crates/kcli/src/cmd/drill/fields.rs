@@ -17,7 +17,7 @@ pub(super) fn events(injected_faults: &[InjectedFault]) -> RowFields<'_, DrillEv
         .column_only(
             TableColumn::number("SINCE BLOW").on_terminals("SINCE FAULT"),
             |event| {
-                let since = since_strike(injected_faults, event.at);
+                let since = since_fault(injected_faults, event.at);
                 TableCell::optional(since.map(|since| format!("{:.0} ms", ms(since))))
             },
         )
@@ -57,11 +57,13 @@ pub(super) fn partitions<'a>(
             "newLeaderAtMs",
             |it| {
                 let at = it.new_leader_at;
-                let since = at.and_then(|at| since_strike(injected_faults, at));
+                let since = at.and_then(|at| since_fault(injected_faults, at));
                 fact(at.map(ms)).shown(TableCell::optional(since.map(shown)))
             },
         )
-        .json_only("failoverGap", |it| gap(it.failover_gap))
+        .json_only("failoverGap", |it| {
+            gap(it.failover_gap.map(|found| found.gap))
+        })
         .number("LONGEST GAP", "longestGap", |it| gap(it.longest_gap))
         .number("READ GAP", "longestReadGap", |it| gap(it.longest_read_gap))
         .json_only("startOffset", move |it| {
@@ -88,13 +90,13 @@ fn gap(gap: Option<DrillGap>) -> FieldValue {
     fact(json).shown(cell)
 }
 
-/// The time since the latest strike before `at`.
-pub(super) fn since_strike(injected_faults: &[InjectedFault], at: Duration) -> Option<Duration> {
+/// The time since the latest fault before `at`.
+pub(super) fn since_fault(injected_faults: &[InjectedFault], at: Duration) -> Option<Duration> {
     let before = injected_faults
         .iter()
         .map(|injected_fault| injected_fault.at);
-    let latest = before.filter(|strike| *strike <= at).max();
-    latest.map(|strike| at - strike)
+    let latest = before.filter(|fault| *fault <= at).max();
+    latest.map(|fault| at - fault)
 }
 
 /// A duration for people.

@@ -71,9 +71,9 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
         .with_controller_racks(kill.cluster_dir())?;
     refuse_compacted(&cluster_state)?;
     let victims = kill.target.choose(&cluster_state)?;
-    let mut striker = FaultInjector::new(kill.method.clone(), &cluster_state)?;
-    striker.check_targets(&victims)?;
-    if striker.is_kubectl() && kill.mode == FaultMode::Stop {
+    let mut injector = FaultInjector::new(kill.method.clone(), &cluster_state)?;
+    injector.check_targets(&victims)?;
+    if injector.is_kubectl() && kill.mode == FaultMode::Stop {
         let message =
             "--mode stop cannot be used with --method kubectl: Kubernetes restarts a stopped node";
         return Err(CommandFailure::usage(message).hint(
@@ -81,17 +81,17 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
         ));
     }
     if kill.mode == FaultMode::Reset {
-        striker.prepare_reset(&victims).await?;
+        injector.prepare_reset(&victims).await?;
     }
-    striker
+    injector
         .find_pods(&cluster_state, &victims, kill.mode)
         .await?;
     for id in victims.iter().filter(|_| kill.restore) {
-        let known = striker.check_restore(*id, kill.mode);
+        let known = injector.check_restore(*id, kill.mode);
         known.map_err(|failure| failure.at(&"--restore"))?;
     }
     let expected = preflight(&cluster_state, &victims, kill.load.acks);
-    let mut plan = kill.plan(&cluster_state, &victims, &striker);
+    let mut plan = kill.plan(&cluster_state, &victims, &injector);
     plan.extend(forecast::plan_lines(&admin, &victims, kill.mode, context).await);
     if !plan::confirm(&plan, &expected, context).await? {
         return Ok(());
@@ -102,7 +102,7 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
             &admin,
             &cluster_state,
             &victims,
-            striker,
+            injector,
             (plan, expected),
             context,
         )
@@ -145,7 +145,7 @@ impl DrillKillArgs {
         &self,
         cluster_state: &DrillClusterState,
         victims: &[i32],
-        striker: &FaultInjector,
+        injector: &FaultInjector,
     ) -> DrillPlan {
         let mut plan = plan::load_lines(&self.load, cluster_state);
         for id in victims {
@@ -153,11 +153,11 @@ impl DrillKillArgs {
                 "node {id} is {} after {}: {}",
                 self.mode.verb(),
                 shown(self.before()),
-                striker.plan(*id, self.mode)
+                injector.plan(*id, self.mode)
             );
             plan.push(("strike", how));
         }
-        let restore = if striker.is_kubectl() && self.mode != FaultMode::Pause {
+        let restore = if injector.is_kubectl() && self.mode != FaultMode::Pause {
             "the kubelet restarts the container by itself".to_owned()
         } else if self.mode == FaultMode::Reset {
             let waits = if self.restore {
@@ -188,7 +188,7 @@ impl DrillKillArgs {
         admin: &Admin,
         cluster_state: &DrillClusterState,
         victims: &[i32],
-        mut striker: FaultInjector,
+        mut injector: FaultInjector,
         (plan, preflight): (DrillPlan, PreflightReport),
         context: &CommandContext,
     ) -> Result<DrillOutcome> {
@@ -222,7 +222,7 @@ impl DrillKillArgs {
         }
         for id in victims.iter().filter(|_| is_going) {
             let earliest = session.zero.elapsed();
-            let injected = striker.inject(*id, self.mode, &interrupt).await;
+            let injected = injector.inject(*id, self.mode, &interrupt).await;
             injected
                 .map_err(|failure| with_unrestored(failure, &victims[..injected_faults.len()]))?;
             let at = session.zero.elapsed();
@@ -239,7 +239,7 @@ impl DrillKillArgs {
                 node: *id,
                 how: self.mode.verb(),
                 // With a slow method, the time of the strike is found from its effects: see `move_to_first_sign`.
-                at: if striker.is_slow() { earliest } else { at },
+                at: if injector.is_slow() { earliest } else { at },
                 restored_at: None,
             });
         }
@@ -259,7 +259,7 @@ impl DrillKillArgs {
         // A struck node is restored even if Ctrl-C came in between.
         if self.restore {
             for injected_fault in &mut injected_faults {
-                striker
+                injector
                     .restore(injected_fault.node, self.mode, &interrupt)
                     .await?;
                 let at = session.zero.elapsed();
@@ -295,8 +295,8 @@ impl DrillKillArgs {
             context.remark("waiting until the share group has consumed all records");
             share_verdict = Some(members.finish(&notes.loaded.ledger, &interrupt).await);
         }
-        let not_struck = fault_evidence::missed(&striker, &injected_faults, cluster_state, &notes);
-        if striker.is_slow() {
+        let not_struck = fault_evidence::missed(&injector, &injected_faults, cluster_state, &notes);
+        if injector.is_slow() {
             move_to_first_sign(
                 &mut injected_faults,
                 &mut own,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::check::claims::ClaimsVerdict;
 use lab::check::shares::ShareVerdict;
-use lab::drill::{DrillAnalysis, DrillGap, InjectedFault, longest, ms};
+use lab::drill::{DrillAnalysis, DrillGap, InjectedFault, failover, longest, ms};
 use lab::ledger::SendLedger;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -52,7 +52,7 @@ pub(super) struct DrillOutcome {
 }
 
 impl DrillOutcome {
-    /// Whether a partition has acknowledged nothing since it was struck.
+    /// Whether a partition has acknowledged nothing since the fault.
     pub(super) fn is_stuck(&self) -> bool {
         let figures = &self.analysis.partitions;
         figures
@@ -167,14 +167,14 @@ impl DrillOutcome {
                  {length}"
             );
         }
-        let failover = self.failover_gap().map(|gap| shown(gap.length()));
+        let pause = self.failover_gap().map(|gap| shown(gap.length()));
         let cause = self.failover_cause();
-        match (failover, self.later_gap()) {
-            (Some(failover), Some(later)) => {
-                format!("{kept}. Writing paused for {failover} at {cause}, and for {later}")
+        match (pause, self.longer_gap()) {
+            (Some(pause), Some(longer)) => {
+                format!("{kept}. Writing paused for {pause} at {cause}, and for {longer}")
             }
-            (Some(failover), None) => {
-                format!("{kept}. Writing paused for {failover} at {cause}")
+            (Some(pause), None) => {
+                format!("{kept}. Writing paused for {pause} at {cause}")
             }
             (None, _) => format!(
                 "{kept}. Longest time without an acknowledgement: {}",
@@ -183,22 +183,20 @@ impl DrillOutcome {
         }
     }
 
-    /// The longest gap caused by a strike, over all partitions.
+    /// The longest gap at a leader change, or at a fault if no leader changed.
     pub(super) fn failover_gap(&self) -> Option<DrillGap> {
-        let longest = longest(&self.analysis.partitions, |it| it.failover_gap);
-        longest.map(|(_, gap)| gap)
+        failover(&self.analysis.partitions).map(|(_, found)| found.gap)
     }
 
     /// What [`Self::failover_gap`] is due to. A failed follower delays writes without a leader change.
     fn failover_cause(&self) -> &'static str {
-        let gap = self.failover_gap();
-        let mut partitions = self.analysis.partitions.iter();
-        if partitions.any(|figures| {
-            figures.failover_gap == gap && figures.is_struck && figures.new_leader_at.is_some()
-        }) {
-            "the leader change"
-        } else {
-            "the fault"
+        match failover(&self.analysis.partitions) {
+            Some((figures, found))
+                if found.is_at_leader_change && figures.new_leader_at.is_some() =>
+            {
+                "the leader change"
+            }
+            _ => "the fault",
         }
     }
 
@@ -207,8 +205,8 @@ impl DrillOutcome {
         longest(&self.analysis.partitions, |it| it.longest_gap)
     }
 
-    /// Describes the longest gap, if it was not caused by a strike.
-    pub(super) fn later_gap(&self) -> Option<String> {
+    /// Describes the longest gap, if it is longer than the failover gap.
+    pub(super) fn longer_gap(&self) -> Option<String> {
         let (partition, longest) = self.longest_gap()?;
         if longest.length() <= self.failover_gap()?.length() {
             return None;
@@ -224,7 +222,7 @@ impl DrillOutcome {
     pub(super) fn to_json(&self) -> Value {
         let optional_ms = |at: Option<Duration>| at.map(ms);
         let partitions = fields::partitions(&self.injected_faults, &self.ledger);
-        let strikes = self.injected_faults.iter().map(|injected_fault| {
+        let faults = self.injected_faults.iter().map(|injected_fault| {
             json!({
                 "node": injected_fault.node,
                 "how": injected_fault.how,
@@ -249,7 +247,7 @@ impl DrillOutcome {
             "summary": self.sentence(),
             "exitCode": self.exit().code(),
             "notHealed": self.not_healed,
-            "strikes": strikes.collect::<Vec<_>>(),
+            "strikes": faults.collect::<Vec<_>>(),
             "timeline": fields::events(&self.injected_faults).objects(&self.analysis.timeline),
             "notStruck": self.not_struck,
             "isTopicDeleted": self.is_topic_deleted,

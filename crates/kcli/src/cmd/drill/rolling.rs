@@ -48,20 +48,20 @@ pub(crate) async fn run(rolling: DrillRollingRestartArgs, context: &CommandConte
     let cluster_state =
         DrillClusterState::snapshot(&admin, rolling.load.topic.as_deref(), context).await?;
     refuse_compacted(&cluster_state)?;
-    let mut striker = FaultInjector::new(rolling.method.clone(), &cluster_state)?;
+    let mut injector = FaultInjector::new(rolling.method.clone(), &cluster_state)?;
     let order = order(&cluster_state);
-    striker
+    injector
         .find_pods(&cluster_state, &order, FaultMode::Stop)
         .await?;
     for id in &order {
-        striker.check_restore(*id, FaultMode::Stop)?;
+        injector.check_restore(*id, FaultMode::Stop)?;
     }
     let expected = expected(&cluster_state, &order, &rolling.load);
     let mut plan = plan::load_lines(&rolling.load, &cluster_state);
     for id in &order {
         let how = format!(
             "broker {id} is stopped and started: {}",
-            striker.plan(*id, FaultMode::Stop)
+            injector.plan(*id, FaultMode::Stop)
         );
         plan.push(("restart", how));
         plan.extend(forecast::plan_lines(&admin, &[*id], FaultMode::Stop, context).await);
@@ -83,7 +83,7 @@ pub(crate) async fn run(rolling: DrillRollingRestartArgs, context: &CommandConte
             &admin,
             &cluster_state,
             &order,
-            striker,
+            injector,
             (plan, expected),
             context,
         )
@@ -127,7 +127,7 @@ impl DrillRollingRestartArgs {
         admin: &Admin,
         cluster_state: &DrillClusterState,
         order: &[i32],
-        mut striker: FaultInjector,
+        mut injector: FaultInjector,
         (plan, preflight): (DrillPlan, PreflightReport),
         context: &CommandContext,
     ) -> Result<DrillOutcome> {
@@ -162,7 +162,7 @@ impl DrillRollingRestartArgs {
                 break;
             }
             let at = session.zero.elapsed();
-            striker.inject(*id, FaultMode::Stop, &interrupt).await?;
+            injector.inject(*id, FaultMode::Stop, &interrupt).await?;
             let how = FaultMode::Stop.verb();
             tell(
                 &mut own,
@@ -177,7 +177,7 @@ impl DrillRollingRestartArgs {
                         .await,
                 );
             }
-            striker.restore(*id, FaultMode::Stop, &interrupt).await?;
+            injector.restore(*id, FaultMode::Stop, &interrupt).await?;
             let restored_at = session.zero.elapsed();
             tell(
                 &mut own,
@@ -209,7 +209,7 @@ impl DrillRollingRestartArgs {
         }
         let run = session.run;
         let (notes, reader) = session.finish().await?;
-        let not_struck = fault_evidence::missed(&striker, &injected_faults, cluster_state, &notes);
+        let not_struck = fault_evidence::missed(&injector, &injected_faults, cluster_state, &notes);
         let ending = DrillConclusion {
             drill: "rolling-restart",
             run,

@@ -21,12 +21,12 @@ pub(super) fn shown_events(outcome: &DrillOutcome) -> Vec<&DrillEvent> {
     without_isr.take(EVENTS_SHOWN).collect()
 }
 
-/// Partitions, those with the longest gap caused by a strike first.
+/// Partitions, beginning with that of the failover gap.
 pub(super) fn by_gap(outcome: &DrillOutcome) -> Vec<&PartitionStatistics> {
     let mut all: Vec<_> = outcome.analysis.partitions.iter().collect();
     all.sort_by_key(|it| {
-        let gap = it.failover_gap.or(it.longest_gap);
-        std::cmp::Reverse(gap.map(|gap| gap.length()))
+        let longest = it.longest_gap.map(|gap| gap.length());
+        std::cmp::Reverse((it.failover_gap.map(|found| found.rank()), longest))
     });
     all.truncate(PARTITIONS_SHOWN);
     all

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use lab::drill::{DrillEventKind, ms};
 
-use super::super::fields::{shown, since_strike};
+use super::super::fields::{shown, since_fault};
 use super::super::outcome::DrillOutcome;
 use super::super::preflight::PreflightSeverity;
 use super::figures::{all_latencies, by_gap, escaped, shown_events};
@@ -58,7 +58,7 @@ pub(super) fn page(outcome: &DrillOutcome) -> String {
     timeline(outcome, &mut out);
     partitions(outcome, &mut out);
     latencies(outcome, &mut out);
-    proof(outcome, &mut out);
+    verification(outcome, &mut out);
     forecasts(outcome, &mut out);
     plan(outcome, &mut out);
     out.push_str("</main>\n</body>\n</html>\n");
@@ -104,7 +104,7 @@ fn head(outcome: &DrillOutcome, out: &mut String) {
         );
     }
     if let Some((partition, gap)) = outcome.longest_gap()
-        && (outcome.later_gap().is_some() || outcome.failover_gap().is_none())
+        && (outcome.longer_gap().is_some() || outcome.failover_gap().is_none())
     {
         let start = gap.start.as_secs_f64();
         let when = format!("longest pause, at {start:.1} s (partition {partition})");
@@ -157,7 +157,7 @@ fn timeline(outcome: &DrillOutcome, out: &mut String) {
             DrillEventKind::FirstAck { .. } | DrillEventKind::Whole => "good",
             _ => "",
         };
-        let since = since_strike(&outcome.injected_faults, event.at)
+        let since = since_fault(&outcome.injected_faults, event.at)
             .map(|since| format!("{:.0} ms", ms(since)));
         push(
             out,
@@ -188,7 +188,7 @@ fn partitions(outcome: &DrillOutcome, out: &mut String) {
         };
         let new_leader = it
             .new_leader_at
-            .and_then(|at| since_strike(&outcome.injected_faults, at));
+            .and_then(|at| since_fault(&outcome.injected_faults, at));
         let cells = [
             it.partition.to_string(),
             it.leader_before.to_string(),
@@ -196,7 +196,7 @@ fn partitions(outcome: &DrillOutcome, out: &mut String) {
             it.sent.to_string(),
             it.acked.to_string(),
             new_leader.map(shown).unwrap_or_default(),
-            gap(it.failover_gap),
+            gap(it.failover_gap.map(|found| found.gap)),
             gap(it.longest_gap),
             gap(it.longest_read_gap),
         ];
@@ -228,7 +228,7 @@ fn latencies(outcome: &DrillOutcome, out: &mut String) {
     out.push_str("</table></div>\n");
 }
 
-fn proof(outcome: &DrillOutcome, out: &mut String) {
+fn verification(outcome: &DrillOutcome, out: &mut String) {
     let Ok(verdict) = &outcome.verdict else {
         return;
     };

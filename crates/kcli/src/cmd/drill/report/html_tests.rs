@@ -164,7 +164,7 @@ fn a_drill_that_struck_no_node_does_not_pass() {
 }
 
 #[test]
-fn the_pause_at_the_blow_comes_first_and_a_longer_one_says_where_it_was() {
+fn the_pause_at_the_fault_comes_first_and_a_longer_one_says_where_it_was() {
     let mut outcome = outcome();
     let said = outcome.sentence();
     assert!(

@@ -213,13 +213,13 @@ pub(super) fn overview(outcome: &DrillOutcome) -> String {
 
 /// The detailed view of the first outage, with labels and a lane for each partition.
 pub(super) fn close_look(outcome: &DrillOutcome) -> Option<String> {
-    let blow = outcome.injected_faults.first()?.at;
-    let recovered = outcome.analysis.recovered_at.unwrap_or(blow).max(blow);
+    let fault = outcome.injected_faults.first()?.at;
+    let recovered = outcome.analysis.recovered_at.unwrap_or(fault).max(fault);
     let length = recovered
-        .saturating_sub(blow)
+        .saturating_sub(fault)
         .max(Duration::from_millis(200));
     let scale = Scale {
-        from: ms(blow.saturating_sub(length / 3)),
+        from: ms(fault.saturating_sub(length / 3)),
         until: ms((recovered + length / 3).min(outcome.ended.max(recovered))),
     };
     let lanes: Vec<_> = by_gap(outcome).into_iter().take(LANES_MAX).collect();
@@ -240,7 +240,8 @@ pub(super) fn close_look(outcome: &DrillOutcome) -> Option<String> {
             ),
         );
         let is_in_sight = |gap: &DrillGap| scale.holds(ms(gap.start)) || scale.holds(ms(gap.end));
-        if let Some(gap) = figures.failover_gap.filter(is_in_sight) {
+        let gap = figures.failover_gap.map(|found| found.gap);
+        if let Some(gap) = gap.filter(is_in_sight) {
             let (x, end) = (scale.x(ms(gap.start)), scale.x(ms(gap.end)));
             push(
                 &mut out,

@@ -68,6 +68,6 @@ pub(super) fn lasting_outage(outcome: &DrillOutcome) -> Option<String> {
     let fault = outcome.injected_faults.first()?;
     let restored_at = fault.restored_at?;
     let is_long = restored_at >= fault.at + RESUMED_WITHIN;
-    (is_long && outcome.failover_gap()?.end >= restored_at)
+    (is_long && outcome.analysis.recovered_at? >= restored_at)
         .then(|| "writes did not resume during the isolation".to_owned())
 }
