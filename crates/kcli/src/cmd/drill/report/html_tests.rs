@@ -11,6 +11,8 @@ use lab::load::numbered::LiveReads;
 use super::*;
 use crate::cmd::drill::outcome::ReportedClaims;
 use crate::cmd::drill::preflight::PreflightReport;
+use crate::cmd::drill::report::selected_table;
+use crate::output::{OutputFormat, OutputOptions};
 
 fn outcome() -> DrillOutcome {
     let ms = Duration::from_millis;
@@ -130,6 +132,22 @@ fn a_report_is_read_again_for_verifying() {
     assert_eq!(claimed.topic, "cities");
     assert_eq!(claimed.partitions[0].acknowledged, [(0, 299)]);
     assert!(ReportedClaims::parse(b"{}").is_err());
+}
+
+#[test]
+fn columns_select_their_table_by_released_and_by_readable_names() {
+    for name in ["then", "final leader"] {
+        let output = OutputOptions {
+            format: OutputFormat::Table,
+            columns: Some(vec!["partition".to_owned(), name.to_owned()]),
+            has_header: true,
+            is_colored: false,
+            width: None,
+        };
+        let table = selected_table(&outcome(), &output).expect("a table");
+        let text = table.text(&output).expect("it has the columns");
+        assert_eq!(text, "PARTITION  THEN\n        0     2\n");
+    }
 }
 
 #[test]

@@ -16,7 +16,7 @@ use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{
-    ColorTone, CommandReport, ReportPage, TableCell, TableColumn, TextTable, note,
+    ColorTone, CommandReport, OutputOptions, ReportPage, TableCell, TableColumn, TextTable, note,
 };
 
 /// Prints the outcome, writes the files, and returns the drill's exit code.
@@ -29,9 +29,9 @@ pub(super) fn finish(
     for path in files {
         write(path, outcome, &json)?;
     }
-    context
-        .output
-        .print(&CommandReport::new(&json, page(outcome)))?;
+    let page =
+        selected_table(outcome, &context.output).map_or_else(|| page(outcome), ReportPage::from);
+    context.output.print(&CommandReport::new(&json, page))?;
     if let Ok(verdict) = &outcome.verdict {
         verdict
             .samples
@@ -62,6 +62,25 @@ fn write(path: &Path, outcome: &DrillOutcome, json: &serde_json::Value) -> Resul
         .map_err(|error| CommandFailure::failed(format!("{}: {error}", path.display())))
 }
 
+/// The report's tables and their titles.
+fn tables(outcome: &DrillOutcome) -> [(&'static str, TextTable); 3] {
+    let events = fields::events(&outcome.injected_faults);
+    let partitions = fields::partitions(&outcome.injected_faults, &outcome.ledger);
+    [
+        ("timeline", events.table(shown_events(outcome))),
+        ("partitions", partitions.table(by_gap(outcome))),
+        ("latency in ms", latencies(outcome)),
+    ]
+}
+
+/// The table that has the columns of `--columns`. It is printed alone, because the tables have no column in common.
+fn selected_table(outcome: &DrillOutcome, output: &OutputOptions) -> Option<TextTable> {
+    tables(outcome)
+        .into_iter()
+        .map(|(_, table)| table)
+        .find(|table| output.columns.is_some() && table.selected(output).is_ok())
+}
+
 fn page(outcome: &DrillOutcome) -> ReportPage {
     let exit = outcome.exit();
     let tone = match exit {
@@ -69,14 +88,10 @@ fn page(outcome: &DrillOutcome) -> ReportPage {
         ExitReason::Broken => ColorTone::Bad,
         _ => ColorTone::Warn,
     };
-    let partitions = fields::partitions(&outcome.injected_faults, &outcome.ledger);
-    let mut page = ReportPage::default()
-        .title("timeline")
-        .table(fields::events(&outcome.injected_faults).table(shown_events(outcome)))
-        .title("partitions")
-        .table(partitions.table(by_gap(outcome)))
-        .title("latency in ms")
-        .table(latencies(outcome));
+    let mut page = ReportPage::default();
+    for (title, table) in tables(outcome) {
+        page = page.title(title).table(table);
+    }
     if let Ok(verdict) = &outcome.verdict {
         page = page.title("read back").facts(verdict_facts(verdict));
     }
