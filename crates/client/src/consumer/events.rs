@@ -10,9 +10,8 @@ use types::{ErrorCode, Offset, TopicPartition};
 
 use super::position::{FetchPosition, PartitionFetchState};
 use super::wire::{self, PartitionFetchResult};
-use super::{Consumer, DAMAGED_WITHIN, SILENT_AFTER};
-use crate::broker_choice::BrokerSuspicion;
-use crate::{Admin, Error, OffsetSpec, Reset, Result};
+use super::{Consumer, DAMAGED_WITHIN, SILENT_AFTER, is_gone, suspect_broker};
+use crate::{Error, Result};
 
 /// The result of a future that the consumer has started.
 pub(super) enum ConsumerEvent {
@@ -23,12 +22,6 @@ pub(super) enum ConsumerEvent {
         answer: Result<FetchResponse>,
     },
     Refreshed(Result<()>),
-    /// The new offset for a position that was out of range.
-    Reset {
-        partition: TopicPartition,
-        request_id: u64,
-        offset: Result<Offset>,
-    },
     /// The end offset of the last fetched record's epoch, according to a new leader.
     Validated {
         partition: TopicPartition,
@@ -63,16 +56,17 @@ impl Consumer {
                     }
                     Err(error) if error.is_retriable() => {
                         tracing::debug!(node_id, %error, "fetch failed");
-                        self.suspect_broker(node_id);
-                        let since = self.trouble.take().map_or(now, |(since, _)| since);
-                        self.trouble = Some((since, error));
+                        suspect_broker(&self.client, node_id);
                         self.backing_off.insert(node_id, retry_at);
                         self.wants_refresh = true;
                         for partition in &asked {
                             if let Some(position) = self.reading.positions.get_mut(partition) {
                                 position.preferred_replica = None;
+                                position.failure = Some(error.clone());
                             }
                         }
+                        let since = self.trouble.take().map_or(now, |(since, _)| since);
+                        self.trouble = Some((since, error));
                     }
                     Err(error) => return Err(error),
                 }
@@ -87,18 +81,6 @@ impl Consumer {
                         self.wants_refresh = true;
                     }
                     Ok(()) => self.abandon_silent(now),
-                }
-            }
-            ConsumerEvent::Reset {
-                partition,
-                request_id,
-                offset,
-            } => {
-                if let Some(position) = self.reading.answered(&partition, request_id) {
-                    // If the lookup failed, the next fetch is out of range again and starts another lookup.
-                    position.is_resetting = false;
-                    let place = position.fetch_position().moved_to(offset?);
-                    self.reading.assign(partition, place);
                 }
             }
             ConsumerEvent::Validated {
@@ -162,6 +144,7 @@ impl Consumer {
         let Some(position) = self.reading.positions.get_mut(&partition) else {
             return Ok(());
         };
+        position.failure = None;
         let is_there = matches!(
             ErrorCode::from_wire(answer.error_code),
             Some(ErrorCode::None | ErrorCode::OffsetOutOfRange)
@@ -190,9 +173,9 @@ impl Consumer {
                 }
                 position.preferred_replica = None;
                 if error.code() == Some(ErrorCode::NotLeaderOrFollower) {
-                    self.suspect_broker(node_id);
+                    suspect_broker(&self.client, node_id);
                 }
-                self.client.forget_topic(&partition.topic);
+                position.failure = Some(error);
                 self.wants_refresh = true;
                 let retry_at = now + self.client.config().retry_backoff;
                 self.backing_off.insert(node_id, retry_at);
@@ -206,14 +189,6 @@ impl Consumer {
         position.damaged_since = None;
         position.learn_topic(answer.topic_id);
         self.reading.add(partition, answer)
-    }
-
-    /// Prefers other brokers for metadata, because one that is cut off keeps naming itself as the leader.
-    fn suspect_broker(&self, node_id: i32) {
-        if let Some(broker) = self.client.cluster().brokers.get(&node_id) {
-            self.client
-                .doubt(&broker.address, BrokerSuspicion::OwesAnswer);
-        }
     }
 
     /// The topic was deleted and created again. The old offset means nothing in the new topic, and all its records
@@ -256,44 +231,19 @@ impl Consumer {
     }
 
     fn reset(&mut self, partition: TopicPartition, error: Error) -> Result<()> {
-        let spec = match self.config.reset {
-            None => return Err(error),
-            Some(Reset::Earliest) => OffsetSpec::Earliest,
-            Some(Reset::Latest) => OffsetSpec::Latest,
+        let Some(reset) = self.config.reset else {
+            return Err(error);
         };
         tracing::warn!(
             %partition,
             %error,
-            ?spec,
+            ?reset,
             "the position is out of range; resetting the offset"
         );
-        let request_id = self.reading.next_request_id();
         if let Some(position) = self.reading.positions.get_mut(&partition) {
             position.is_resetting = true;
-            position.on_asked(request_id);
         }
-        let admin = Admin::new(self.client.clone());
-        let isolation_level = self.config.isolation_level;
-        self.events.push(Box::pin(async move {
-            let asked = [(partition.clone(), spec)];
-            let found = admin.list_offsets(&asked, isolation_level).await;
-            let offset = found.and_then(|mut found| match found.remove(&partition) {
-                Some(found) => found.map(|found| found.offset),
-                None => Err(Error::Closed),
-            });
-            ConsumerEvent::Reset {
-                partition,
-                request_id,
-                offset,
-            }
-        }));
+        self.look_up_position(partition, reset);
         Ok(())
     }
-}
-
-fn is_gone(error: &Error) -> bool {
-    matches!(
-        error.code(),
-        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
-    )
 }

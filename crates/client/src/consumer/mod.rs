@@ -6,38 +6,44 @@
 //! ```
 //!
 //! The next fetch is in flight while records are returned. Two responses per partition at most are in memory.
+//! An unavailable partition delays no other, and is read from its position when it returns.
 
 mod events;
 mod fetched;
+mod offset_lookups;
 mod once;
 mod position;
 mod reading;
 mod record;
+mod unavailable;
 mod validate;
 mod wire;
 
-use std::collections::{HashMap, HashSet};
-use std::pin::Pin;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use protocol::ApiKey;
 use protocol::messages::fetch::FetchResponse;
-use tokio::time::Instant;
-use types::{Offset, TopicPartition, Uuid};
+use tokio::time::{Instant, timeout};
+use types::{ErrorCode, Offset, TopicPartition, Uuid};
 
+use crate::broker_choice::BrokerSuspicion;
 use crate::client::ConnectionPurpose;
-use crate::{Client, ConsumerConfig, Error, Result};
+use crate::{Client, ConsumerConfig, Error, OffsetSpec, Reset, Result};
 use events::ConsumerEvent;
 pub use fetched::SkippedAborts;
 pub(crate) use fetched::{damaged, malformed};
+pub use offset_lookups::{OffsetLookups, OffsetQuery, ResolvedOffsets};
 pub use once::{BoundedSlice, FetchOutcome, FetchedBatch, Slice, SliceRequest};
 pub(crate) use position::FetchPosition;
 use position::PartitionFetchState;
 use reading::SubscriptionState;
 pub use record::ConsumerRecord;
+pub use unavailable::{UnavailablePartitions, UnavailableReason};
 
 /// If a broker's response is overdue by this much after `fetch.max.wait.ms`, the broker may be gone: the consumer
 /// asks others for the current leaders.
@@ -48,18 +54,18 @@ pub(crate) const SILENT_LOOK_EVERY: Duration = Duration::from_millis(250);
 /// time.
 const DAMAGED_WITHIN: Duration = Duration::from_secs(2);
 
-type EventFuture = Pin<Box<dyn Future<Output = ConsumerEvent> + Send>>;
-
 /// A consumer with manual assignment. Owned by one task. It makes progress only in `poll`, except for requests in
 /// flight.
 pub struct Consumer {
     client: Client,
     config: ConsumerConfig,
     reading: SubscriptionState,
+    /// The partitions that have no position yet, or one that is out of range.
+    resets: OffsetLookups,
     /// Partitions whose topic was deleted and created again, for a group's member, which looks up the new position.
     /// `None` for a consumer without a group.
     recreated: Option<Vec<TopicPartition>>,
-    events: FuturesUnordered<EventFuture>,
+    events: FuturesUnordered<BoxFuture<'static, ConsumerEvent>>,
     /// Leaders with a fetch in flight, and since when.
     in_flight: HashMap<i32, Instant>,
     /// Leaders that get no request until that time, because one has failed.
@@ -86,6 +92,7 @@ impl Consumer {
     #[must_use]
     pub fn new(client: Client, config: ConsumerConfig) -> Self {
         Self {
+            resets: OffsetLookups::new(client.clone()),
             client,
             config,
             reading: SubscriptionState::default(),
@@ -111,7 +118,44 @@ impl Consumer {
 
     /// Reads this partition from this offset on. Replaces an earlier position.
     pub fn assign(&mut self, partition: TopicPartition, offset: Offset) {
-        self.reading.assign(partition, FetchPosition::from(offset));
+        self.assign_at(partition, FetchPosition::from(offset));
+    }
+
+    /// Reads this partition from where `auto.offset.reset` with this value would. It has no position until `poll` or
+    /// [`Consumer::resolve_positions`] has looked the offset up.
+    pub fn assign_by_reset(&mut self, partition: TopicPartition, reset: Reset) {
+        self.reading.unassign(&partition);
+        self.look_up_position(partition, reset);
+    }
+
+    fn look_up_position(&mut self, partition: TopicPartition, reset: Reset) {
+        let spec = match reset {
+            Reset::Earliest => OffsetSpec::Earliest,
+            Reset::Latest => OffsetSpec::Latest,
+        };
+        self.resets
+            .insert(partition, vec![(spec, self.config.isolation_level)]);
+    }
+
+    /// Waits until all available partitions have a position. `poll` looks up the others when they return.
+    ///
+    /// # Errors
+    /// As [`OffsetLookups::resolved`].
+    pub async fn resolve_positions(&mut self) -> Result<()> {
+        while !self.resets.is_settled() {
+            if let Ok(resolved) = timeout(SILENT_LOOK_EVERY, self.resets.resolved()).await {
+                self.on_resolved(resolved?);
+            }
+        }
+        Ok(())
+    }
+
+    fn on_resolved(&mut self, resolved: Vec<(TopicPartition, ResolvedOffsets)>) {
+        for (partition, offsets) in resolved {
+            let former = self.fetch_position(&partition);
+            let former = former.unwrap_or_else(|| FetchPosition::from(0));
+            self.assign_at(partition, former.moved_to(offsets.start(0)));
+        }
     }
 
     /// As [`Consumer::assign`], with the epoch of the leader that appended the previous record, -1 if unknown. With
@@ -121,11 +165,12 @@ impl Consumer {
             leader_epoch,
             ..FetchPosition::from(offset)
         };
-        self.reading.assign(partition, position);
+        self.assign_at(partition, position);
     }
 
     /// As [`Consumer::assign_after`], with the topic's id.
     pub(crate) fn assign_at(&mut self, partition: TopicPartition, position: FetchPosition) {
+        self.resets.remove(&partition);
         self.reading.assign(partition, position);
     }
 
@@ -148,12 +193,35 @@ impl Consumer {
 
     /// Stops reading this partition.
     pub fn unassign(&mut self, partition: &TopicPartition) {
+        self.resets.remove(partition);
         self.reading.unassign(partition);
     }
 
     /// The partitions that are read.
     pub fn assignment(&self) -> impl Iterator<Item = &TopicPartition> {
-        self.reading.positions.keys()
+        let positions = &self.reading.positions;
+        let new = self.resets.partitions();
+        let new = new.filter(|partition| !positions.contains_key(partition));
+        positions.keys().chain(new)
+    }
+
+    /// The assigned partitions that cannot be read, as of the last `poll`.
+    #[must_use]
+    pub fn unavailable_partitions(&self) -> UnavailablePartitions {
+        let cluster = self.client.cluster();
+        let overdue_after = self.config.fetch_wait_max + SILENT_AFTER;
+        let mut unavailable = self.resets.unavailable_partitions();
+        for (partition, position) in &self.reading.positions {
+            let is_silent = |leader| {
+                let validating = position.validation.map(|(_, since)| since);
+                let since = validating.or_else(|| self.in_flight.get(&leader).copied());
+                since.is_some_and(|since| since.elapsed() >= overdue_after)
+            };
+            let failure = position.failure.as_ref();
+            let reason = UnavailableReason::of(&cluster, partition, failure, is_silent);
+            unavailable.extend(reason.map(|reason| (partition.clone(), reason)));
+        }
+        unavailable
     }
 
     /// Offset of the next record that `poll` will return: one more than that of the last record returned, or past the
@@ -214,6 +282,7 @@ impl Consumer {
             }
             tokio::select! {
                 Some(event) = self.events.next() => self.on_event(event, Instant::now())?,
+                resolved = self.resets.resolved() => self.on_resolved(resolved?),
                 () = tokio::time::sleep_until(wake_at.min(deadline)) => {}
             }
         }
@@ -225,6 +294,7 @@ impl Consumer {
         let mut wake_at = now + Duration::from_secs(1);
         let mut by_node: HashMap<i32, Vec<TopicPartition>> = HashMap::new();
         let mut doubtful = Vec::new();
+        let mut validating_since = None;
         for (partition, position) in &mut self.reading.positions {
             if !position.has_capacity() {
                 continue;
@@ -242,6 +312,14 @@ impl Consumer {
             let is_elsewhere = position.is_in_other_topic(topic_id);
             if !is_elsewhere && position.is_past(leader.leader_epoch, now) {
                 self.wants_refresh = true;
+                continue;
+            }
+            // A request to an earlier leader is not waited for, because that broker may hang.
+            position
+                .validation
+                .take_if(|(epoch, _)| *epoch != leader.leader_epoch);
+            if let Some((_, since)) = position.validation {
+                validating_since = Some(since.min(validating_since.unwrap_or(since)));
                 continue;
             }
             let is_doubtful = !is_elsewhere && position.must_be_validated(leader.leader_epoch);
@@ -265,7 +343,7 @@ impl Consumer {
             self.fetch(node_id, partitions);
         }
         let timeout = self.config.fetch_wait_max + SILENT_AFTER;
-        if let Some(since) = self.in_flight.values().min() {
+        if let Some(since) = self.in_flight.values().chain(&validating_since).min() {
             let look_at = (*since + timeout).max(self.silent_look_at);
             if look_at <= now {
                 self.silent_look_at = now + SILENT_LOOK_EVERY;
@@ -323,20 +401,44 @@ impl Consumer {
     fn refresh(&mut self) {
         self.is_refreshing = true;
         self.wants_refresh = false;
-        self.client.rotate_metadata_source();
-        let client = self.client.clone();
-        let partitions = self.reading.positions.keys();
-        let topics: HashSet<Arc<str>> = partitions.map(|p| Arc::clone(&p.topic)).collect();
-        self.events.push(Box::pin(async move {
-            let mut refreshed = Ok(());
-            for topic in topics {
-                client.forget_topic(&topic);
-                // A deleted topic must not keep the others from being refreshed.
-                refreshed = refreshed.and(client.topic(&topic).await.map(drop));
-            }
-            ConsumerEvent::Refreshed(refreshed)
-        }));
+        let refresh = refresh_topics(&self.client, self.reading.positions.keys());
+        let refreshed = async move { ConsumerEvent::Refreshed(refresh.await) };
+        self.events.push(Box::pin(refreshed));
     }
+}
+
+/// Refreshes the metadata of these partitions' topics. The known leaders stay in use meanwhile.
+fn refresh_topics<'p>(
+    client: &Client,
+    partitions: impl Iterator<Item = &'p TopicPartition>,
+) -> BoxFuture<'static, Result<()>> {
+    client.rotate_metadata_source();
+    let client = client.clone();
+    let topics: BTreeSet<Arc<str>> = partitions.map(|p| Arc::clone(&p.topic)).collect();
+    Box::pin(async move {
+        let names: Vec<&str> = topics.iter().map(|name| &**name).collect();
+        let mut refreshed = Ok(());
+        // A new topic is unknown for a moment, so only this retry decides.
+        for (name, _code) in client.refresh(&names, false).await? {
+            refreshed = refreshed.and(client.fresh_topic(&name).await.map(drop));
+        }
+        refreshed
+    })
+}
+
+/// Prefers other brokers for metadata, because one that is cut off keeps naming itself as the leader.
+fn suspect_broker(client: &Client, node_id: i32) {
+    if let Some(broker) = client.cluster().brokers.get(&node_id) {
+        client.doubt(&broker.address, BrokerSuspicion::OwesAnswer);
+    }
+}
+
+/// Whether the error says that the topic does not exist.
+pub(crate) fn is_gone(error: &Error) -> bool {
+    matches!(
+        error.code(),
+        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
+    )
 }
 
 async fn fetch(

@@ -10,6 +10,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use types::{LeaderEpoch, Offset, Uuid};
 
+use crate::Error;
+
 /// How many fetched responses of one partition may wait until `poll` returns them.
 const WAITING_MAX: usize = 2;
 
@@ -70,6 +72,10 @@ pub(super) struct PartitionFetchState {
     pub(super) waiting_count: usize,
     /// The offset may be wrong and is being looked up. Nothing is fetched meanwhile.
     pub(super) is_resetting: bool,
+    /// The epoch of the leader that has been asked to confirm the position, and since when. Nothing is fetched meanwhile.
+    pub(super) validation: Option<(i32, Instant)>,
+    /// The error of the last request for this partition, if that failed.
+    pub(super) failure: Option<Error>,
     /// Since when the broker has reported the next batch as damaged.
     pub(super) damaged_since: Option<Instant>,
     /// Since when metadata has named a leader epoch older than that of the last record.
@@ -92,6 +98,8 @@ impl PartitionFetchState {
             preferred_replica: None,
             waiting_count: 0,
             is_resetting: false,
+            validation: None,
+            failure: None,
             damaged_since: None,
             outdated_since: None,
             asked: None,

@@ -14,6 +14,7 @@ use protocol::Str;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
+use tokio::time::Instant;
 use types::{Offset, TopicPartition};
 
 use super::events::ConsumerEvent;
@@ -40,7 +41,7 @@ impl Consumer {
         let Some(position) = self.reading.positions.get_mut(&partition) else {
             return;
         };
-        position.is_resetting = true;
+        position.validation = Some((leader_epoch, Instant::now()));
         position.on_asked(request_id);
         let fetched_epoch = position.fetched_epoch;
         let client = self.client.clone();
@@ -66,7 +67,8 @@ impl Consumer {
         let Some(position) = self.reading.answered(&partition, request_id) else {
             return Ok(());
         };
-        position.is_resetting = false;
+        position.validation = None;
+        position.failure = None;
         let (fetch_offset, place) = (position.fetch_offset, position.fetch_position());
         match end {
             // -1: the leader does not know the epoch.
@@ -82,7 +84,7 @@ impl Consumer {
             }
             Err(error) if error.is_retriable() => {
                 tracing::debug!(%partition, %error, "offset validation failed; retrying");
-                self.client.forget_topic(&partition.topic);
+                position.failure = Some(error);
                 self.wants_refresh = true;
                 Ok(())
             }

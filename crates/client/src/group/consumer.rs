@@ -1,6 +1,6 @@
 //! The consumer of a group's member, as the application uses it.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use rand::RngExt as _;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout_at};
-use types::{ErrorCode, Offset, TopicPartition, Uuid};
+use types::{Offset, TopicPartition, Uuid};
 
 use super::commit::{CommitFailure, ConsumedPosition, OffsetCommitter, OffsetsToCommit};
 use super::config::{GroupConfig, GroupProtocol};
@@ -25,7 +25,9 @@ use super::start::{InitialPositionLookup, InitialPositions};
 use super::transactions::UnsentTxnOffsets;
 use crate::admin::NewOffset;
 use crate::backoff::JitteredBackoff;
-use crate::consumer::{ConsumerRecord, FetchPosition};
+use crate::consumer::{
+    ConsumerRecord, FetchPosition, OffsetLookups, UnavailablePartitions, is_gone,
+};
 use crate::{Client, Consumer, ConsumerConfig, Error, Result};
 
 /// How many changes are kept until the application takes them.
@@ -64,8 +66,12 @@ pub struct GroupConsumer {
     pub(super) assigned: BTreeSet<TopicPartition>,
     /// The ids of their topics, if the group assigns topics by id.
     pub(super) topic_ids: Arc<TopicIds>,
-    /// The partitions whose position is being looked up.
+    /// The partitions whose committed offset is being looked up.
     pub(super) starting: InitializingPartitions,
+    /// The partitions without a committed offset, whose leaders are being asked for the position.
+    pub(super) resets: OffsetLookups,
+    /// The topic ids of the partitions in `resets`.
+    pub(super) reset_topic_ids: BTreeMap<TopicPartition, Uuid>,
     pub(super) start_backoff: JitteredBackoff,
     /// The topics at the start, by name. If one is created again later, all its records are new.
     pub(super) first_ids: TopicIds,
@@ -163,6 +169,8 @@ impl GroupConsumer {
             assigned: BTreeSet::new(),
             topic_ids: Arc::default(),
             starting: InitializingPartitions::default(),
+            resets: OffsetLookups::new(client.clone()),
+            reset_topic_ids: BTreeMap::new(),
             start_backoff: JitteredBackoff::new(pause, pause_max),
             first_ids: TopicIds::new(),
             applied: 0,
@@ -185,11 +193,21 @@ impl GroupConsumer {
         &self.assigned
     }
 
-    /// Whether the member is in the group and reads all partitions that it was assigned.
+    /// Whether the member is in the group and reads all partitions that it was assigned, except unavailable ones.
     #[must_use]
     pub fn is_settled(&self) -> bool {
         let is_stable = self.view.borrow().is_stable;
-        is_stable && self.starting.is_empty() && self.giving_up.is_none()
+        let has_started = self.starting.is_empty() && self.resets.is_settled();
+        is_stable && has_started && self.giving_up.is_none()
+    }
+
+    /// The assigned partitions that cannot be read, as of the last `poll`. No offset is committed for one that has no
+    /// position yet.
+    #[must_use]
+    pub fn unavailable_partitions(&self) -> UnavailablePartitions {
+        let mut unavailable = self.consumer.unavailable_partitions();
+        unavailable.append(&mut self.resets.unavailable_partitions());
+        unavailable
     }
 
     /// The changes of the member's partitions since the last call; at most the newest 64.
@@ -220,7 +238,7 @@ impl GroupConsumer {
     /// still being looked up; other partitions are ignored. Records from this offset on count as not processed.
     pub fn seek(&mut self, partition: &TopicPartition, offset: Offset) {
         if self.assigned.contains(partition) {
-            self.starting.remove(partition);
+            self.cancel_start(partition);
             let former = self.consumer.fetch_position(partition);
             let position =
                 former.map_or_else(|| FetchPosition::from(offset), |it| it.moved_to(offset));
@@ -231,10 +249,16 @@ impl GroupConsumer {
     /// The last error and for how long errors have occurred. The member keeps retrying.
     #[must_use]
     pub fn trouble(&self) -> Option<(Duration, Error)> {
-        let of_group = self.shared.trouble.lock().clone();
-        let of_group = of_group.map(|(since, error)| (since.elapsed(), error));
         let of_fetches = self.consumer.trouble();
-        of_group.or_else(|| of_fetches.map(|(age, error)| (age, error.clone())))
+        self.coordinator_trouble()
+            .or_else(|| of_fetches.map(|(age, error)| (age, error.clone())))
+    }
+
+    /// As [`GroupConsumer::trouble`], for the requests to the coordinator only.
+    #[must_use]
+    pub fn coordinator_trouble(&self) -> Option<(Duration, Error)> {
+        let trouble = self.shared.trouble.lock().clone();
+        trouble.map(|(since, error)| (since.elapsed(), error))
     }
 
     /// Waits for records, for `wait` at most. An empty result is no error. The records of earlier calls count as
@@ -278,6 +302,7 @@ impl GroupConsumer {
                 },
                 changed = self.view.changed() => changed.map_err(|_over| Error::Closed)?,
                 Some(done) = self.work.next() => self.on_done(done)?,
+                resolved = self.resets.resolved() => self.on_reset(resolved)?,
                 () = sleep_until(self.commit_at), if self.config.is_auto_commit => {}
             }
             if Instant::now() >= deadline {
@@ -374,13 +399,6 @@ fn new_member(client: &Client, config: &GroupConfig, consumer: &ConsumerConfig) 
             Member::Modern(Modern::new(config.clone(), rack, member_id, backoff))
         }
     }
-}
-
-fn is_gone(error: &Error) -> bool {
-    matches!(
-        error.code(),
-        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
-    )
 }
 
 /// A member id for the protocols in which the member chooses it.

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use types::TopicPartition;
+use types::{TopicPartition, Uuid};
 
 use super::commit::OffsetsToCommit;
 use super::consumer::{CHANGES_MAX, Change, GroupConsumer, GroupTaskResult, PendingRevocation};
 use super::member::View;
 use super::start::{self, InitialPosition, InitialPositions};
 use crate::Result;
+use crate::consumer::{FetchPosition, ResolvedOffsets};
 
 impl GroupConsumer {
     /// Starts to apply the partitions that the group has assigned to this member.
@@ -127,9 +128,16 @@ impl GroupConsumer {
 
     pub(super) fn stop(&mut self, partition: &TopicPartition) {
         self.consumer.unassign(partition);
-        self.starting.remove(partition);
+        self.cancel_start(partition);
         self.committed.forget(partition);
         self.unsent.on_stopped(partition);
+    }
+
+    /// Ends the lookup of a partition's position. A response that is on its way is ignored.
+    pub(super) fn cancel_start(&mut self, partition: &TopicPartition) {
+        self.starting.remove(partition);
+        self.resets.remove(partition);
+        self.reset_topic_ids.remove(partition);
     }
 
     pub(super) fn remember(&mut self, change: Change) {
@@ -166,7 +174,7 @@ impl GroupConsumer {
                 // member may have read on.
                 Ok(start) => {
                     if self.starting.on_found(&partition, request_id) {
-                        self.begin(partition, start);
+                        self.on_start(partition, start);
                     }
                 }
                 Err(error) => {
@@ -185,17 +193,44 @@ impl GroupConsumer {
         outcome
     }
 
-    fn begin(&mut self, partition: TopicPartition, start: InitialPosition) {
-        let position = match start.is_committed {
-            true => start.position,
-            false => self.unsent.first_position(&partition, start.position),
+    fn on_start(&mut self, partition: TopicPartition, start: InitialPosition) {
+        match start {
+            InitialPosition::Committed(position) => {
+                self.committed.on_found(partition.clone(), position.into());
+                self.begin(partition, position);
+            }
+            InitialPosition::Reset(topic_id, query) => {
+                self.reset_topic_ids.insert(partition.clone(), topic_id);
+                self.resets.insert(partition, vec![query]);
+            }
+        }
+    }
+
+    /// Starts the partitions whose leader has told the offset that `auto.offset.reset` demands.
+    pub(super) fn on_reset(
+        &mut self,
+        resolved: Result<Vec<(TopicPartition, ResolvedOffsets)>>,
+    ) -> Result<()> {
+        let resolved = match resolved {
+            Err(error) if start::may_help(&error) => return Ok(()),
+            resolved => resolved?,
         };
+        for (partition, offsets) in resolved {
+            let topic_id = self.reset_topic_ids.remove(&partition);
+            let by_reset = FetchPosition {
+                topic_id: topic_id.unwrap_or(Uuid::ZERO),
+                ..FetchPosition::from(offsets.start(0))
+            };
+            let position = self.unsent.first_position(&partition, by_reset);
+            self.begin(partition, position);
+        }
+        Ok(())
+    }
+
+    fn begin(&mut self, partition: TopicPartition, position: FetchPosition) {
         if !position.topic_id.is_zero() {
             let name = Arc::clone(&partition.topic);
             self.first_ids.entry(name).or_insert(position.topic_id);
-        }
-        if start.is_committed {
-            self.committed.on_found(partition.clone(), position.into());
         }
         self.consumer.assign_at(partition, position);
     }

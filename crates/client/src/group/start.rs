@@ -1,4 +1,4 @@
-//! Looks up the position of newly assigned partitions: the group's committed offset, or the one that
+//! Asks the coordinator where newly assigned partitions start: at the group's committed offset, or where
 //! `auto.offset.reset` demands.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,8 +14,8 @@ use types::{ErrorCode, TopicPartition, Uuid};
 
 use super::config::GroupProtocol;
 use super::member::{Identity, TopicIds, View};
-use crate::consumer::FetchPosition;
-use crate::{Admin, Client, Error, IsolationLevel, OffsetSpec, Reset, Result};
+use crate::consumer::{FetchPosition, OffsetQuery};
+use crate::{Client, Error, IsolationLevel, OffsetSpec, Reset, Result};
 
 /// The first version of `OffsetFetch` for several groups.
 const MANY_SINCE: i16 = 8;
@@ -28,10 +28,10 @@ const STABLE_SINCE: i16 = 7;
 
 /// The position at which to start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct InitialPosition {
-    pub(super) position: FetchPosition,
-    /// Whether the position is a committed offset.
-    pub(super) is_committed: bool,
+pub(super) enum InitialPosition {
+    Committed(FetchPosition),
+    /// Nothing is committed for the topic with this id, so the partition's leader must be asked.
+    Reset(Uuid, OffsetQuery),
 }
 
 /// The result for each partition.
@@ -68,7 +68,7 @@ impl InitialPositionLookup {
                         None => new.push(key),
                     }
                 }
-                starts.extend(self.by_reset(new, &ids, first_ids).await);
+                starts.extend(self.by_reset(new, &ids, first_ids));
             }
             Err(error) => {
                 if error.code() != Some(ErrorCode::CoordinatorLoadInProgress) {
@@ -176,15 +176,12 @@ impl InitialPositionLookup {
     }
 
     /// The positions according to `auto.offset.reset`, for partitions without a committed offset.
-    async fn by_reset(
+    fn by_reset(
         &self,
         new: Vec<TopicPartition>,
         ids: &TopicIds,
         first_ids: &TopicIds,
     ) -> InitialPositions {
-        if new.is_empty() {
-            return InitialPositions::new();
-        }
         let Some(reset) = self.reset else {
             let error = Error::NothingCommitted {
                 group: self.group_id.clone(),
@@ -199,30 +196,14 @@ impl InitialPositionLookup {
             let first = first_ids.get(&key.topic);
             first.is_some_and(|first| ids.get(&key.topic) != Some(first))
         };
-        let asked = new.iter().map(|key| match reset {
-            Reset::Latest if !is_younger(key) => (key.clone(), OffsetSpec::Latest),
-            Reset::Latest | Reset::Earliest => (key.clone(), OffsetSpec::Earliest),
-        });
-        let asked: Vec<_> = asked.collect();
-        let admin = Admin::new(self.client.clone());
-        let found = match admin.list_offsets(&asked, self.isolation_level).await {
-            Ok(found) => found,
-            Err(error) => {
-                let failed = new.into_iter();
-                return failed.map(|key| (key, Err(error.clone()))).collect();
-            }
-        };
-        let starts = found.into_iter().map(|(key, found)| {
+        let starts = new.into_iter().map(|key| {
+            let spec = match reset {
+                Reset::Latest if !is_younger(&key) => OffsetSpec::Latest,
+                Reset::Latest | Reset::Earliest => OffsetSpec::Earliest,
+            };
             let topic_id = ids.get(&key.topic).copied().unwrap_or(Uuid::ZERO);
-            let start = found.map(|found| InitialPosition {
-                // The leader epoch in the response is that of the record at the offset, not of the one before it.
-                position: FetchPosition {
-                    topic_id,
-                    ..FetchPosition::from(found.offset)
-                },
-                is_committed: false,
-            });
-            (key, start)
+            let start = InitialPosition::Reset(topic_id, (spec, self.isolation_level));
+            (key, Ok(start))
         });
         starts.collect()
     }
@@ -237,8 +218,8 @@ fn read(
     let what = || format!("committed offsets of group {group}");
     let mut starts = BTreeMap::new();
     let mut take = |name: &str, index, code, offset, leader_epoch| {
-        let start = Error::check(code, None, what).map(|()| InitialPosition {
-            position: FetchPosition {
+        let start = Error::check(code, None, what).map(|()| {
+            InitialPosition::Committed(FetchPosition {
                 offset,
                 leader_epoch,
                 topic_id: match version > NAMES_UNTIL {
@@ -246,13 +227,9 @@ fn read(
                     // Older versions do not tell which topic had that name at the time of the commit.
                     false => Uuid::ZERO,
                 },
-            },
-            is_committed: true,
+            })
         });
-        if start
-            .as_ref()
-            .map_or(true, |start| start.position.offset >= 0)
-        {
+        if start.is_err() || offset >= 0 {
             starts.insert(TopicPartition::new(name, index), start);
         }
     };

@@ -87,9 +87,11 @@ impl GroupConsumer {
         let now = Instant::now();
         for partition in &self.assigned {
             self.consumer.unassign(partition);
+            self.resets.remove(partition);
             self.committed.forget(partition);
             self.starting.add(partition.clone(), now);
         }
+        self.reset_topic_ids.clear();
         self.unsent.has_records = false;
         self.unsent.is_overtaken = false;
     }

@@ -1,6 +1,6 @@
 //! The share consumer: decides which leader gets which request, and when.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use protocol::messages::share_fetch::ShareFetchRequest;
 use tokio::time::{Instant, sleep_until};
 use types::{ErrorCode, TopicPartition};
 
+use super::PartitionId;
 use super::acknowledgements::{AcknowledgeType, AcknowledgementResult, PartitionAcknowledgements};
 use super::acquired::ShareRecord;
 use super::config::{ShareAcquireMode, ShareConfig};
@@ -19,7 +20,7 @@ use super::session::{FetchSet, SessionOutput, SessionResponse, ShareSession};
 use crate::broker_choice::BrokerSuspicion;
 use crate::client::ConnectionPurpose;
 use crate::connection::BrokerConnection;
-use crate::consumer::{SILENT_AFTER, SILENT_LOOK_EVERY};
+use crate::consumer::{SILENT_AFTER, SILENT_LOOK_EVERY, UnavailablePartitions, UnavailableReason};
 use crate::{Client, ConsumerConfig, Error, Result};
 
 /// What one call of [`ShareConsumer::poll`] returns.
@@ -59,7 +60,8 @@ pub struct ShareConsumer {
     membership: Membership,
     sessions: BTreeMap<i32, ShareSession>,
     session_count: u64,
-    connecting: BTreeSet<i32>,
+    /// The leaders to which a connection is being opened, and since when.
+    connecting: BTreeMap<i32, Instant>,
     /// Leaders that get no fetch until that time, because one has failed.
     backing_off: BTreeMap<i32, Instant>,
     events: FuturesUnordered<BoxFuture<'static, (i32, LeaderEvent)>>,
@@ -68,6 +70,8 @@ pub struct ShareConsumer {
     last_fetched: i32,
     /// The number of fetches in a row that have returned no records.
     empty_fetch_count: usize,
+    /// The partitions whose last fetch failed.
+    fetch_errors: BTreeMap<PartitionId, Error>,
     /// An error that `poll` has yet to return.
     failure: Option<Error>,
     /// The last error, if no fetch has succeeded since, and when the errors began.
@@ -108,12 +112,13 @@ impl ShareConsumer {
             acquire_mode: share.acquire_mode,
             sessions: BTreeMap::new(),
             session_count: 0,
-            connecting: BTreeSet::new(),
+            connecting: BTreeMap::new(),
             backing_off: BTreeMap::new(),
             events: FuturesUnordered::new(),
             output: SessionOutput::default(),
             last_fetched: -1,
             empty_fetch_count: 0,
+            fetch_errors: BTreeMap::new(),
             failure: None,
             trouble: None,
         })
@@ -135,6 +140,39 @@ impl ShareConsumer {
     #[must_use]
     pub fn has_assignment(&self) -> bool {
         !self.membership.view.borrow().assignment.is_empty()
+    }
+
+    /// Whether the member fetches from this partition.
+    #[must_use]
+    pub fn is_assigned(&self, partition: &TopicPartition) -> bool {
+        let cluster = self.client.cluster();
+        let assignment = &self.membership.view.borrow().assignment;
+        let topic = cluster.topics.get(&partition.topic);
+        topic.is_some_and(|topic| assignment.contains(&(topic.id, partition.partition)))
+    }
+
+    /// The assigned partitions that cannot be read, as of the last `poll`.
+    #[must_use]
+    pub fn unavailable_partitions(&self) -> UnavailablePartitions {
+        let cluster = self.client.cluster();
+        let assignment = &self.membership.view.borrow().assignment;
+        let unavailable = assignment.iter().filter_map(|id| {
+            let topic = cluster.topic_by_id(&id.0)?;
+            let partition = TopicPartition::new(Arc::clone(&topic.name), id.1);
+            let is_silent = |leader| self.is_silent(leader);
+            let reason =
+                UnavailableReason::of(&cluster, &partition, self.fetch_errors.get(id), is_silent)?;
+            Some((partition, reason))
+        });
+        unavailable.collect()
+    }
+
+    /// Whether a broker's response, or the connection to it, is overdue.
+    fn is_silent(&self, node_id: i32) -> bool {
+        let session = self.sessions.get(&node_id);
+        let since = session.and_then(ShareSession::busy_since);
+        let since = since.or_else(|| self.connecting.get(&node_id).copied());
+        since.is_some_and(|since| since.elapsed() > self.config.fetch_wait_max + SILENT_AFTER)
     }
 
     /// The last error and for how long errors have occurred, if no fetch has succeeded since. The consumer keeps
@@ -232,10 +270,17 @@ impl ShareConsumer {
         loop {
             self.end_broken_sessions();
             self.send_requests(RequestGoal::Close);
-            if self.sessions.is_empty() {
+            // Closing the connection releases the records too, so a silent broker is waited for only with acknowledgements.
+            let is_dispensable = |(node_id, session): (&i32, &ShareSession)| {
+                self.is_silent(*node_id) && !session.has_acknowledgements() && !session.is_closing()
+            };
+            if self.sessions.iter().all(is_dispensable) {
                 break;
             }
             self.wait_for_event(None).await;
+        }
+        while let Some((_, session)) = self.sessions.pop_first() {
+            session.end(&Error::Closed, &mut self.output);
         }
         self.membership.leave(&self.client).await;
         self.output.results
@@ -280,10 +325,16 @@ impl ShareConsumer {
         while let Some(Some((node_id, event))) = self.events.next().now_or_never() {
             self.on_event(node_id, event);
         }
-        let overdue_after = self.config.fetch_wait_max + SILENT_AFTER;
+        if self
+            .connecting
+            .keys()
+            .any(|node_id| self.is_silent(*node_id))
+        {
+            self.membership.request_refresh();
+        }
         let is_broken = |node_id: &i32, session: &ShareSession| match session.busy_since() {
             None => session.connection.is_closed(),
-            Some(since) if since.elapsed() > overdue_after => {
+            Some(_) if self.is_silent(*node_id) => {
                 let address = &session.connection.address;
                 self.client.doubt(address, BrokerSuspicion::OwesAnswer);
                 self.membership.request_refresh();
@@ -361,7 +412,8 @@ impl ShareConsumer {
                 .is_none_or(|until| *until <= now)
         });
         for &node_id in leaders.keys() {
-            if !self.sessions.contains_key(&node_id) && self.connecting.insert(node_id) {
+            if !self.sessions.contains_key(&node_id) && !self.connecting.contains_key(&node_id) {
+                self.connecting.insert(node_id, now);
                 let client = self.client.clone();
                 self.events.push(Box::pin(async move {
                     let connection = client.broker_on(ConnectionPurpose::Share, node_id).await;
@@ -374,6 +426,8 @@ impl ShareConsumer {
         if self.acquire_mode == ShareAcquireMode::BatchOptimized {
             return (leaders, wait);
         }
+        // A leader that hangs loses its turn.
+        leaders.retain(|node_id, _| !self.is_silent(*node_id));
         // An idle leader must not delay the others: none waits until all have been found idle.
         let count = leaders.len();
         let wait = if count > 1 && self.empty_fetch_count < count {
@@ -383,7 +437,10 @@ impl ShareConsumer {
         };
         let later = leaders.keys().find(|node_id| **node_id > self.last_fetched);
         let next = later.or_else(|| leaders.keys().next()).copied();
-        let is_fetching = self.sessions.values().any(ShareSession::is_fetching);
+        let is_fetching = self
+            .sessions
+            .iter()
+            .any(|(node_id, session)| session.is_fetching() && !self.is_silent(*node_id));
         leaders.retain(|node_id, _| !is_fetching && Some(*node_id) == next);
         (leaders, wait)
     }
@@ -419,7 +476,7 @@ impl ShareConsumer {
                             ShareSession::new(node_id, self.session_count, connection, timeout);
                         self.sessions.insert(node_id, session);
                     }
-                    Err(error) => self.on_error(node_id, error),
+                    Err(error) => self.on_leader_error(node_id, error),
                 }
             }
             LeaderEvent::Response {
@@ -448,7 +505,7 @@ impl ShareConsumer {
         match read {
             Err(error) => {
                 self.end_session(node_id, &error);
-                self.on_error(node_id, error);
+                self.on_leader_error(node_id, error);
             }
             Ok(_) if is_last => self.end_session(node_id, &Error::Closed),
             Ok(errors) if is_fetch => {
@@ -461,7 +518,13 @@ impl ShareConsumer {
                 if errors.is_empty() {
                     self.trouble = None;
                 }
-                for error in errors {
+                if !self.fetch_errors.is_empty() {
+                    for id in self.partitions_of(node_id) {
+                        self.fetch_errors.remove(&id);
+                    }
+                }
+                for (id, error) in errors {
+                    self.fetch_errors.insert(id, error.clone());
                     self.on_error(node_id, error);
                 }
                 // One failing partition must not slow down the others of its leader.
@@ -471,6 +534,19 @@ impl ShareConsumer {
             }
             Ok(_) => {}
         }
+    }
+
+    fn partitions_of(&self, leader: i32) -> Vec<PartitionId> {
+        let partitions = self.partitions_by_leader().remove(&leader);
+        partitions.unwrap_or_default().into_keys().collect()
+    }
+
+    /// Handles an error that concerns all partitions of a leader.
+    fn on_leader_error(&mut self, node_id: i32, error: Error) {
+        for id in self.partitions_of(node_id) {
+            self.fetch_errors.insert(id, error.clone());
+        }
+        self.on_error(node_id, error);
     }
 
     fn on_error(&mut self, node_id: i32, error: Error) {

@@ -26,6 +26,8 @@ const JOIN_EPOCH: i32 = 0;
 const LEAVE_EPOCH: i32 = -1;
 /// How long leaving may take. The coordinator removes a silent member after the session timeout anyway.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The same if the coordinator has not been answering heartbeats.
+const UNJOINED_LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The group and the member, as every request names them.
 #[derive(Debug, Clone)]
@@ -101,7 +103,12 @@ impl Membership {
         let was_running = (&mut self.task).await.is_err();
         if was_running {
             let request = self.identity.heartbeat(LEAVE_EPOCH);
-            let left = timeout(LEAVE_TIMEOUT, heartbeat(client, &request)).await;
+            let limit = if self.view.borrow().is_joined {
+                LEAVE_TIMEOUT
+            } else {
+                UNJOINED_LEAVE_TIMEOUT
+            };
+            let left = timeout(limit, heartbeat(client, &request)).await;
             if !matches!(left, Ok(Ok(_))) {
                 tracing::debug!(?left, "could not leave the share group");
             }

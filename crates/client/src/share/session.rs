@@ -257,7 +257,7 @@ impl ShareSession {
         response: SessionResponse,
         config: &ConsumerConfig,
         output: &mut SessionOutput,
-    ) -> Result<Vec<Error>> {
+    ) -> Result<BTreeMap<PartitionId, Error>> {
         let (code, message) = match &response {
             SessionResponse::Fetch(fetch) => (fetch.error_code, &fetch.error_message),
             SessionResponse::Acknowledge(other) => (other.error_code, &other.error_message),
@@ -265,7 +265,7 @@ impl ShareSession {
         let what = || format!("share session with broker {}", self.node_id);
         Error::check(code, message.as_deref(), what)?;
         let Some(mut request) = self.in_flight.take() else {
-            return Ok(Vec::new());
+            return Ok(BTreeMap::new());
         };
         let mut confirm = |id: PartitionId, code: i16, message: &Option<Str>| {
             if let Some(sent) = request.acknowledgements.remove(&id) {
@@ -274,7 +274,7 @@ impl ShareSession {
                 output.results.extend(sent.conclude(result));
             }
         };
-        let mut errors = Vec::new();
+        let mut errors = BTreeMap::new();
         match response {
             SessionResponse::Acknowledge(response) => {
                 for topic in &response.responses {
@@ -301,7 +301,8 @@ impl ShareSession {
                             data.acknowledge_error_code,
                             &data.acknowledge_error_message,
                         );
-                        errors.extend(self.read(origin, data, config, &mut output.records).err());
+                        let read = self.read(origin, data, config, &mut output.records);
+                        errors.extend(read.err().map(|error| (id, error)));
                     }
                 }
             }

@@ -4,6 +4,7 @@ mod deposed_leader;
 mod fake;
 mod fake_brokers;
 mod hung_broker;
+mod hung_share_leader;
 mod logins;
 mod lost_answers;
 mod members;

@@ -1,5 +1,5 @@
 //! One broker with one topic and a group with at most one member. It follows Kafka's rules for commits, and keeps
-//! offsets by topic id.
+//! offsets by topic id. A second broker never responds, and leads partition 1 during [`Outage::HangingLeader`].
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -36,6 +36,7 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use protocol::records::{BatchBuilder, Compression};
 use protocol::wire::Reader;
 use protocol::{ApiKey, Request, Segments, Str};
+use tokio::net::TcpListener;
 use tokio::sync::watch;
 use types::{ErrorCode, Uuid};
 
@@ -45,6 +46,13 @@ const NODE: i32 = 1;
 const MEMBER: Str = Str::from_static("m");
 /// The timestamp in `ListOffsets` that stands for the end of the log.
 const LATEST: i64 = -1;
+
+/// What is wrong with partition 1.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outage {
+    Offline,
+    HangingLeader,
+}
 
 /// The state of the broker.
 #[derive(Debug, Default)]
@@ -57,6 +65,11 @@ pub(crate) struct State {
     pub(crate) commit_count: u32,
     /// While this is set, `ListOffsets` fails because there is no leader.
     pub(crate) has_no_leader: bool,
+    pub(crate) outage: Option<Outage>,
+    /// The partition and the offset that a lookup by time finds.
+    pub(crate) first_new: Option<(i32, i64)>,
+    /// The leader epoch of partition 1 without an outage.
+    leader_epoch: i32,
     generation: i32,
     has_member: bool,
     /// The assignment that the group's leader has sent.
@@ -69,10 +82,13 @@ pub(crate) struct Cluster {
     pub(crate) state: Arc<Mutex<State>>,
     asked: watch::Sender<BTreeMap<ApiKey, u32>>,
     address: std::net::SocketAddr,
+    /// The listener of broker 2, whose connections are never read.
+    hanging: Arc<TcpListener>,
 }
 
 impl Cluster {
     pub(crate) async fn start(record_counts: &[i64]) -> Self {
+        let hanging = Arc::new(listener().await.0);
         let (listener, address) = listener().await;
         let state = State {
             topic_id: Uuid::from_bytes([1; 16]),
@@ -83,6 +99,7 @@ impl Cluster {
             state: Arc::new(Mutex::new(state)),
             asked: watch::channel(BTreeMap::new()).0,
             address,
+            hanging,
         };
         let broker = cluster.clone();
         serve(
@@ -101,6 +118,8 @@ impl Cluster {
     pub(crate) async fn client(&self) -> Client {
         let bootstrap = Address::new(self.address.ip().to_string(), self.address.port());
         let mut config = Config::new(vec![bootstrap]);
+        // No test passes because the client has given up on the hanging broker.
+        config.connect_timeout = Duration::from_secs(600);
         config.retry_backoff = Duration::from_millis(5);
         config.retry_backoff_max = Duration::from_millis(20);
         Client::connect(config).await.expect("connects")
@@ -122,6 +141,13 @@ impl Cluster {
         state.record_counts = record_counts.to_vec();
     }
 
+    /// Makes broker 1 the new leader of partition 1.
+    pub(crate) fn end_outage(&self) {
+        let mut state = self.state.lock();
+        state.outage = None;
+        state.leader_epoch += 2;
+    }
+
     /// Deletes the topic.
     pub(crate) fn delete(&self) {
         let mut state = self.state.lock();
@@ -133,7 +159,10 @@ impl Cluster {
         let state = &mut *self.state.lock();
         match header.api_key {
             ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Metadata => reply(header, &state.metadata(self.address)),
+            ApiKey::Metadata => {
+                let hanging = self.hanging.local_addr().expect("bound");
+                reply(header, &state.metadata(self.address, hanging))
+            }
             ApiKey::FindCoordinator => reply(header, &coordinator(self.address)),
             ApiKey::JoinGroup => reply(header, &state.join(&read(header, body))),
             ApiKey::SyncGroup => reply(header, &state.sync(&read(header, body))),
@@ -181,8 +210,21 @@ fn record(offset: i64) -> bytes::Bytes {
 }
 
 impl State {
-    fn metadata(&self, address: std::net::SocketAddr) -> MetadataResponse {
-        let mut answer = metadata(&[(NODE, address)], NODE, 0);
+    fn metadata(
+        &self,
+        address: std::net::SocketAddr,
+        hanging: std::net::SocketAddr,
+    ) -> MetadataResponse {
+        let mut brokers = vec![(NODE, address)];
+        let second = match self.outage {
+            None => (NODE, self.leader_epoch),
+            Some(Outage::Offline) => (-1, self.leader_epoch + 1),
+            Some(Outage::HangingLeader) => {
+                brokers.push((2, hanging));
+                (2, self.leader_epoch + 1)
+            }
+        };
+        let mut answer = metadata(&brokers, NODE, 0);
         let topic = &mut answer.topics[0];
         topic.topic_id = self.topic_id;
         if self.topic_id.is_zero() {
@@ -195,6 +237,9 @@ impl State {
             ..first.clone()
         });
         topic.partitions = partitions.collect();
+        if let Some(partition) = topic.partitions.get_mut(1) {
+            (partition.leader_id, partition.leader_epoch) = second;
+        }
         answer
     }
 
@@ -348,7 +393,12 @@ impl State {
                         true => ErrorCode::NotLeaderOrFollower.to_wire(),
                         false => 0,
                     },
-                    offset: if asked.timestamp == LATEST { end } else { 0 },
+                    offset: match (asked.timestamp, self.first_new) {
+                        (LATEST, _) => end,
+                        (..0, _) => 0,
+                        (_, Some((index, offset))) if index == asked.partition_index => offset,
+                        _ => -1,
+                    },
                     ..ListOffsetsPartitionResponse::default()
                 }
             });

@@ -1,6 +1,7 @@
 //! Consumers with and without a group, while topics, offsets and the group change.
 
 mod cluster;
+mod outages;
 
 use std::time::Duration;
 
@@ -179,10 +180,6 @@ async fn a_partition_given_up_while_its_position_is_looked_up_is_not_read_again(
     }
     consumer.unassign(&partition(0));
     cluster.state.lock().has_no_leader = false;
-    tokio::select! {
-        polled = consumer.poll(Duration::from_secs(60)) => panic!("{polled:?}"),
-        () = cluster.next(ApiKey::ListOffsets) => {}
-    }
     assert_eq!(consumer.poll(SOON).await.expect("polls").len(), 0);
     assert_eq!(consumer.assignment().count(), 0);
 }
