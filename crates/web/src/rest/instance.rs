@@ -9,12 +9,13 @@ use std::time::Duration;
 use client::admin::NewOffset;
 use client::consumer::ConsumerRecord;
 use client::group::Selection;
-use client::{Admin, Consumer, ConsumerConfig, GroupConfig, GroupConsumer, OffsetSpec, Reset};
+use client::{Admin, Consumer, ConsumerConfig, GroupConfig, GroupConsumer, OffsetSpec};
 use patterns::NamePredicate;
 use tokio::time::Instant;
 use types::{Offset, TopicPartition};
 
 use super::embedded::{ConsumedRecord, EmbeddedFormat, SchemaResolver};
+use super::topics::find;
 use crate::service::{RestError, Result};
 
 /// Of one fetch from one broker, which an instance may hold.
@@ -138,27 +139,29 @@ impl ConsumerInstance {
             return Err(exclusive());
         }
         self.leave().await?;
-        let spec = match self.config.reset {
-            Some(Reset::Earliest) => OffsetSpec::Earliest,
-            _ => OffsetSpec::Latest,
-        };
-        let mut starts = self.look_up(&partitions, spec).await?;
-        let committed = self.committed(&partitions).await?;
-        if self.config.reset.is_none() && committed.len() < starts.len() {
-            return Err(RestError::new(
-                40903,
-                "A partition has no committed offset, and auto.offset.reset is none",
-            ));
+        let client = self.admin.client().clone();
+        for partition in &partitions {
+            let topic = Box::pin(client.topic(&partition.topic)).await?;
+            if topic.partition(partition.partition).is_none() {
+                // The topic may have got more partitions since its metadata was stored.
+                Box::pin(find(&self.admin, &partition.topic, partition.partition)).await?;
+            }
         }
-        starts.extend(
-            committed
-                .into_iter()
-                .map(|(partition, it)| (partition, it.offset)),
-        );
-        let mut consumer = Consumer::new(self.admin.client().clone(), self.config.clone());
-        starts
-            .into_iter()
-            .for_each(|(partition, offset)| consumer.assign(partition, offset));
+        let committed = BTreeMap::from_iter(self.committed(&partitions).await?);
+        let mut consumer = Consumer::new(client, self.config.clone());
+        for partition in partitions {
+            match (committed.get(&partition), self.config.reset) {
+                (Some(committed), _) => consumer.assign(partition, committed.offset),
+                (None, Some(reset)) => consumer.assign_by_reset(partition, reset),
+                (None, None) => {
+                    return Err(RestError::new(
+                        40903,
+                        "A partition has no committed offset, and auto.offset.reset is none",
+                    ));
+                }
+            }
+        }
+        Box::pin(consumer.resolve_positions()).await?;
         self.reader = Reader::Assigned(Box::new(consumer), Instant::now());
         Ok(())
     }
