@@ -97,7 +97,7 @@ impl Options {
                 let lines = records
                     .iter()
                     .map(|record| self.record_line(&placed.batch, record));
-                // Keys and values are printed unchanged, as by the console consumer.
+                // A pipe gets keys and values unchanged, as from the console consumer.
                 write_stdout(&lines.collect::<Vec<_>>().concat())?;
             }
         }

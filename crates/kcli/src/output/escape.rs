@@ -1,13 +1,66 @@
-//! Keeps names that clients chose from moving the cursor, posing as a row, or running as a spreadsheet's formula.
+//! Keeps records and names from controlling a terminal, posing as a row, or running as a spreadsheet's formula.
 
 use std::borrow::Cow;
+use std::io::IsTerminal as _;
+
+/// The destination of output, which decides whether it is escaped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OutputDevice {
+    /// Gets control characters as JSON's escapes, so that JSON and YAML keep their meaning, and invalid UTF-8 as `\xNN`.
+    Terminal,
+    /// A pipe or a file, which gets the exact bytes.
+    Pipe,
+}
+
+impl OutputDevice {
+    pub(crate) fn of_stdout() -> Self {
+        if std::io::stdout().is_terminal() {
+            Self::Terminal
+        } else {
+            Self::Pipe
+        }
+    }
+
+    /// Escapes text whose line breaks and tabs are its layout.
+    pub(crate) fn text(self, bytes: &[u8]) -> Cow<'_, [u8]> {
+        self.escape(bytes, &['\n', '\t'])
+    }
+
+    /// Escapes a key, a value or a header, including the line breaks and tabs with which it could pose as another one.
+    pub(crate) fn field(self, bytes: &[u8]) -> Cow<'_, [u8]> {
+        self.escape(bytes, &[])
+    }
+
+    fn escape<'b>(self, bytes: &'b [u8], kept: &[char]) -> Cow<'b, [u8]> {
+        if self == Self::Pipe {
+            return bytes.into();
+        }
+        let mut shown = String::with_capacity(bytes.len());
+        for chunk in bytes.utf8_chunks() {
+            for c in chunk.valid().chars() {
+                let is_direction_mark = matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}');
+                if kept.contains(&c) || !(is_control(c) || is_direction_mark) {
+                    shown.push(c);
+                } else if matches!(c, '\n' | '\r' | '\t') {
+                    shown.extend(c.escape_default());
+                } else {
+                    shown += &format!("\\u{:04x}", u32::from(c));
+                }
+            }
+            shown += &chunk.invalid().escape_ascii().to_string();
+        }
+        shown.into_bytes().into()
+    }
+}
+
+/// Whether this is a C0 or C1 control, DEL, or a bidirectional embedding, override or isolate.
+fn is_control(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
 
 /// The text with control characters and bidirectional overrides as escapes, except for those in `kept`.
 pub(crate) fn printable<'t>(text: &'t str, kept: &[char]) -> Cow<'t, str> {
-    let is_unsafe = |c: char| {
-        (c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}'))
-            && !kept.contains(&c)
-    };
+    let is_unsafe = |c: char| is_control(c) && !kept.contains(&c);
     if !text.contains(is_unsafe) {
         return text.into();
     }

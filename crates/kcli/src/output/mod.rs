@@ -21,7 +21,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::{Value, json};
 
 pub(crate) use color::{ColorChoice, ColorTone};
-pub(crate) use escape::printable;
+pub(crate) use escape::{OutputDevice, printable};
 pub(crate) use format::{OutputFormat, OutputOptions};
 pub(crate) use object_fields::ObjectFields;
 pub(crate) use page::ReportPage;
@@ -39,7 +39,11 @@ impl OutputOptions {
     /// `--columns` names a column that is not there, or standard output is closed.
     pub(crate) fn print(&self, report: &CommandReport) -> Result {
         let text = self.text(report)?;
-        write_stdout(text.as_bytes())
+        match self.format {
+            // A page escapes its parts before it adds colours.
+            OutputFormat::Table | OutputFormat::Wide => write_stdout_unescaped(text.as_bytes()),
+            _ => write_stdout(text.as_bytes()),
+        }
     }
 
     /// The text that is printed for a report.
@@ -87,11 +91,19 @@ fn lines_of(json: &Value) -> String {
     }
 }
 
-/// Writes data to standard output, and flushes it.
+/// Writes data to standard output, and flushes it. A terminal gets control characters as escapes.
 ///
 /// # Errors
 /// Standard output cannot be written. A closed pipe is returned as [`closed_pipe`] says.
 pub(crate) fn write_stdout(bytes: &[u8]) -> Result {
+    write_stdout_unescaped(&OutputDevice::of_stdout().text(bytes))
+}
+
+/// As [`write_stdout`], for output with intended control characters, in which the caller has escaped all data.
+///
+/// # Errors
+/// As [`write_stdout`].
+pub(crate) fn write_stdout_unescaped(bytes: &[u8]) -> Result {
     let mut stdout = io::stdout().lock();
     stdout
         .write_all(bytes)

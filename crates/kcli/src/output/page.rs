@@ -1,6 +1,6 @@
 //! The human-readable output: labelled values and tables under titles.
 
-use super::escape::printable;
+use super::escape::{OutputDevice, printable};
 use super::{OutputOptions, TableCell, TextTable, color};
 use crate::failure::Result;
 
@@ -19,7 +19,7 @@ pub(crate) enum ReportSection {
     Table(TextTable),
     /// A title above what follows.
     Title(String),
-    /// Text that is printed unchanged.
+    /// Text that is printed unchanged, except for control characters on a terminal.
     Text(String),
 }
 
@@ -105,7 +105,10 @@ impl ReportPage {
                     text.push_str(&color::bold(&printable(title, &[]), output.is_colored));
                     text.push('\n');
                 }
-                ReportSection::Text(plain) => text.push_str(plain),
+                ReportSection::Text(plain) => {
+                    let escaped = OutputDevice::of_stdout().text(plain.as_bytes());
+                    text.push_str(&String::from_utf8_lossy(&escaped));
+                }
             }
         }
         Ok(text)

@@ -1,23 +1,55 @@
 //! Renders a record with a template.
 
+use std::borrow::Cow;
 use std::fmt::Write as _;
+
+use inspect::schema_records::RecordSide;
 
 use super::{
     Encoding, Number, NumberForm, RecordTemplate, Segment, TemplateFields, Text, TimeForm,
 };
 use crate::bytes_text;
+use crate::output::OutputDevice;
 use crate::time_spec;
 
 impl RecordTemplate {
-    /// Appends one record to `out`.
-    pub(crate) fn render(&self, fields: &TemplateFields<'_>, out: &mut Vec<u8>) {
+    /// Whether the template prints the bytes of the key or the value as text.
+    pub(crate) fn prints_raw(&self, side: RecordSide) -> bool {
+        self.segments.iter().any(|segment| {
+            matches!(
+                (side, segment),
+                (
+                    RecordSide::Key,
+                    Segment::Text(Text::Key, Encoding::Raw | Encoding::Json)
+                ) | (
+                    RecordSide::Value,
+                    Segment::Text(Text::Value, Encoding::Raw | Encoding::Json)
+                )
+            )
+        })
+    }
+
+    /// Appends one record to `out`. The template's own text is never escaped.
+    pub(crate) fn render(
+        &self,
+        fields: &TemplateFields<'_>,
+        device: OutputDevice,
+        out: &mut Vec<u8>,
+    ) {
         for segment in &self.segments {
+            let start = out.len();
             match segment {
                 Segment::Literal(bytes) => out.extend_from_slice(bytes),
                 Segment::Text(field, encoding) => text(fields.text(*field), *encoding, out),
                 Segment::Number(field, form) => number(fields.number(*field), *form, out),
                 Segment::Time(form) => out.extend(time(fields.timestamp_ms, form).into_bytes()),
-                Segment::Headers(inner) => headers(inner, fields, out),
+                Segment::Headers(inner) => headers(inner, fields, device, out),
+            }
+            if matches!(segment, Segment::Text(..) | Segment::Number(..))
+                && let Cow::Owned(escaped) = device.field(&out[start..])
+            {
+                out.truncate(start);
+                out.extend(escaped);
             }
         }
     }
@@ -54,14 +86,19 @@ fn length(bytes: Option<&[u8]>) -> Option<i64> {
     bytes.map(|b| i64::try_from(b.len()).unwrap_or(i64::MAX))
 }
 
-fn headers(inner: &RecordTemplate, fields: &TemplateFields<'_>, out: &mut Vec<u8>) {
+fn headers(
+    inner: &RecordTemplate,
+    fields: &TemplateFields<'_>,
+    device: OutputDevice,
+    out: &mut Vec<u8>,
+) {
     for (name, value) in &fields.headers {
         let header = TemplateFields {
             key: Some(name.as_bytes()),
             value: *value,
             ..TemplateFields::default()
         };
-        inner.render(&header, out);
+        inner.render(&header, device, out);
     }
 }
 
@@ -130,7 +167,7 @@ mod tests {
     fn shown(template: &str) -> String {
         let template = RecordTemplate::parse(template).expect(template);
         let mut out = Vec::new();
-        template.render(&fields(), &mut out);
+        template.render(&fields(), OutputDevice::Pipe, &mut out);
         String::from_utf8(out).expect("text")
     }
 
@@ -201,7 +238,7 @@ mod tests {
         #[test]
         fn any_text_parses_or_is_refused_and_never_panics(text in ".{0,40}") {
             if let Ok(template) = RecordTemplate::parse(&text) {
-                template.render(&fields(), &mut Vec::new());
+                template.render(&fields(), OutputDevice::Terminal, &mut Vec::new());
             }
         }
 

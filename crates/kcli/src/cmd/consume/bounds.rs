@@ -9,7 +9,7 @@ use types::{Offset, TopicPartition};
 use super::start::PartitionReadRange;
 
 /// The wanted range of each partition.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ConsumeBounds {
     /// The first wanted offset, of partitions that are read from an earlier offset on.
     firsts: BTreeMap<TopicPartition, Offset>,
@@ -18,17 +18,11 @@ pub(super) struct ConsumeBounds {
 }
 
 impl ConsumeBounds {
-    pub(super) fn new(parts: &BTreeMap<TopicPartition, PartitionReadRange>) -> Self {
-        let ends = parts
-            .iter()
-            .filter_map(|(partition, part)| Some((partition.clone(), part.to?)));
-        let late = parts.iter().filter(|(_, part)| part.first > part.from);
-        Self {
-            firsts: late
-                .map(|(partition, part)| (partition.clone(), part.first))
-                .collect(),
-            ends: ends.collect(),
+    pub(super) fn insert(&mut self, partition: &TopicPartition, range: PartitionReadRange) {
+        if range.first > range.from {
+            self.firsts.insert(partition.clone(), range.first);
         }
+        self.ends.extend(range.to.map(|to| (partition.clone(), to)));
     }
 
     /// Whether the record is in the wanted range.

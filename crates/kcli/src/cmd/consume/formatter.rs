@@ -1,10 +1,10 @@
 //! Prints records field by field, in the order and with the labels of Kafka's console consumer.
 
-use std::borrow::Cow;
-
 use client::consumer::ConsumerRecord;
+use inspect::schema_records::RecordSide;
 
 use super::deserializer::ConsoleDeserializer;
+use crate::output::OutputDevice;
 
 /// The properties that [`ConsoleFormatter::set`] knows.
 pub(crate) const KEYS: &[&str] = &[
@@ -109,11 +109,20 @@ impl ConsoleFormatter {
         Ok(())
     }
 
-    /// Appends an event.
+    /// Whether the bytes of the key or the value are printed without a deserializer.
+    pub(super) fn prints_raw(&self, side: RecordSide) -> bool {
+        match side {
+            RecordSide::Key => self.has_key && self.of_key == ConsoleDeserializer::Bytes,
+            RecordSide::Value => self.has_value && self.of_value == ConsoleDeserializer::Bytes,
+        }
+    }
+
+    /// Appends a record. The user's separators are never escaped.
     pub(super) fn render(
         &self,
         record: &ConsumerRecord,
         delivery_count: Option<i16>,
+        device: OutputDevice,
         out: &mut Vec<u8>,
     ) {
         let time_type = if record.is_log_append_time {
@@ -148,20 +157,20 @@ impl ConsoleFormatter {
         }
         if self.has_headers {
             separate(out);
-            self.headers(record, out);
+            self.headers(record, device, out);
         }
         if self.has_key {
             separate(out);
-            out.extend_from_slice(&self.text(record.key.as_deref(), self.of_key));
+            self.field(record.key.as_deref(), self.of_key, device, out);
         }
         if self.has_value {
             separate(out);
-            out.extend_from_slice(&self.text(record.value.as_deref(), self.of_value));
+            self.field(record.value.as_deref(), self.of_value, device, out);
         }
         out.extend_from_slice(&self.line_separator);
     }
 
-    fn headers(&self, record: &ConsumerRecord, out: &mut Vec<u8>) {
+    fn headers(&self, record: &ConsumerRecord, device: OutputDevice, out: &mut Vec<u8>) {
         if record.headers.is_empty() {
             out.extend_from_slice(b"NO_HEADERS");
         }
@@ -169,20 +178,22 @@ impl ConsoleFormatter {
             if i > 0 {
                 out.extend_from_slice(&self.headers_separator);
             }
-            out.extend_from_slice(header.key.as_bytes());
+            out.extend_from_slice(&device.field(header.key.as_bytes()));
             out.push(b':');
-            out.extend_from_slice(&self.text(header.value.as_deref(), self.of_headers));
+            self.field(header.value.as_deref(), self.of_headers, device, out);
         }
     }
 
-    fn text<'a>(
-        &'a self,
-        bytes: Option<&'a [u8]>,
+    fn field(
+        &self,
+        bytes: Option<&[u8]>,
         deserializer: ConsoleDeserializer,
-    ) -> Cow<'a, [u8]> {
+        device: OutputDevice,
+        out: &mut Vec<u8>,
+    ) {
         match bytes {
-            Some(bytes) => deserializer.text(bytes),
-            None => Cow::from(&self.null_literal),
+            Some(bytes) => out.extend_from_slice(&device.field(&deserializer.text(bytes))),
+            None => out.extend_from_slice(&self.null_literal),
         }
     }
 }
@@ -214,7 +225,7 @@ mod tests {
 
     fn shown(layout: &ConsoleFormatter) -> String {
         let mut out = Vec::new();
-        layout.render(&record(), None, &mut out);
+        layout.render(&record(), None, OutputDevice::Pipe, &mut out);
         String::from_utf8(out).expect("text")
     }
 

@@ -16,7 +16,9 @@ use types::TopicPartition;
 use super::args::{ConsumeArgs, RecordPrintStyle};
 use super::printer::RecordPrinter;
 use super::selector::RecordSelector;
-use super::termination::{ConsumeEndReason, JOIN_WITHIN, POLL_WAIT, conclude, warn_about_trouble};
+use super::termination::{
+    ConsumeEndReason, ReadWatchdog, conclude, leave_group, unless_interrupted,
+};
 use super::unstable_partitions::{PartitionEndOffsets, UnstablePartitions};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -37,8 +39,11 @@ pub(super) async fn run(
     context: &CommandContext,
 ) -> Result {
     selector.is_committing = settings.group.is_auto_commit;
-    let client = context.client_with(settings.client).await?;
-    let selection = selection(consume, &client).await?;
+    let connecting = Box::pin(async {
+        let client = context.client_with(settings.client).await?;
+        Ok((selection(consume, &client).await?, client))
+    });
+    let (selection, client) = unless_interrupted(connecting, &context.interrupt).await?;
     let isolation_level = settings.consumer.isolation_level;
     let (admin, group) = (
         client::Admin::new(client.clone()),
@@ -55,8 +60,7 @@ pub(super) async fn run(
         isolation_level,
         held_back: UnstablePartitions::new(isolation_level),
         settled_at: None,
-        idle_since: None,
-        is_reported: false,
+        watchdog: ReadWatchdog::new(consume, consume.exit_at_end, context),
     };
     let mut outcome = member.read().await;
     if let Err(failure) = &mut outcome
@@ -71,10 +75,15 @@ pub(super) async fn run(
             "{group} is a share group: use --share-group {group}"
         )];
     }
-    let finished = member.printer.finish();
-    let closed = member.consumer.close().await;
-    let concluded = conclude(outcome, finished, &member.printer, context);
-    concluded.and(closed.map_err(CommandFailure::from))?;
+    let outcome = match (
+        outcome,
+        leave_group(Box::pin(member.consumer.close()), &member.printer, context).await,
+    ) {
+        (Ok(ConsumeEndReason::Done), Some(Err(error))) => Err(error.into()),
+        (Ok(_), None) => Ok(ConsumeEndReason::Interrupted),
+        (outcome, _) => outcome,
+    };
+    conclude(outcome, &mut member.printer, context)?;
     member.selector.conclude()
 }
 
@@ -147,45 +156,48 @@ struct Member<'a> {
     held_back: UnstablePartitions,
     /// When the group finished its last rebalance.
     settled_at: Option<Instant>,
-    /// When the last event arrived, or when the group became stable if that was later.
-    idle_since: Option<Instant>,
-    is_reported: bool,
+    watchdog: ReadWatchdog<'a>,
 }
 
 impl Member<'_> {
     async fn read(&mut self) -> Result<ConsumeEndReason> {
-        let idle_max = self.consume.idle_max(self.context);
-        let begun = Instant::now();
         if self.consume.max_messages == Some(0) {
             return Ok(ConsumeEndReason::Done);
         }
         loop {
-            let idle_left = self.idle_left(idle_max, begun);
+            let polled_at = Instant::now();
             let records = tokio::select! {
-                records = self.consumer.poll(idle_left.min(POLL_WAIT)) => records,
+                records = self.consumer.poll(self.watchdog.poll_wait()) => records,
                 () = self.context.interrupt.cancelled() => return Ok(ConsumeEndReason::Interrupted),
             };
             self.warn_about_changes();
             let records = records?;
-            if self.is_settled() {
-                self.idle_since.get_or_insert_with(Instant::now);
-            }
-            if !records.is_empty() {
-                self.idle_since = Some(Instant::now());
-            }
+            let consumer = &self.consumer;
+            let is_assigned =
+                |partition: &TopicPartition| consumer.assignment().contains(partition);
+            self.watchdog
+                .on_poll(polled_at, consumer.unavailable_partitions(), is_assigned);
             if self.print(&records).await? {
                 return Ok(ConsumeEndReason::Done);
             }
             check_reader()?;
-            let trouble = self.consumer.trouble();
-            let trouble = trouble.as_ref().map(|(age, error)| (*age, error));
-            warn_about_trouble(trouble, &mut self.is_reported, self.context);
+            if (self.is_settled() && !self.watchdog.is_started()) || !records.is_empty() {
+                self.watchdog.restart();
+            }
+            let trouble = self.consumer.coordinator_trouble();
+            self.watchdog
+                .on_coordinator(trouble.map(|(_, error)| error));
             self.held_back.watch(ends(&self.consumer), self.context);
-            if self.consume.exit_at_end && self.is_settled() && self.is_at_end() {
+            if self.consume.exit_at_end && self.is_settled() && self.unfinished().next().is_none() {
                 self.held_back.stops(ends(&self.consumer), self.context);
                 return Ok(ConsumeEndReason::Done);
             }
-            if records.is_empty() && self.idle_left(idle_max, begun).is_zero() {
+            let consumer = &self.consumer;
+            let unanswered = consumer.assignment().iter().filter(|partition| {
+                consumer.position(partition).is_some()
+                    && consumer.high_watermark(partition).is_none()
+            });
+            if records.is_empty() && self.watchdog.is_expired(unanswered) {
                 return self.stopped();
             }
         }
@@ -212,29 +224,16 @@ impl Member<'_> {
         }
     }
 
-    /// How long to wait for the next event. Time spent joining the group does not count, up to a limit.
-    fn idle_left(&self, idle_max: Option<Duration>, begun: Instant) -> Duration {
-        let Some(idle_max) = idle_max else {
-            return POLL_WAIT;
-        };
-        match self.idle_since {
-            Some(since) => idle_max.saturating_sub(since.elapsed()),
-            None => idle_max.max(JOIN_WITHIN).saturating_sub(begun.elapsed()),
-        }
-    }
-
-    /// Whether all assigned partitions have been read to their high watermark, or to an open transaction.
-    fn is_at_end(&self) -> bool {
-        let is_read = |partition: &TopicPartition| {
+    /// The assigned partitions that have not been read to their high watermark, or to an open transaction.
+    fn unfinished(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.consumer.assignment().iter().filter(|partition| {
             let position = self.consumer.position(partition);
             let end = match self.isolation_level {
                 IsolationLevel::ReadUncommitted => self.consumer.high_watermark(partition),
                 IsolationLevel::ReadCommitted => self.consumer.last_stable_offset(partition),
             };
-            matches!((position, end), (Some(position), Some(end)) if position >= end)
-        };
-        let mut partitions = self.consumer.assignment().iter();
-        partitions.all(is_read)
+            !matches!((position, end), (Some(position), Some(end)) if position >= end)
+        })
     }
 
     /// Whether the assignment is complete, as far as a member can know.
@@ -247,17 +246,27 @@ impl Member<'_> {
         !self.consumer.assignment().is_empty() || since.elapsed() >= EMPTY_WITHIN
     }
 
-    /// Ends reading after the time without events is up. That is a success if the brokers answer.
+    /// Ends reading after the time without records is up. That is a success if the brokers respond.
     fn stopped(&self) -> Result<ConsumeEndReason> {
-        if let Some((_, error)) = self.consumer.trouble() {
-            let message = format!("stopped while the brokers were not responding: {error}");
-            return Err(CommandFailure::new(ExitReason::Unreachable, message));
+        if let Some(failure) = self.watchdog.outages.failure() {
+            return Err(failure);
         }
-        if self.idle_since.is_none() {
+        if let Some((_, error)) = self.consumer.coordinator_trouble() {
+            let message = format!("stopped while the group's coordinator was unavailable: {error}");
+            return Err(CommandFailure::new(ExitReason::Unreachable, message)
+                .hint("to read the topic without the coordinator, omit --group"));
+        }
+        if !self.watchdog.is_started() {
             let message = "stopped before the group had assigned its partitions";
             return Err(CommandFailure::new(ExitReason::Unreachable, message).hint(
                 "another member may be holding up the rebalance: see `kcli group describe`",
             ));
+        }
+        let unfinished: Vec<_> = self.unfinished().map(ToString::to_string).collect();
+        if self.consume.exit_at_end && !unfinished.is_empty() {
+            let message = format!("stopped before the end of {}", unfinished.join(", "));
+            return Err(CommandFailure::new(ExitReason::Unreachable, message)
+                .hint("allow more time with --timeout"));
         }
         Ok(ConsumeEndReason::Done)
     }

@@ -9,6 +9,7 @@ mod formatter;
 mod grep;
 mod group;
 pub(crate) mod json_record;
+mod outages;
 mod printer;
 mod run;
 mod selector;

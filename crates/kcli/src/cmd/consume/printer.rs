@@ -10,7 +10,7 @@ use super::decode::DecodedKeyValue;
 use super::json_record;
 use crate::bytes_text;
 use crate::failure::Result;
-use crate::output::write_stdout;
+use crate::output::{OutputDevice, write_stdout_unescaped};
 use crate::template::TemplateFields;
 
 /// The first line of `-o csv`.
@@ -25,6 +25,8 @@ pub(super) struct RecordPrinter {
     has_header: bool,
     is_decoding: bool,
     printed_count: u64,
+    device: OutputDevice,
+    /// What is to be written, already escaped for the device.
     buffer: Vec<u8>,
     write: fn(&[u8]) -> Result,
 }
@@ -37,7 +39,8 @@ impl RecordPrinter {
             is_decoding: false,
             printed_count: 0,
             buffer: Vec::with_capacity(CHUNK_BYTES),
-            write: write_stdout,
+            device: OutputDevice::of_stdout(),
+            write: write_stdout_unescaped,
         }
     }
 
@@ -94,25 +97,25 @@ impl RecordPrinter {
             }
             json_record::with_decoded(&json, decoded).into_bytes()
         };
-        let out = &mut self.buffer;
+        let (device, out) = (self.device, &mut self.buffer);
         match &self.style {
-            RecordPrintStyle::Layout(layout) => layout.render(record, delivery_count, out),
+            RecordPrintStyle::Layout(layout) => layout.render(record, delivery_count, device, out),
             RecordPrintStyle::Template(template) => {
-                template.render(&fields(record, self.printed_count), out);
+                template.render(&fields(record, self.printed_count), device, out);
             }
             RecordPrintStyle::JsonLines => {
-                out.extend(json());
+                out.extend_from_slice(&device.text(&json()));
                 out.push(b'\n');
             }
             RecordPrintStyle::Json => {
                 out.extend_from_slice(if is_first { b"[\n" } else { b",\n" });
-                out.extend(json());
+                out.extend_from_slice(&device.text(&json()));
             }
             RecordPrintStyle::Csv => {
                 if is_first && self.has_header {
                     out.extend_from_slice(CSV_HEADER.as_bytes());
                 }
-                csv(record, out);
+                out.extend_from_slice(&device.text(csv(record).as_bytes()));
             }
         }
         match self.buffer.len() >= CHUNK_BYTES {
@@ -163,13 +166,13 @@ fn fields(record: &ConsumerRecord, iteration: u64) -> TemplateFields<'_> {
     }
 }
 
-fn csv(record: &ConsumerRecord, out: &mut Vec<u8>) {
+fn csv(record: &ConsumerRecord) -> String {
     let text = |bytes: Option<&bytes::Bytes>| bytes.map_or(String::new(), |b| bytes_text::shown(b));
     let quoted = |text: String| match text.contains(['"', ',', '\n', '\r']) {
         true => format!("\"{}\"", text.replace('"', "\"\"")),
         false => text,
     };
-    let line = format!(
+    format!(
         "{},{},{},{},{},{}\n",
         record.topic,
         record.partition,
@@ -177,8 +180,7 @@ fn csv(record: &ConsumerRecord, out: &mut Vec<u8>) {
         record.timestamp_ms,
         quoted(text(record.key.as_ref())),
         quoted(text(record.value.as_ref())),
-    );
-    out.extend(line.into_bytes());
+    )
 }
 
 #[cfg(test)]
@@ -215,6 +217,7 @@ mod tests {
 
     fn printed(style: RecordPrintStyle, record: &ConsumerRecord) -> String {
         let mut printer = RecordPrinter::new(style, false);
+        printer.device = OutputDevice::Pipe;
         printer
             .print(record, &DecodedRecord::default())
             .expect("buffered");

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
 
-use client::{Admin, Consumer, IsolationLevel, OffsetSpec, Reset};
+use client::consumer::{OffsetLookups, ResolvedOffsets};
+use client::{Consumer, IsolationLevel, Reset};
 use tokio::time::Instant;
 use types::TopicPartition;
 
@@ -14,8 +15,8 @@ use super::group;
 use super::printer::RecordPrinter;
 use super::selector::RecordSelector;
 use super::share;
-use super::start::{self, PartitionReadRange};
-use super::termination::{ConsumeEndReason, POLL_WAIT, conclude, warn_about_trouble};
+use super::start::{self, PartitionReadRange, RangeQueries};
+use super::termination::{ConsumeEndReason, ReadWatchdog, conclude, unless_interrupted};
 use super::unstable_partitions::UnstablePartitions;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -23,12 +24,13 @@ use crate::failure::{CommandFailure, Result};
 use crate::offset_spec::LogPoint;
 use crate::output::check_reader;
 
-/// Reads and prints events.
+/// Reads and prints records.
 pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Result {
     consume.check()?;
     let style = consume.style(context.output.format)?;
     let settings = consume.settings(context)?;
-    let mut selector = RecordSelector::new(&consume, context).await?;
+    let selector = RecordSelector::new(&consume, &style, context);
+    let selector = unless_interrupted(selector, &context.interrupt).await?;
     if let Some(name) = &consume.share_group {
         return Box::pin(share::run(
             &consume, name, settings, style, selector, context,
@@ -41,148 +43,180 @@ pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Resul
     let (range, is_start_given) = consume.range(context)?;
     let mut config = settings.consumer;
     config.reset = Some(Reset::Earliest);
-    let client = context.client_with(settings.client).await?;
-    let admin = Admin::new(client.clone());
-    let partitions = start::partitions(&consume, &admin).await?;
-    let parts = start::parts(&admin, &partitions, range, config.isolation_level).await?;
-    if !is_start_given {
-        warn_about_earlier(&parts, context);
-    }
-    if let Some(why) = start::not_written_yet(&parts) {
-        context.remark(&why);
-    }
+    let connecting = Box::pin(async {
+        let client = context.client_with(settings.client).await?;
+        Ok((start::partitions(&consume, &client).await?, client))
+    });
+    let (partitions, client) = unless_interrupted(connecting, &context.interrupt).await?;
     let isolation_level = config.isolation_level;
-    let mut held_back = UnstablePartitions::new(isolation_level);
     let is_to_end = range.to == Some(LogPoint::End);
     let is_export =
         is_to_end && matches!(style, RecordPrintStyle::JsonLines) && consume.max_messages.is_none();
-    let mut unstable_count = 0;
-    if is_export || (is_to_end && isolation_level == IsolationLevel::ReadCommitted) {
-        let latest = |level| start::offsets(&admin, &partitions, OffsetSpec::Latest, level);
-        // In this order, so that events which arrive in between do not look held back.
-        let ends = latest(IsolationLevel::ReadUncommitted).await?;
-        let stables = latest(IsolationLevel::ReadCommitted).await?;
-        let all = stables
-            .iter()
-            .map(|(key, stable)| (key, Some(*stable), ends.get(key).copied()));
-        let unstable = all
-            .clone()
-            .filter_map(|(_, stable, end)| Some(end? - stable?));
-        unstable_count = unstable.filter(|count| *count > 0).sum();
-        held_back.stops(all, context);
+    let checks_transactions =
+        is_export || (is_to_end && isolation_level == IsolationLevel::ReadCommitted);
+    let queries = RangeQueries::new(range, isolation_level, checks_transactions);
+    let mut lookups = OffsetLookups::new(client.clone());
+    for partition in partitions {
+        lookups.insert(partition, queries.all().to_vec());
     }
-    let mut consumer = Consumer::new(client, config);
-    for (partition, part) in &parts {
-        consumer.assign(partition.clone(), part.from);
-    }
-    let mut printer =
-        RecordPrinter::new(style, context.output.has_header).decoding(consume.decodes_offsets());
-    let bounds = ConsumeBounds::new(&parts);
-    let reading = read(
-        &consume,
+    let mut reader = PartitionReader {
         context,
-        &mut consumer,
-        &bounds,
-        &mut selector,
-        &mut printer,
-        &mut held_back,
-    );
-    let outcome = reading.await;
-    let finished = printer.finish();
+        max_messages: consume.max_messages,
+        queries,
+        lookups,
+        unannounced: BTreeMap::new(),
+        is_start_unexplained: !is_start_given,
+        consumer: Consumer::new(client, config),
+        bounds: ConsumeBounds::default(),
+        selector,
+        printer: RecordPrinter::new(style, context.output.has_header)
+            .decoding(consume.decodes_offsets()),
+        held_back: UnstablePartitions::new(isolation_level),
+        unstable_count: 0,
+        watchdog: ReadWatchdog::new(&consume, range.to.is_some(), context),
+    };
+    let outcome = Box::pin(reader.read()).await;
+    let skipped = reader.consumer.skipped_aborts();
     if is_export
         && matches!(outcome, Ok(ConsumeEndReason::Done))
         && let Some(remark) =
-            export_summary::remark(isolation_level, consumer.skipped_aborts(), unstable_count)
+            export_summary::remark(isolation_level, skipped, reader.unstable_count)
     {
         context.remark(&remark);
     }
-    conclude(outcome, finished, &printer, context)?;
-    selector.conclude()
+    conclude(outcome, &mut reader.printer, context)?;
+    reader.selector.conclude()
 }
 
-async fn read(
-    consume: &ConsumeArgs,
-    context: &CommandContext,
-    consumer: &mut Consumer,
-    bounds: &ConsumeBounds,
-    selector: &mut RecordSelector,
-    printer: &mut RecordPrinter,
-    held_back: &mut UnstablePartitions,
-) -> Result<ConsumeEndReason> {
-    let idle_max = consume.idle_max(context);
-    let mut last_event = Instant::now();
-    let mut is_told = false;
-    if bounds.stop_finished(consumer) || consume.max_messages == Some(0) {
-        return Ok(ConsumeEndReason::Done);
-    }
-    loop {
-        let idle_left = idle_max.map(|max| max.saturating_sub(last_event.elapsed()));
-        let wait = idle_left.map_or(POLL_WAIT, |left| left.min(POLL_WAIT));
-        let records = tokio::select! {
-            records = consumer.poll(wait) => records?,
-            () = context.interrupt.cancelled() => return Ok(ConsumeEndReason::Interrupted),
-        };
-        if !records.is_empty() {
-            last_event = Instant::now();
-        }
-        for record in &records {
-            if bounds.contains(record)
-                && let Some(decoded) = selector.select(record).await?
-            {
-                printer.print(record, &decoded)?;
-                if consume.max_messages == Some(printer.printed_count()) {
-                    return Ok(ConsumeEndReason::Done);
-                }
-            }
-        }
-        printer.flush()?;
-        check_reader()?;
-        warn_about_trouble(consumer.trouble(), &mut is_told, context);
-        let ends = |key| {
-            (
-                key,
-                consumer.last_stable_offset(key),
-                consumer.high_watermark(key),
-            )
-        };
-        held_back.watch(consumer.assignment().map(ends), context);
-        if bounds.stop_finished(consumer) {
+/// Reads partitions without a group, each as soon as its range is known.
+struct PartitionReader<'a> {
+    context: &'a CommandContext,
+    max_messages: Option<u64>,
+    queries: RangeQueries,
+    /// The partitions whose range is not known yet.
+    lookups: OffsetLookups,
+    /// The ranges that the user has not been told about yet.
+    unannounced: BTreeMap<TopicPartition, PartitionReadRange>,
+    /// Whether the user is still to be told that only new records are read.
+    is_start_unexplained: bool,
+    consumer: Consumer,
+    bounds: ConsumeBounds,
+    selector: RecordSelector,
+    printer: RecordPrinter,
+    held_back: UnstablePartitions,
+    /// The number of offsets between the last stable offsets and the high watermarks.
+    unstable_count: i64,
+    watchdog: ReadWatchdog<'a>,
+}
+
+impl PartitionReader<'_> {
+    async fn read(&mut self) -> Result<ConsumeEndReason> {
+        self.watchdog.restart();
+        if self.max_messages == Some(0) {
             return Ok(ConsumeEndReason::Done);
         }
-        if idle_max.is_some_and(|max| last_event.elapsed() >= max) {
-            return stopped(consumer, bounds);
+        loop {
+            let polled_at = Instant::now();
+            let records = tokio::select! {
+                records = self.consumer.poll(self.watchdog.poll_wait()) => records?,
+                resolved = self.lookups.resolved() => {
+                    self.assign(resolved?);
+                    Vec::new()
+                }
+                () = self.context.interrupt.cancelled() => return Ok(ConsumeEndReason::Interrupted),
+            };
+            self.announce_ranges();
+            let consumer = &self.consumer;
+            let mut unavailable = consumer.unavailable_partitions();
+            unavailable.append(&mut self.lookups.unavailable_partitions());
+            self.watchdog.on_poll(polled_at, unavailable, |partition| {
+                consumer.assignment().any(|other| other == partition)
+                    || self.lookups.partitions().any(|other| other == partition)
+            });
+            for record in &records {
+                if self.bounds.contains(record)
+                    && let Some(decoded) = self.selector.select(record).await?
+                {
+                    self.printer.print(record, &decoded)?;
+                    if self.max_messages == Some(self.printer.printed_count()) {
+                        return Ok(ConsumeEndReason::Done);
+                    }
+                }
+            }
+            self.printer.flush()?;
+            check_reader()?;
+            let consumer = &self.consumer;
+            let ends = |key| {
+                let stable = consumer.last_stable_offset(key);
+                (key, stable, consumer.high_watermark(key))
+            };
+            self.held_back
+                .watch(consumer.assignment().map(ends), self.context);
+            if self.bounds.stop_finished(&mut self.consumer) && self.lookups.is_empty() {
+                return Ok(ConsumeEndReason::Done);
+            }
+            if !records.is_empty() {
+                self.watchdog.restart();
+            } else if self.watchdog.is_expired(self.lookups.partitions()) {
+                return self.stopped();
+            }
         }
+    }
+
+    fn assign(&mut self, resolved: Vec<(TopicPartition, ResolvedOffsets)>) {
+        for (partition, offsets) in resolved {
+            let range = self.queries.range(&offsets);
+            self.consumer.assign(partition.clone(), range.from);
+            self.bounds.insert(&partition, range);
+            if let Some((stable, end)) = range.stable_and_end {
+                self.unstable_count += (end - stable).max(0);
+            }
+            self.unannounced.insert(partition, range);
+        }
+        self.watchdog.restart();
+    }
+
+    /// Remarks on the new ranges together, once no further one is about to be known.
+    fn announce_ranges(&mut self) {
+        if self.unannounced.is_empty() || !self.lookups.is_settled() {
+            return;
+        }
+        let ranges = std::mem::take(&mut self.unannounced);
+        if std::mem::take(&mut self.is_start_unexplained) {
+            warn_about_earlier(&ranges, self.context);
+        }
+        if let Some(why) = start::not_written_yet(&ranges) {
+            self.context.remark(&why);
+        }
+        let ends = ranges.iter().map(|(partition, range)| {
+            let (stable, end) = range.stable_and_end.unzip();
+            (partition, stable, end)
+        });
+        self.held_back.stops(ends, self.context);
+    }
+
+    /// Ends reading after the time without records is up. That is a success if all partitions are available and no end
+    /// offset was asked for. Otherwise it is a failure: an incomplete topic must not pass for a complete one.
+    fn stopped(&self) -> Result<ConsumeEndReason> {
+        if let Some(failure) = self.watchdog.outages.failure() {
+            return Err(failure);
+        }
+        let unfinished = self.bounds.unfinished(&self.consumer);
+        let Some((partition, position, end)) = unfinished.first() else {
+            return Ok(ConsumeEndReason::Done);
+        };
+        let others = match unfinished.len() - 1 {
+            0 => String::new(),
+            n => format!(", and {n} other partitions"),
+        };
+        let message =
+            format!("stopped before the end: {partition} was read to {position} of {end}{others}");
+        let failure = CommandFailure::new(ExitReason::Unreachable, message);
+        Err(failure.hint("allow more time with --timeout"))
     }
 }
 
-/// Ends reading after the time without events is up. That is a success if no end offset was asked for and the brokers
-/// answer. Otherwise it is a failure: an incomplete topic must not pass for a complete one.
-fn stopped(consumer: &Consumer, bounds: &ConsumeBounds) -> Result<ConsumeEndReason> {
-    let trouble = consumer.trouble().map(|(_, error)| error.to_string());
-    let unfinished = bounds.unfinished(consumer);
-    let Some((partition, position, end)) = unfinished.first() else {
-        return match trouble {
-            None => Ok(ConsumeEndReason::Done),
-            Some(trouble) => {
-                let message = format!("stopped while the brokers were not responding: {trouble}");
-                Err(CommandFailure::new(ExitReason::Unreachable, message))
-            }
-        };
-    };
-    let others = match unfinished.len() - 1 {
-        0 => String::new(),
-        n => format!(", and {n} other partitions"),
-    };
-    let message =
-        format!("stopped before the end: {partition} was read to {position} of {end}{others}");
-    let failure = CommandFailure::new(ExitReason::Unreachable, message);
-    Err(match trouble {
-        Some(trouble) => failure.hint(format!("last error: {trouble}")),
-        None => failure.hint("allow more time with --timeout"),
-    })
-}
-
-/// Users who forget `--from-beginning` would wait for ever, so a remark on the terminal says how many older events
+/// Users who forget `--from-beginning` would wait for ever, so a remark on the terminal says how many older records
 /// there are.
 fn warn_about_earlier(
     parts: &BTreeMap<TopicPartition, PartitionReadRange>,

@@ -2,9 +2,11 @@
 
 use client::consumer::ConsumerRecord;
 use inspect::schema_records::{DecodedRecord, FieldCondition, RecordDecoder, RecordSide};
+use tokio_util::sync::CancellationToken;
 
-use super::args::ConsumeArgs;
+use super::args::{ConsumeArgs, RecordPrintStyle};
 use super::grep::GrepCondition;
+use super::termination::unless_interrupted;
 use crate::cmd::registry::SchemaReader;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -21,22 +23,37 @@ pub(super) struct RecordSelector {
     grep: Vec<GrepCondition>,
     conditions: Vec<FieldCondition>,
     undecoded_count: u64,
-    /// Whether the user is still to be told that `--where` cannot see into encoded values.
-    is_hint_due: bool,
+    /// The sides that are printed or compared without being decoded. Emptied after the hint at `--decode schemas`.
+    raw_sides: Vec<RecordSide>,
+    /// Ends the wait for the schema registry.
+    interrupt: CancellationToken,
     /// Whether a group commits the offsets of the records that are not selected, too.
     pub(super) is_committing: bool,
 }
 
 impl RecordSelector {
     /// Connects to the schema registry if records are to be decoded.
-    pub(super) async fn new(consume: &ConsumeArgs, context: &CommandContext) -> Result<Self> {
+    pub(super) async fn new(
+        consume: &ConsumeArgs,
+        style: &RecordPrintStyle,
+        context: &CommandContext,
+    ) -> Result<Self> {
         let mut decoder = None;
         if consume.decodes_schemas() {
             let reader = Box::pin(SchemaReader::connect(&consume.registry, context)).await?;
             decoder = Some(RecordDecoder::new(reader));
         }
+        let wants_hint = decoder.is_none() && !consume.decodes_offsets() && !context.is_quiet;
+        let is_raw = |side: &RecordSide| match style {
+            _ if *side == RecordSide::Value && !consume.conditions.is_empty() => true,
+            RecordPrintStyle::Layout(layout) => layout.prints_raw(*side),
+            RecordPrintStyle::Template(template) => template.prints_raw(*side),
+            RecordPrintStyle::JsonLines | RecordPrintStyle::Json | RecordPrintStyle::Csv => true,
+        };
+        let sides = [RecordSide::Value, RecordSide::Key].into_iter();
         Ok(Self {
-            is_hint_due: decoder.is_none() && !consume.conditions.is_empty() && !context.is_quiet,
+            raw_sides: sides.filter(|side| wants_hint && is_raw(side)).collect(),
+            interrupt: context.interrupt.clone(),
             decoder,
             grep: consume.grep.clone(),
             conditions: consume.conditions.clone(),
@@ -65,7 +82,7 @@ impl RecordSelector {
         record: &ConsumerRecord,
     ) -> Result<Option<DecodedRecord>> {
         let decoded = match &mut self.decoder {
-            Some(decoder) => decoder.decode(record).await?,
+            Some(decoder) => unless_interrupted(decoder.decode(record), &self.interrupt).await?,
             None => DecodedRecord::default(),
         };
         if let Some((side, reason)) = decoded.failure() {
@@ -78,9 +95,12 @@ impl RecordSelector {
                 ));
             }
         }
-        if self.is_hint_due && RecordSide::Value.plausible_schema_id(record).is_some() {
-            self.is_hint_due = false;
-            note("note: the values have schema IDs; to compare their fields, add --decode schemas");
+        let mut raw_sides = self.raw_sides.iter().copied();
+        if let Some(side) = raw_sides.find(|side| side.plausible_schema_id(record).is_some()) {
+            self.raw_sides.clear();
+            note(&format!(
+                "note: the {side}s have schema IDs; `kcli consume --decode schemas` decodes them"
+            ));
         }
         let readable = decoded.apply(record);
         let mut conditions = self.conditions.iter();

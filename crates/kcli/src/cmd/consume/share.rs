@@ -1,15 +1,16 @@
 //! Reading as a member of a share group: acknowledges each record after it has been printed.
 
-use std::time::Duration;
-
 use client::share::{AcknowledgeType, AcknowledgementResult, ShareAcquireMode, ShareRecord};
 use client::{Admin, Settings, ShareConfig, ShareConsumer};
 use tokio::time::Instant;
+use types::TopicPartition;
 
 use super::args::{ConsumeArgs, RecordPrintStyle};
 use super::printer::RecordPrinter;
 use super::selector::RecordSelector;
-use super::termination::{ConsumeEndReason, JOIN_WITHIN, POLL_WAIT, conclude, warn_about_trouble};
+use super::termination::{
+    ConsumeEndReason, ReadWatchdog, conclude, leave_group, unless_interrupted,
+};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
@@ -48,11 +49,6 @@ pub(super) async fn run(
     selector: RecordSelector,
     context: &CommandContext,
 ) -> Result {
-    let client = context.client_with(settings.client).await?;
-    require_share_groups(&Admin::new(client.clone())).await?;
-    for name in &consume.topics {
-        topics::find(&client, name).await?;
-    }
     // A record that is acquired and not printed would use up one of its deliveries.
     let default_mode = if consume.max_messages.is_some() {
         ShareAcquireMode::RecordLimit
@@ -61,6 +57,16 @@ pub(super) async fn run(
     };
     let config = ShareConfig::new(group, &consume.topics)
         .acquiring(consume.acquire_mode.unwrap_or(default_mode));
+    let poll_records_max = settings.consumer.poll_records_max;
+    let connecting = Box::pin(async {
+        let client = context.client_with(settings.client).await?;
+        require_share_groups(&Admin::new(client.clone())).await?;
+        for name in &consume.topics {
+            topics::find(&client, name).await?;
+        }
+        Ok(ShareConsumer::connect(&client, settings.consumer, &config).await?)
+    });
+    let consumer = unless_interrupted(connecting, &context.interrupt).await?;
     let decision = consume.acknowledge.unwrap_or(AcknowledgeType::Accept);
     if decision == AcknowledgeType::Release {
         context.remark(
@@ -71,8 +77,9 @@ pub(super) async fn run(
     let mut member = ShareMember {
         consume,
         context,
-        poll_records_max: settings.consumer.poll_records_max,
-        consumer: ShareConsumer::connect(&client, settings.consumer, &config).await?,
+        poll_records_max,
+        consumer,
+        watchdog: ReadWatchdog::new(consume, false, context),
         decision,
         is_confirmed: true,
         selector,
@@ -80,9 +87,12 @@ pub(super) async fn run(
             .decoding(consume.decodes_offsets()),
     };
     let outcome = member.read().await;
-    let finished = member.printer.finish();
-    let is_last_confirmed = warn_about_unconfirmed(&member.consumer.close().await);
-    conclude(outcome, finished, &member.printer, context)?;
+    let closed = leave_group(Box::pin(member.consumer.close()), &member.printer, context).await;
+    let (outcome, is_last_confirmed) = match closed {
+        Some(results) => (outcome, warn_about_unconfirmed(&results)),
+        None => (outcome.and(Ok(ConsumeEndReason::Interrupted)), false),
+    };
+    conclude(outcome, &mut member.printer, context)?;
     if !(member.is_confirmed && is_last_confirmed) {
         return Err(CommandFailure::reported(ExitReason::Failed));
     }
@@ -93,6 +103,7 @@ struct ShareMember<'a> {
     consume: &'a ConsumeArgs,
     context: &'a CommandContext,
     consumer: ShareConsumer,
+    watchdog: ReadWatchdog<'a>,
     poll_records_max: usize,
     decision: AcknowledgeType,
     /// Whether all acknowledgements so far have succeeded.
@@ -103,16 +114,6 @@ struct ShareMember<'a> {
 
 impl ShareMember<'_> {
     async fn read(&mut self) -> Result<ConsumeEndReason> {
-        let idle_max = self.consume.idle_max(self.context);
-        let begun = Instant::now();
-        // The time of the last record, or of the first assignment. Joining does not count as waiting for records.
-        let mut idle_since: Option<Instant> = None;
-        let idle_left = |since: Option<Instant>| match (idle_max, since) {
-            (None, _) => Duration::MAX,
-            (Some(max), Some(since)) => max.saturating_sub(since.elapsed()),
-            (Some(max), None) => max.max(JOIN_WITHIN).saturating_sub(begun.elapsed()),
-        };
-        let mut is_trouble_reported = false;
         loop {
             let wanted = self.wanted_count();
             if wanted == 0 {
@@ -120,26 +121,29 @@ impl ShareMember<'_> {
             }
             self.consumer
                 .set_poll_records_max(wanted.min(self.poll_records_max));
+            let polled_at = Instant::now();
             let polled = tokio::select! {
-                polled = self.consumer.poll(idle_left(idle_since).min(POLL_WAIT)) => polled?,
+                polled = self.consumer.poll(self.watchdog.poll_wait()) => polled?,
                 () = self.context.interrupt.cancelled() => return Ok(ConsumeEndReason::Interrupted),
             };
+            let consumer = &self.consumer;
+            let is_assigned = |partition: &TopicPartition| consumer.is_assigned(partition);
+            self.watchdog
+                .on_poll(polled_at, consumer.unavailable_partitions(), is_assigned);
             self.is_confirmed &= warn_about_unconfirmed(&polled.acknowledgements);
             self.print(&polled.records[..wanted.min(polled.records.len())])
                 .await?;
             if !polled.records.is_empty()
-                || (idle_since.is_none() && self.consumer.has_assignment())
+                || (!self.watchdog.is_started() && self.consumer.has_assignment())
             {
-                idle_since = Some(Instant::now());
+                self.watchdog.restart();
             }
             check_reader()?;
-            warn_about_trouble(
-                self.consumer.trouble(),
-                &mut is_trouble_reported,
-                self.context,
-            );
-            if polled.records.is_empty() && idle_left(idle_since).is_zero() {
-                return self.stopped(idle_since.is_some());
+            let trouble = "the coordinator of the share group does not respond";
+            self.watchdog
+                .on_coordinator((!self.consumer.is_joined()).then_some(trouble));
+            if polled.records.is_empty() && self.watchdog.is_expired(std::iter::empty()) {
+                return self.stopped();
             }
         }
     }
@@ -173,14 +177,17 @@ impl ShareMember<'_> {
     }
 
     /// Ends reading after the time without records is up. That is a success if the brokers respond.
-    fn stopped(&self, was_assigned: bool) -> Result<ConsumeEndReason> {
-        let message = match self.consumer.trouble() {
-            Some((_, error)) => format!("stopped while the brokers were not responding: {error}"),
-            None if was_assigned => return Ok(ConsumeEndReason::Done),
-            None if self.consumer.is_joined() => {
-                "stopped before the share group had assigned partitions".to_owned()
-            }
-            None => "stopped before the coordinator of the share group had responded".to_owned(),
+    fn stopped(&self) -> Result<ConsumeEndReason> {
+        if let Some(failure) = self.watchdog.outages.failure() {
+            return Err(failure);
+        }
+        if self.watchdog.is_started() {
+            return Ok(ConsumeEndReason::Done);
+        }
+        let message = if self.consumer.is_joined() {
+            "stopped before the share group had assigned partitions"
+        } else {
+            "stopped before the coordinator of the share group had responded"
         };
         Err(CommandFailure::new(ExitReason::Unreachable, message))
     }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use client::{Admin, IsolationLevel, OffsetSpec};
+use client::consumer::{OffsetQuery, ResolvedOffsets};
+use client::{Client, IsolationLevel, OffsetSpec};
 use types::{Offset, TopicPartition};
 
 use super::args::ConsumeArgs;
@@ -22,16 +23,18 @@ pub(super) struct PartitionReadRange {
     pub(super) to: Option<Offset>,
     /// The log start offset.
     pub(super) log_start: Offset,
+    /// The last stable offset and the high watermark, if both were looked up.
+    pub(super) stable_and_end: Option<(Offset, Offset)>,
 }
 
 /// The partitions of all topics asked for.
 pub(super) async fn partitions(
     consume: &ConsumeArgs,
-    admin: &Admin,
+    client: &Client,
 ) -> Result<Vec<TopicPartition>> {
     let mut names = consume.topics.clone();
     if let Some(regex) = &consume.regex {
-        let cluster = admin.client().all_topics().await?;
+        let cluster = client.all_topics().await?;
         let matching = cluster
             .topics
             .values()
@@ -43,10 +46,8 @@ pub(super) async fn partitions(
     let mut partitions = Vec::new();
     for name in &names {
         let selector = PartitionSelector::parse(name).map_err(CommandFailure::usage)?;
-        let selector = selector.resolved(admin.client()).await;
-        partitions.extend(
-            topics::select(admin.client(), &selector, consume.partitions.as_deref()).await?,
-        );
+        let selector = selector.resolved(client).await;
+        partitions.extend(topics::select(client, &selector, consume.partitions.as_deref()).await?);
     }
     if partitions.is_empty() {
         return Err(CommandFailure::failed("no topic matches"));
@@ -54,51 +55,79 @@ pub(super) async fn partitions(
     Ok(partitions)
 }
 
-/// Where each partition's reading begins and ends.
-pub(super) async fn parts(
-    admin: &Admin,
-    partitions: &[TopicPartition],
+/// The offsets that are looked up to find where reading a partition begins and ends.
+#[derive(Debug)]
+pub(super) struct RangeQueries {
     range: OffsetRangeSpec,
     isolation_level: IsolationLevel,
-) -> Result<BTreeMap<TopicPartition, PartitionReadRange>> {
-    let look_up = async |spec| offsets(admin, partitions, spec, isolation_level).await;
-    let starts = look_up(OffsetSpec::Earliest).await?;
-    let ends = look_up(OffsetSpec::Latest).await?;
-    let time_of = |point: Option<LogPoint>| match point {
-        Some(LogPoint::Time(ms)) => Some(OffsetSpec::Timestamp(ms)),
-        _ => None,
-    };
-    let from_times = match time_of(Some(range.from)) {
-        Some(spec) => look_up(spec).await?,
-        None => BTreeMap::new(),
-    };
-    let to_times = match time_of(range.to) {
-        Some(spec) => look_up(spec).await?,
-        None => BTreeMap::new(),
-    };
-    let part = |partition: &TopicPartition| {
-        let (start, end) = (starts[partition], ends[partition]);
-        let from = range
-            .from
-            .resolve(from_times.get(partition).copied(), start, end);
-        let to = range
-            .to
-            .map(|to| to.resolve(to_times.get(partition).copied(), start, end));
-        let first = match range.from {
-            LogPoint::At(offset) => offset.max(from),
-            _ => from,
+    queries: Vec<OffsetQuery>,
+}
+
+impl RangeQueries {
+    /// With `checks_transactions`, the end is looked up at both isolation levels.
+    pub(super) fn new(
+        range: OffsetRangeSpec,
+        isolation_level: IsolationLevel,
+        checks_transactions: bool,
+    ) -> Self {
+        let mut queries = vec![(OffsetSpec::Earliest, isolation_level)];
+        // In this order, so that records which arrive in between do not look held back.
+        for level in [
+            IsolationLevel::ReadUncommitted,
+            IsolationLevel::ReadCommitted,
+        ] {
+            if checks_transactions || level == isolation_level {
+                queries.push((OffsetSpec::Latest, level));
+            }
+        }
+        for point in [Some(range.from), range.to] {
+            if let Some(LogPoint::Time(ms)) = point {
+                queries.push((OffsetSpec::Timestamp(ms), isolation_level));
+            }
+        }
+        Self {
+            range,
+            isolation_level,
+            queries,
+        }
+    }
+
+    pub(super) fn all(&self) -> &[OffsetQuery] {
+        &self.queries
+    }
+
+    /// A partition's range, from the results of all queries.
+    pub(super) fn range(&self, resolved: &ResolvedOffsets) -> PartitionReadRange {
+        let index = |query| self.queries.iter().position(|other| *other == query);
+        let offset = |query| index(query).map(|index| resolved.offsets[index]);
+        let at_time = |point| match point {
+            LogPoint::Time(ms) => offset((OffsetSpec::Timestamp(ms), self.isolation_level)),
+            _ => None,
         };
+        let log_start = resolved.offsets[0];
+        let end_index = index((OffsetSpec::Latest, self.isolation_level));
+        let end_index = end_index.expect("the end is always looked up");
+        let end = resolved.offsets[end_index];
+        let resolve = |point: LogPoint, end| point.resolve(at_time(point), log_start, end);
+        let from = match self.range.from {
+            point @ (LogPoint::End | LogPoint::BeforeEnd(_)) => {
+                resolve(point, resolved.start(end_index))
+            }
+            point => resolve(point, end),
+        };
+        let stable = offset((OffsetSpec::Latest, IsolationLevel::ReadCommitted));
+        let high_watermark = offset((OffsetSpec::Latest, IsolationLevel::ReadUncommitted));
         PartitionReadRange {
             from,
-            first,
-            to,
-            log_start: start,
+            first: match self.range.from {
+                LogPoint::At(offset) => offset.max(from),
+                _ => from,
+            },
+            to: self.range.to.map(|to| resolve(to, end)),
+            log_start,
+            stable_and_end: stable.zip(high_watermark),
         }
-    };
-    Ok(partitions
-        .iter()
-        .map(|partition| (partition.clone(), part(partition)))
-        .collect())
+    }
 }
 
 /// A remark for users who asked for offsets beyond the end of a log.
@@ -118,24 +147,6 @@ pub(super) fn not_written_yet(
     ))
 }
 
-pub(super) async fn offsets(
-    admin: &Admin,
-    partitions: &[TopicPartition],
-    spec: OffsetSpec,
-    isolation_level: IsolationLevel,
-) -> Result<BTreeMap<TopicPartition, Offset>> {
-    let asked: Vec<_> = partitions.iter().map(|p| (p.clone(), spec)).collect();
-    let mut found = admin.list_offsets(&asked, isolation_level).await?;
-    let mut offsets = BTreeMap::new();
-    for partition in partitions {
-        let result = found.remove(partition);
-        let result =
-            result.ok_or_else(|| CommandFailure::failed(format!("no offsets of {partition}")))?;
-        offsets.insert(partition.clone(), result?.offset);
-    }
-    Ok(offsets)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -147,6 +158,7 @@ mod tests {
             first,
             to: None,
             log_start: 0,
+            stable_and_end: None,
         };
         let parts = |all: &[PartitionReadRange]| {
             let named = (0..).zip(all);

@@ -19,7 +19,7 @@ use super::transaction_outcomes::TransactionOutcomes;
 use crate::cmd::consume::json_record;
 use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::closed_pipe;
+use crate::output::{OutputDevice, closed_pipe};
 
 /// How many records were exported, and how many were left out for each reason.
 #[derive(Debug, Default)]
@@ -64,6 +64,7 @@ fn print_segment(
 ) -> Result {
     let partition = folder.partition.clone();
     let partition = partition.unwrap_or_else(|| TopicPartition::new("", 0));
+    let device = OutputDevice::of_stdout();
     let mut segment = checked.reopen()?;
     for _ in 0..checked.batch_count {
         let placed = segment.next_batch().and_then(Result::ok);
@@ -87,8 +88,9 @@ fn print_segment(
                 Some(Outcome::Abort) => counts.aborted += 1,
                 Some(Outcome::Commit) => {
                     counts.exported += 1;
-                    let json = json_record::json(&record);
-                    writeln!(lines, "{json}").map_err(|error| closed_pipe(&error))?;
+                    let line = format!("{}\n", json_record::json(&record));
+                    let written = lines.write_all(&device.text(line.as_bytes()));
+                    written.map_err(|error| closed_pipe(&error))?;
                 }
             }
         }

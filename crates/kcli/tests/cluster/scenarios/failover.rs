@@ -1,13 +1,13 @@
 //! Brokers that die, and what goes on meanwhile.
 
-use std::io::Write as _;
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use serde_json::json;
 use testkit::{eventually, ok_if};
 
-use crate::kcli::{Kcli, consume, run, timed};
+use crate::kcli::{Kcli, consume, produce, run, timed, until_json};
 use crate::target::{Cluster, ServerSoftware, pause};
 
 /// Events of one run, and how many a second.
@@ -121,6 +121,75 @@ pub(crate) fn a_stopped_leader_is_left_for_the_next_one(cluster: &mut Cluster) {
     );
     run(cluster, "cluster health --wait 60s").ok();
     assert_eq!(consume(cluster, "hangs"), lines, "read afterwards");
+}
+
+pub(crate) fn an_offline_partition_is_named_and_read_when_it_returns(cluster: &mut Cluster) {
+    run(cluster, "topic create partial --replica-assignment 1,2,3").ok();
+    for partition in 0..3 {
+        produce(cluster, &format!("partial -p {partition}"), "old\n");
+    }
+    // The group has no offsets for `partial`, and its coordinator stays alive.
+    run(cluster, "topic create partial-other -p 1 -r 3").ok();
+    run(
+        cluster,
+        "group reset partial --topics partial-other --to start -y",
+    )
+    .ok();
+    let described = run(cluster, "group describe partial -o json").json();
+    let coordinator = described[0]["coordinator"].as_i64().expect("a broker");
+    let victim = if coordinator == 3 { 2 } else { 3 };
+    let lost = victim - 1;
+    cluster.kill(victim);
+    until_json(
+        cluster,
+        "topic describe partial --unavailable -o json",
+        |topics| *topics != json!([]),
+    );
+
+    let named = format!("cannot read partial-{lost} (offline, no leader)");
+    for options in [
+        "--offset :end",
+        "--offset @0",
+        "--from-beginning -e -g partial",
+    ] {
+        let line = format!("consume partial {options} --timeout 2s -o json");
+        let outcome = run(cluster, &line);
+        let records: serde_json::Value = serde_json::from_str(&outcome.stdout).expect("one value");
+        assert_eq!(records.as_array().map(Vec::len), Some(2), "{outcome:?}");
+        let stderr = outcome.fails(3);
+        assert!(
+            stderr.contains(&format!("error: the output is incomplete: {named}")),
+            "{stderr}"
+        );
+        assert!(!stderr.contains("--timeout"), "{stderr}");
+    }
+    // Each record fills a batch, so the producer changes the partition every time.
+    produce(cluster, "partial -X batch.size=1", &"new\n".repeat(20));
+
+    let words = "consume partial --from-beginning -n 23 --timeout 90s".split(' ');
+    let mut command = Kcli::new(cluster).args(words).into_command();
+    let mut reader = command.spawn().expect("starts");
+    let mut notes = BufReader::new(reader.stderr.take().expect("piped")).lines();
+    let mut next_note = || notes.next().expect("a line").expect("text");
+    assert_eq!(next_note(), format!("warning: {named}; still trying"));
+    cluster.restart(victim);
+    let returned = format!("available again: partial-{lost}");
+    while next_note() != returned {}
+    let output = reader.wait_with_output().expect("ends");
+    let read = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(
+        (output.status.code(), read.matches("old").count()),
+        (Some(0), 3)
+    );
+    run(cluster, "cluster health --wait 60s").ok();
+    // The group did not commit for the partition that it could not read.
+    assert_eq!(
+        consume(cluster, "partial -g partial")
+            .matches("old")
+            .count(),
+        1
+    );
+    run(cluster, "topic delete partial partial-other -y").ok();
 }
 
 fn start_reader(cluster: &Cluster, topic: &str) -> Child {

@@ -98,6 +98,10 @@ pub(crate) const WITH_THREE_BROKERS: &[(&str, ThreeScenario)] = &[
         failover::a_stopped_leader_is_left_for_the_next_one,
     ),
     (
+        "an_offline_partition_is_named_and_read_when_it_returns",
+        failover::an_offline_partition_is_named_and_read_when_it_returns,
+    ),
+    (
         "a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten",
         safety::a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten,
     ),
@@ -182,6 +186,8 @@ scenarios! {
         two_topics_are_read_together,
         half_a_topic_does_not_pass_for_a_whole_one,
         a_look_at_some_events_needs_no_group_of_a_file,
+        a_terminal_gets_escapes_and_a_pipe_the_exact_bytes,
+        records_with_a_schema_id_get_one_hint,
     }
     reliability::{
         many_small_batches_stay_in_order,

@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Command;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::kcli::{
     Kcli, consume, consume_until_idle, create, create_with_infinite_retention, kcli, produce, run,
@@ -249,4 +249,95 @@ pub(crate) fn half_a_topic_does_not_pass_for_a_whole_one(cluster: &Cluster) {
         stopped.contains("stopped before the end: half-0 was read to 0 of 2"),
         "{stopped}"
     );
+}
+
+/// What kcli writes to a pseudo-terminal, without the carriage returns that the terminal adds.
+fn on_terminal(cluster: &Cluster, words: &[&str]) -> String {
+    let spawn = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
+    let mut python = Command::new("python3");
+    python.args(["-c", spawn, env!("CARGO_BIN_EXE_kcli")]);
+    python.args(["-q", "-b", &cluster.bootstrap]).args(words);
+    let output = python.output().expect("Python runs");
+    let shown = String::from_utf8(output.stdout).expect("valid UTF-8");
+    assert!(output.status.success(), "{shown}");
+    shown.replace("\r\n", "\n")
+}
+
+pub(crate) fn a_terminal_gets_escapes_and_a_pipe_the_exact_bytes(cluster: &Cluster) {
+    const RAW: &str = "\u{1b}[2J\r\n\u{7f}\u{9b}\u{202e}ñ";
+    const SHOWN: &str = r"\u001b[2J\r\n\u007f\u009b\u202eñ";
+    create(cluster, "read-controls", 1);
+    let headers = [json!({"key": RAW, "value": RAW})];
+    let text = json!({"key": RAW, "value": RAW, "headers": headers});
+    let binary = json!({"value": "m/8=", "valueEncoding": "base64"});
+    let lines = format!("{text}\n{binary}\n");
+    produce(cluster, "read-controls --json-lines", &lines);
+    let words = |more: &[&'static str]| {
+        [&["consume", "read-controls", "--offset", ":end"][..], more].concat()
+    };
+    let shown = |more: &[&'static str]| on_terminal(cluster, &words(more));
+    let piped = |more: &[&'static str]| {
+        let output = Kcli::new(cluster).args(words(more)).into_command().output();
+        output.expect("kcli runs").stdout
+    };
+
+    assert_eq!(piped(&[]), [RAW.as_bytes(), b"\n\x9b\xff\n"].concat());
+    let separator = "--property=key.separator=\u{1f}";
+    assert_eq!(
+        shown(&["--print-key", "--print-headers", separator]),
+        format!(
+            "{SHOWN}:{SHOWN}\u{1f}{SHOWN}\u{1f}{SHOWN}\nNO_HEADERS\u{1f}null\u{1f}\\x9b\\xff\n"
+        )
+    );
+    assert_eq!(
+        shown(&["-n1", "-f", r"\x1b[1m%k\t%V %h{%v\n}%V{big8}"]),
+        format!("\u{1b}[1m{SHOWN}\t14 {SHOWN}\n\\u000e")
+    );
+    assert!(shown(&["-ocsv"]).contains("\\u001b[2J\\r\n\\u007f"));
+    for format in ["-ojson", "-ojsonl"] {
+        let (shown, piped) = (shown(&["-n1", format]), piped(&["-n1", format]));
+        assert_eq!(shown.matches(SHOWN).count(), 4, "{shown}");
+        let parse = |json| serde_json::from_slice::<Value>(json).expect("JSON");
+        assert_eq!(parse(shown.as_bytes()), parse(&piped));
+    }
+
+    // Other commands print names that clients have chosen.
+    let reset = [
+        "group",
+        "reset",
+        RAW,
+        "--topics=read-controls",
+        "--to=start",
+        "-y",
+    ];
+    kcli(cluster, reset).ok();
+    for format in ["-ojson", "-oyaml"] {
+        let shown = on_terminal(cluster, &["group", "describe", RAW, format]);
+        assert!(shown.contains(SHOWN), "{shown}");
+    }
+    kcli(cluster, ["group", "delete", RAW, "-y"]).ok();
+}
+
+pub(crate) fn records_with_a_schema_id_get_one_hint(cluster: &Cluster) {
+    create(cluster, "read-framed", 1);
+    produce(
+        cluster,
+        "read-framed",
+        "plain\n\0\0\0\0\x01a\n\0\0\0\0\x01b\n",
+    );
+    for (options, hint_count) in [
+        ("", 1),
+        ("-f %v", 1),
+        ("-n 1", 0),
+        ("-q", 0),
+        ("-f %o%v{hex}", 0),
+        ("--property value.deserializer=LongDeserializer", 0),
+    ] {
+        let outcome = run(
+            cluster,
+            &format!("consume read-framed --offset :end {options}"),
+        );
+        let count = outcome.stderr.matches("--decode schemas").count();
+        assert_eq!((outcome.status, count), (0, hint_count), "{options}");
+    }
 }
