@@ -10,7 +10,10 @@ use std::time::Duration;
 use client::admin::{ActiveProducer, TransactionDescription, TransactionFilter};
 use client::metadata::Cluster;
 use client::{Admin, Error, Result};
+use security::acl::ResourceKind;
 use types::{ErrorCode, Offset, ProducerId, TRANSACTIONS_TOPIC, TimestampMs, TopicPartition};
+
+use crate::access::name_patterns::{AclNamePattern, AclNamePatterns};
 
 /// Kafka's default of `transaction.max.timeout.ms`. No coordinator keeps a transaction open for longer.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
@@ -18,9 +21,8 @@ pub const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
 /// The state of a transaction that its producer has not ended yet.
 pub const ONGOING: &str = "Ongoing";
 
-/// No rule names this id, so a user who may describe it may describe ids in general. Rules for single ids may still hide
-/// them.
-const UNUSED_ID: &str = "~ any transactional id";
+/// The most transactional IDs in one request.
+const DESCRIBED_MAX: usize = 1000;
 
 /// A producer in one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,6 +44,8 @@ pub struct OpenTransaction {
     pub transactional_id: Option<String>,
     /// Whether it is going to end.
     pub fate: TransactionOutlook,
+    /// Why the coordinators' view of an unclaimed transaction is unknown. `None` if it is known.
+    pub unknown_reason: Option<String>,
 }
 
 /// Whether an open transaction is going to end.
@@ -71,6 +75,23 @@ pub struct PartitionProducers {
     pub all: Vec<PartitionProducer>,
     /// The errors of partitions that could not be described.
     pub failed: Vec<Error>,
+}
+
+impl PartitionProducers {
+    /// A sentence about the open transactions that may or may not hang, if there are any.
+    #[must_use]
+    pub fn unknown_summary(&self) -> Option<String> {
+        let mut unknown = self.all.iter().filter_map(|producer| {
+            let open = producer.open.as_ref()?;
+            Some((producer, open.start_offset, open.unknown_reason.as_ref()?))
+        });
+        let (first, offset, reason) = unknown.next()?;
+        let place = format!("the transaction at offset {offset} of {}", first.partition);
+        Some(match unknown.count() {
+            0 => format!("it is unknown whether {place} hangs: {reason}"),
+            more => format!("it is unknown whether {place} and {more} more hang: {reason}"),
+        })
+    }
 }
 
 /// The parameters of a search for open and hanging transactions.
@@ -103,6 +124,7 @@ impl OpenTransactionSearch<'_> {
                             start_offset,
                             transactional_id: None,
                             fate: TransactionOutlook::Unclaimed,
+                            unknown_reason: None,
                         });
                     PartitionProducer {
                         partition,
@@ -153,9 +175,15 @@ impl OpenTransactionSearch<'_> {
             }
         };
         let has_unlisted = filter.producer_ids.iter().any(|id| !ids.contains_key(id));
-        let is_whole = has_unlisted
-            && listing.failed.is_empty()
-            && lists_all(admin, coordinators_before).await;
+        let omission = match listing.failed.first() {
+            _ if !has_unlisted => None,
+            Some((broker, error)) => Some(format!(
+                "broker {broker} did not list its transactions: {error}"
+            )),
+            None => Box::pin(check_listing(admin, coordinators_before))
+                .await
+                .err(),
+        };
         for producer in all {
             let Some(open) = &mut producer.open else {
                 continue;
@@ -166,9 +194,13 @@ impl OpenTransactionSearch<'_> {
             open.transactional_id = id.map(str::to_owned);
             open.fate = match id.and_then(|id| described.get(id)) {
                 Some(described) => fate(described, &producer.partition),
-                None if is_old && is_whole => TransactionOutlook::Hanging,
+                None if is_old && id.is_none() && omission.is_none() => TransactionOutlook::Hanging,
                 None => TransactionOutlook::Unclaimed,
             };
+            if open.fate == TransactionOutlook::Unclaimed {
+                let error = id.and_then(|id| described.get(id)?.as_ref().err());
+                open.unknown_reason = error.map(ToString::to_string).or_else(|| omission.clone());
+            }
         }
         Ok(())
     }
@@ -255,21 +287,45 @@ async fn coordinators(admin: &Admin) -> Option<Vec<(i32, i32)>> {
     }
 }
 
-/// Whether the list that the brokers have just given has all ids. They leave out without a word the ids whose
-/// coordinator is down, and those that the user may not describe.
-async fn lists_all(admin: &Admin, coordinators_before: Option<Vec<(i32, i32)>>) -> bool {
+/// Fails with the reason if the listing that has just ended may be incomplete. Brokers silently omit the transactional IDs
+/// whose coordinator is down, and those that the user may not describe.
+async fn check_listing(
+    admin: &Admin,
+    coordinators_before: Option<Vec<(i32, i32)>>,
+) -> Result<(), String> {
     let now = coordinators(admin).await;
     let Some(now) = now.filter(|now| Some(now) == coordinators_before.as_ref()) else {
-        return false;
+        return Err(format!(
+            "a coordinator is down or has moved, or the principal may not describe {TRANSACTIONS_TOPIC}"
+        ));
     };
     if now.is_empty() {
-        return true;
+        return Ok(());
     }
-    let described = admin.describe_transactions(&[UNUSED_ID]).await;
-    described.is_ok_and(|described| {
-        let mut errors = described.into_values().filter_map(Result::err);
-        errors.all(|error| error.code() == Some(ErrorCode::TransactionalIdNotFound))
-    })
+    let patterns = AclNamePatterns::describe(admin, ResourceKind::TransactionalId).await;
+    let samples = match patterns.map_err(|error| error.to_string())? {
+        AclNamePatterns::Unrestricted => return Ok(()),
+        AclNamePatterns::Unknown => {
+            let reason = "an ACL could hide its transactional ID, and listing the ACLs needs Describe on the cluster";
+            return Err(reason.to_owned());
+        }
+        AclNamePatterns::Listed(all) => Vec::from_iter(all.iter().map(AclNamePattern::sample)),
+    };
+    let samples = Vec::from_iter(samples.iter().map(String::as_str));
+    for ids in samples.chunks(DESCRIBED_MAX) {
+        let described = admin.describe_transactions(ids).await;
+        let described = described.map_err(|error| error.to_string())?;
+        for error in described.into_values().filter_map(Result::err) {
+            match error.code() {
+                Some(ErrorCode::TransactionalIdNotFound) => {}
+                Some(ErrorCode::TransactionalIdAuthorizationFailed) => {
+                    return Err("the principal may not describe all transactional IDs".to_owned());
+                }
+                _ => return Err(error.to_string()),
+            }
+        }
+    }
+    Ok(())
 }
 
 fn fate(

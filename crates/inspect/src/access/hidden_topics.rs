@@ -1,18 +1,16 @@
 //! Detects that metadata may omit topics, as it does for those that the user is not authorized to describe.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::Admin;
-use client::admin::AclFilter;
-use security::acl::{ANY, PatternKind, ResourceKind};
+use security::acl::ResourceKind;
 use types::ErrorCode;
 
 use super::acls::is_topic_character;
+use super::name_patterns::{AclNamePattern, AclNamePatterns};
 
 /// Whether a topic could be hidden for whose name `is_relevant` holds. If that accepts only some prefixes, `prefixes`
 /// must list them. It is `true` for a user who may not list ACLs, because any name could be denied.
-///
-/// Brokers authorize a name before they look it up, so it suffices to describe one name for each pattern of an ACL.
 ///
 /// # Errors
 /// A request failed.
@@ -21,31 +19,41 @@ pub async fn may_exist(
     prefixes: &[String],
     is_relevant: impl Fn(&str) -> bool,
 ) -> client::Result<bool> {
-    let filter = AclFilter {
-        resource: Some(ResourceKind::Topic),
-        ..AclFilter::default()
+    let mut patterns = match AclNamePatterns::describe(admin, ResourceKind::Topic).await? {
+        AclNamePatterns::Unrestricted => return Ok(false),
+        AclNamePatterns::Unknown => return Ok(true),
+        AclNamePatterns::Listed(patterns) => patterns,
     };
-    let acls = match admin.describe_acls(&filter).await {
-        Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => return Ok(false),
-        Err(client::Error::Refused(_) | client::Error::Unsupported { .. }) => return Ok(true),
-        listing => listing?.acls,
-    };
-    // No ACL for a longer prefix or for a single topic matches this name.
-    let any_with = |prefix: &str| format!("{prefix}?");
-    let mut names: BTreeSet<String> = prefixes.iter().map(|prefix| any_with(prefix)).collect();
-    names.insert(ANY.to_owned());
-    for acl in acls {
-        if acl.name.chars().all(is_topic_character) {
-            let is_prefix = acl.pattern == PatternKind::Prefixed;
-            names.insert(if is_prefix {
-                any_with(&acl.name)
-            } else {
-                acl.name.to_string()
-            });
+    patterns.extend(prefixes.iter().cloned().map(AclNamePattern::Prefixed));
+    patterns.retain(|pattern| is_relevant(&pattern.sample()));
+    Ok(!denied(admin, patterns).await?.is_empty())
+}
+
+/// The patterns whose topics the user may not describe, whether or not such topics exist.
+///
+/// # Errors
+/// A request failed.
+pub async fn denied(
+    admin: &Admin,
+    patterns: BTreeSet<AclNamePattern>,
+) -> client::Result<BTreeSet<AclNamePattern>> {
+    let mut by_sample = BTreeMap::new();
+    for pattern in patterns {
+        let (AclNamePattern::Literal(text) | AclNamePattern::Prefixed(text)) = &pattern;
+        if text.chars().all(is_topic_character) {
+            by_sample.insert(pattern.sample(), pattern);
         }
     }
-    let names: Vec<String> = names.into_iter().filter(|name| is_relevant(name)).collect();
-    let described = admin.describe_topics(&names).await?;
-    let mut errors = described.into_iter().filter_map(|(_, topic)| topic.err());
-    Ok(errors.any(|error| error.code() == Some(ErrorCode::TopicAuthorizationFailed)))
+    // A request without names describes all topics.
+    if by_sample.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let names = Vec::from_iter(by_sample.keys().cloned());
+    let mut denied = BTreeSet::new();
+    for (name, topic) in admin.describe_topics(&names).await? {
+        if topic.is_err_and(|error| error.code() == Some(ErrorCode::TopicAuthorizationFailed)) {
+            denied.extend(by_sample.remove(&name));
+        }
+    }
+    Ok(denied)
 }

@@ -3,6 +3,7 @@
 pub mod acls;
 pub mod explanation;
 pub mod hidden_topics;
+pub mod name_patterns;
 pub mod quotas;
 pub mod user_groups;
 pub mod users;

@@ -261,8 +261,8 @@ async fn find_hanging(admin: &Admin, options: &FindHanging) -> Result {
     let age_ms = |state: &ActiveProducer| now_ms.saturating_sub(state.last_timestamp_ms);
     found
         .all
-        .retain(|it| it.is_hanging() && age_ms(&it.state) > i64::from(minutes) * 60_000);
-    let rows = found.all.iter().map(|it| {
+        .retain(|it| age_ms(&it.state) > i64::from(minutes) * 60_000);
+    let rows = found.all.iter().filter(|it| it.is_hanging()).map(|it| {
         vec![
             it.partition.topic.to_string(),
             it.partition.partition.to_string(),
@@ -275,7 +275,9 @@ async fn find_hanging(admin: &Admin, options: &FindHanging) -> Result {
         ]
     });
     let titles = "Topic Partition ProducerId ProducerEpoch CoordinatorEpoch StartOffset LastTimestamp Duration(min)";
-    print(titles, rows)
+    print(titles, rows)?;
+    let unknown = found.unknown_summary();
+    unknown.map_or(Ok(()), |summary| Err(CommandFailure::failed(summary)))
 }
 
 fn or_none(number: Option<i64>) -> String {

@@ -12,7 +12,7 @@ use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::notation::PartitionSelector;
-use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact};
+use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact, note};
 use crate::{complete, time_spec};
 
 const EXAMPLES: &str = "\
@@ -25,7 +25,8 @@ TRANSACTION is one of:
   open        the coordinator will end it, at the latest when it times out
   hanging     no coordinator will end it; see `kcli txn abort --hanging`
   unclaimed   no coordinator reports it to this user. It counts as hanging 15 minutes after its last record,
-              if all coordinators are up and the user may describe all transactional IDs";
+              if all coordinators are up and the user may describe the cluster and all transactional IDs.
+              Otherwise its state is unknown, and --hanging exits with 1";
 
 /// Show the producers of partitions and find hanging transactions.
 #[derive(Debug, Args)]
@@ -46,9 +47,10 @@ pub(crate) struct TxnProducersArgs {
 pub(crate) async fn run(producers: TxnProducersArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let mut found = search(&admin, &producers.partitions, context).await?;
+    let is_unknown = producers.hanging && found.unknown_summary().is_some();
     found.all.retain(|it| !producers.open || it.open.is_some());
     found.all.retain(|it| !producers.hanging || it.is_hanging());
-    if found.all.is_empty() && found.failed.is_empty() {
+    if found.all.is_empty() && found.failed.is_empty() && !is_unknown {
         context.remark(match (producers.open, producers.hanging) {
             (_, true) => "no hanging transactions found",
             (true, _) => "no transaction is open",
@@ -61,20 +63,28 @@ pub(crate) async fn run(producers: TxnProducersArgs, context: &CommandContext) -
         .output
         .print(&CommandReport::new(&rows.objects(&found.all), page))?;
     tell_missing(found.failed.into_iter().map(CommandFailure::from))?;
-    match producers.hanging && !found.all.is_empty() {
-        true => Err(CommandFailure::reported(ExitReason::Unhealthy)),
-        false => Ok(()),
+    if producers.hanging && !found.all.is_empty() {
+        Err(CommandFailure::reported(ExitReason::Unhealthy))
+    } else if is_unknown {
+        Err(CommandFailure::reported(ExitReason::Failed))
+    } else {
+        Ok(())
     }
 }
 
 /// The producers of these partitions, or of all. A partition without a leader is reported, not waited for.
+/// Warns of the transactions that may or may not hang.
 pub(super) async fn search(
     admin: &Admin,
     names: &[PartitionSelector],
     context: &CommandContext,
 ) -> Result<transactions::PartitionProducers> {
     let (cluster, partitions) = names::resolve(admin, names).await?;
-    Ok(transactions::search_leaders(admin, &cluster, partitions, context.now_ms()).await?)
+    let found = transactions::search_leaders(admin, &cluster, partitions, context.now_ms()).await?;
+    if let Some(summary) = found.unknown_summary() {
+        note(&format!("warning: {summary}"));
+    }
+    Ok(found)
 }
 
 /// A partition as the command line takes it.

@@ -10,6 +10,7 @@ use testkit::eventually;
 use crate::cluster::Cluster;
 
 const ADMIN: &str = "--command-config dev/admin.properties";
+const ANA: &str = "--command-config ana.properties";
 
 /// Starts kcli, and types a line.
 fn typing(cluster: &Cluster, line: &str, typed: &str) -> Child {
@@ -30,6 +31,23 @@ fn verdict(cluster: &Cluster, user: &str) -> String {
         }
         Err(said)
     })
+}
+
+/// Waits until this user is told why the transaction's state is unknown, and checks that no command takes it for hanging.
+#[track_caller]
+fn assert_unknown(cluster: &Cluster, user: &str, reason: &str) {
+    let search = eventually(testkit::TIMEOUT, || {
+        let search = cluster.kcli(&format!("{user} txn producers t --hanging -o name"));
+        if search.stderr.contains(reason) {
+            Ok(search)
+        } else {
+            Err(search)
+        }
+    });
+    assert_eq!(search.exits(1).stdout, "");
+    assert_eq!(verdict(cluster, user), "unclaimed");
+    let abort = cluster.kcli(&format!("{user} txn abort --hanging -p t --dry-run"));
+    assert!(!abort.stdout.contains("would be aborted"), "{abort:?}");
 }
 
 pub(crate) fn unseen_coordinator(binary: &Path) {
@@ -53,20 +71,35 @@ pub(crate) fn unseen_coordinator(binary: &Path) {
     // By its event's time it is older than any transaction may be.
     let mut producer = typing(
         &cluster,
-        "produce t --transaction --timestamp 2026-01-31",
+        "produce t --transactional-id pay-1 --transaction-timeout 15m --timestamp 2026-01-31",
         "a",
     );
     assert_eq!(verdict(&cluster, ADMIN), "open");
     producer.kill().expect("killed");
     producer.wait().expect("ended");
-    assert_eq!(
-        verdict(&cluster, "--command-config ana.properties"),
-        "unclaimed"
-    );
+    admin("acl create ana describe transactional-id *");
+    admin("acl create ana describe transactional-id pay- --prefixed --deny");
+    assert_unknown(&cluster, ANA, "listing the ACLs needs Describe");
+    admin("acl create ana describe cluster");
+    let reason = "may not describe all transactional IDs";
+    assert_unknown(&cluster, ANA, reason);
+    let port = cluster.base_port();
+    for line in [
+        format!("{ANA} cluster doctor"),
+        format!(
+            "compat run kafka-transactions --bootstrap-server localhost:{port} {ANA} find-hanging --topic t"
+        ),
+    ] {
+        eventually(testkit::TIMEOUT, || {
+            let outcome = cluster.kcli(&line);
+            let text = format!("{}{}", outcome.stdout, outcome.stderr);
+            text.contains(reason).then_some(()).ok_or(text)
+        });
+    }
 
     // Only broker 1 has all that the coordinators have written.
     for step in ["stop 2", "stop 1", "restart 2"] {
         cluster.kcli(&format!("dev {step} --timeout 60s")).ok();
     }
-    assert_eq!(verdict(&cluster, ADMIN), "unclaimed");
+    assert_unknown(&cluster, ADMIN, "a coordinator is down");
 }

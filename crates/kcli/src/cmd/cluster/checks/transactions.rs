@@ -18,11 +18,13 @@ pub(super) async fn hanging(
     snapshot: &ClusterSnapshot,
     now_ms: TimestampMs,
 ) -> Vec<DoctorFinding> {
-    let led = snapshot
+    let (led, offline): (Vec<_>, Vec<_>) = snapshot
         .partitions()
         .into_iter()
-        .filter(|(_, it, _)| it.has_leader());
+        .partition(|(_, partition, _)| partition.has_leader());
+    let offline_count = offline.len();
     let partitions: Vec<_> = led
+        .into_iter()
         .map(|(topic, it, _)| TopicPartition::new(topic, it.index))
         .collect();
     let search = OpenTransactionSearch {
@@ -48,7 +50,12 @@ pub(super) async fn hanging(
     let hanging = found.all.iter().filter(|it| it.is_hanging());
     let mut places: Vec<_> = hanging.map(|it| it.partition.to_string()).collect();
     places.dedup();
-    vec![match found.failed.first() {
+    let failed = found.failed.first().map(ToString::to_string);
+    let unknown = failed.or_else(|| found.unknown_summary()).or_else(|| {
+        (offline_count > 0)
+            .then(|| format!("offline partitions that were not checked: {offline_count}"))
+    });
+    vec![match unknown {
         _ if !places.is_empty() => DoctorFinding::bad(
             CHECK,
             format!(
@@ -57,7 +64,7 @@ pub(super) async fn hanging(
             ),
             "see `kcli txn producers --hanging`, then: kcli txn abort --hanging",
         ),
-        Some(error) => DoctorFinding::unknown(CHECK, error.to_string()),
+        Some(reason) => DoctorFinding::unknown(CHECK, reason),
         None => DoctorFinding::ok(CHECK, "no hanging transactions"),
     }]
 }
