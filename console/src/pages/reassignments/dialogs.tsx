@@ -144,7 +144,9 @@ export function Cancel({ reassignment, ofTopic, onClose }: CancelProps) {
   const cancel = async () => {
     const path = topicHref(reassignment.topic, 'reassignments');
     const partitions = shown.map(({ partition, from, to }) => ({ partition, from, to }));
-    failIfAny((await send<ReassignmentResults>('DELETE', path, { partitions })).partitions);
+    const results = await send<ReassignmentResults>('DELETE', path, { partitions });
+    for (const warning of results.warnings) toast(warning, 'warn');
+    failIfAny(results.partitions);
     toast(t.cancelled);
   };
   return (

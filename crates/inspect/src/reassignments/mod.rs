@@ -8,6 +8,7 @@ pub mod plan;
 #[cfg(test)]
 mod plan_tests;
 mod progress;
+pub mod throttle;
 
 use client::{Admin, Result};
 use types::TopicPartition;

@@ -104,6 +104,8 @@ struct ReassignmentsRequest {
 #[derive(Debug, Serialize, ToSchema)]
 struct ReassignmentResults {
     partitions: Vec<ReassignmentResultView>,
+    /// Why the throttle of a cancelled reassignment may remain.
+    warnings: Vec<String>,
 }
 
 /// Whether the reassignment of a partition was started or cancelled.
@@ -249,11 +251,11 @@ async fn start_reassignments(
         }
         reassignments::start_planned(&admin, &changes).await.map(Ok)
     };
-    results(carry_out(&user, start).await??)
+    results(carry_out(&user, start).await??, Vec::new())
 }
 
-/// Cancels reassignments, so that the partitions keep the replicas in `from`. If a partition is being reassigned with
-/// other replicas than those in `from` and `to`, none is cancelled.
+/// Cancels reassignments, so that the partitions keep the replicas in `from`, and removes their throttles. If a partition is
+/// being reassigned with other replicas than those in `from` and `to`, none is cancelled.
 #[utoipa::path(
     delete, path = "/topics/{topic}/reassignments", params(("topic" = String, Path)), request_body = ReassignmentsRequest,
     responses((status = OK, body = ReassignmentResults))
@@ -289,12 +291,20 @@ async fn cancel_reassignments(
             }
             orders.push((key, None));
         }
-        admin.alter_reassignments(&orders).await.map(Ok)
+        let cancelled = admin.alter_reassignments(&orders).await?;
+        let moving = moving.into_values().collect();
+        let removal =
+            reassignments::throttle::remove_for_cancelled(&admin, moving, &cancelled, false).await;
+        Ok(Ok((cancelled, removal.warnings)))
     };
-    results(carry_out(&user, cancel).await??)
+    let (cancelled, warnings) = carry_out(&user, cancel).await??;
+    results(cancelled, warnings)
 }
 
-fn results(all: Vec<(TopicPartition, Result<(), Error>)>) -> Result<Json<ReassignmentResults>> {
+fn results(
+    all: Vec<(TopicPartition, Result<(), Error>)>,
+    warnings: Vec<String>,
+) -> Result<Json<ReassignmentResults>> {
     refuse_if_all_failed(all.iter().map(|(_, result)| result))?;
     let views = all.into_iter().map(|(key, result)| ReassignmentResultView {
         topic: key.topic.to_string(),
@@ -303,5 +313,6 @@ fn results(all: Vec<(TopicPartition, Result<(), Error>)>) -> Result<Json<Reassig
     });
     Ok(Json(ReassignmentResults {
         partitions: views.collect(),
+        warnings,
     }))
 }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
+use inspect::reassignments::throttle::remove_for_cancelled;
 
 use super::list::text;
 use super::names;
@@ -10,8 +11,9 @@ use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
 use crate::notation::PartitionSelector;
+use crate::output::note;
 
-/// Cancel partition reassignments and keep the original replicas.
+/// Cancel partition reassignments, keep the original replicas, and remove their throttles.
 #[derive(Debug, Args)]
 pub(crate) struct PartitionCancelArgs {
     /// The topics or partitions whose reassignments to cancel
@@ -48,20 +50,30 @@ pub(crate) async fn run(mut cancel: PartitionCancelArgs, context: &CommandContex
             .collect();
         wanted.extend(missing);
     }
-    if context.is_dry_run {
-        let items = wanted
-            .iter()
-            .map(|name| ItemResult::done(text(name), "would be cancelled"));
-        return items::finish(context, "PARTITION", &items.collect::<Vec<_>>());
-    }
-    if wanted.is_empty() {
+    if wanted.is_empty() && !context.is_dry_run {
         context.remark("no reassignment is in progress");
         return items::finish(context, "PARTITION", &[]);
     }
-    let orders: Vec<_> = wanted.into_iter().map(|name| (name, None)).collect();
-    let results = admin.alter_reassignments(&orders).await?.into_iter();
-    let items = results.map(|(name, result)| match result {
-        Ok(()) => ItemResult::done(text(&name), "cancelled"),
+    let (results, done, removed) = if context.is_dry_run {
+        let results = wanted.into_iter().map(|name| (name, Ok(())));
+        (results.collect(), "would be cancelled", "would be removed")
+    } else {
+        let orders: Vec<_> = wanted.into_iter().map(|name| (name, None)).collect();
+        let results = admin.alter_reassignments(&orders).await?;
+        (results, "cancelled", "was removed")
+    };
+    let removal = remove_for_cancelled(&admin, moving, &results, context.is_dry_run).await;
+    if !removal.removed.is_empty() {
+        let resources = removal.removed.join(", ");
+        context.remark(&format!("the replication throttle {removed}: {resources}"));
+    }
+    for warning in &removal.warnings {
+        note(&format!(
+            "warning: {warning}; see `kcli partition unthrottle`"
+        ));
+    }
+    let items = results.into_iter().map(|(name, result)| match result {
+        Ok(()) => ItemResult::done(text(&name), done),
         Err(error) => ItemResult::failed(text(&name), error.into()),
     });
     items::finish(context, "PARTITION", &items.collect::<Vec<_>>())

@@ -46,7 +46,7 @@ pub(crate) enum Command {
     Rebalance(rebalance::PartitionRebalanceArgs),
     /// Show the progress of partition reassignments
     Status(status::PartitionStatusArgs),
-    /// Cancel partition reassignments and keep the original replicas
+    /// Cancel partition reassignments, keep the original replicas, and remove their throttles
     Cancel(cancel::PartitionCancelArgs),
     /// Allow the balancer to move partitions that were assigned manually
     #[command(after_help = unpin::EXAMPLES)]

@@ -121,13 +121,13 @@ pub(crate) async fn carry_out(
     }
     if manner.is_waiting {
         let accepted = self::open(changes, &failed);
-        match Watch::new(context, admin, &accepted).await.run().await {
-            Ok(strayed) => failed.extend(strayed),
-            Err(failure) => return Err(left_alone(failure, throttle.as_ref())),
-        }
-        if let Some(throttle) = throttle {
+        let watched = Watch::new(context, admin, &accepted).await.run().await;
+        let strayed = watched.map_err(|failure| left_alone(failure, throttle.as_ref()))?;
+        if let Some(mut throttle) = throttle {
+            throttle.was_cancelled = !strayed.is_empty();
             left = throttle.clear(admin).await;
         }
+        failed.extend(strayed);
     } else if let Some(throttle) = &throttle {
         // Moves that go on without kcli keep their throttle.
         for line in throttle_stays(throttle) {

@@ -7,30 +7,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource, ResourceKind};
-use client::{Admin, Error};
+use client::Admin;
+use client::admin::{AlterOp, ConfigEntry, ConfigSource};
+pub(crate) use inspect::reassignments::throttle::{FOLLOWERS, LEADERS, RATES, broker, of_topic};
+use inspect::reassignments::throttle::{
+    ThrottledReplicas, change_lists, clear_topic, concerned, missing, topic_lists,
+};
 use tokio::time::Instant;
-use types::{ErrorCode, TopicPartition};
+use types::TopicPartition;
 
 use super::plan::PlannedReassignment;
 use crate::failure::{CommandFailure, Result};
 use crate::quantity;
 
-/// The rates, which are configs of brokers.
-pub(crate) const RATES: [&str; 2] = [
-    "leader.replication.throttled.rate",
-    "follower.replication.throttled.rate",
-];
-/// The throttled replicas, which are a config of topics.
-pub(crate) const LEADERS: &str = "leader.replication.throttled.replicas";
-pub(crate) const FOLLOWERS: &str = "follower.replication.throttled.replicas";
-
 /// How long a broker may take to show its new rate.
 const SHOWN_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// The throttled replicas of a topic as `PARTITION:BROKER`: on leaders, and on followers.
-type Replicas = [Vec<String>; 2];
 /// The rates of a broker, in the order of [`RATES`]; `None` if a rate is not set.
 type Rates = [Option<String>; 2];
 
@@ -41,7 +34,9 @@ pub(crate) struct ReassignmentThrottle {
     /// Throttled brokers with their former rates.
     brokers: BTreeMap<i32, Rates>,
     /// The replicas that were added to the lists of topics.
-    topics: BTreeMap<String, Replicas>,
+    topics: BTreeMap<String, ThrottledReplicas>,
+    /// Whether a move was cancelled, which deletes the rates without restoring the former ones.
+    pub(super) was_cancelled: bool,
 }
 
 impl ReassignmentThrottle {
@@ -63,6 +58,7 @@ impl ReassignmentThrottle {
             rate,
             brokers: BTreeMap::new(),
             topics: BTreeMap::new(),
+            was_cancelled: false,
         };
         for id in concerned {
             let configs = admin.describe_configs(&broker(id), false).await?;
@@ -139,8 +135,8 @@ impl ReassignmentThrottle {
     pub(super) async fn clear(&self, admin: &Admin) -> Vec<(String, CommandFailure)> {
         let mut left = Vec::new();
         for (topic, replicas) in &self.topics {
-            if let Err(failure) = clear_topic(admin, topic, replicas).await {
-                left.push((format!("topic/{topic}"), failure));
+            if let Err(error) = clear_topic(admin, topic, replicas).await {
+                left.push((format!("topic/{topic}"), error.into()));
             }
         }
         // If the moves under way are unknown, all brokers keep their rates.
@@ -176,7 +172,8 @@ impl ReassignmentThrottle {
         let ours = self.rate.to_string();
         let changes = RATES.iter().zip(before).zip(&now);
         let changes = changes.filter_map(|((key, before), now)| {
-            let op = back(&ours, before.as_deref(), now.as_deref())?;
+            let now = now.as_deref().or(self.was_cancelled.then_some(&*ours));
+            let op = back(&ours, before.as_deref(), now)?;
             Some(((*key).to_owned(), op))
         });
         let changes: Vec<_> = changes.collect();
@@ -196,26 +193,6 @@ fn back(ours: &str, before: Option<&str>, now: Option<&str>) -> Option<AlterOp> 
         Some(before) => AlterOp::Set(before.to_owned()),
         None => AlterOp::Delete,
     })
-}
-
-/// The brokers and replicas that copy data in these moves.
-fn concerned(changes: &[&PlannedReassignment]) -> (BTreeSet<i32>, BTreeMap<String, Replicas>) {
-    let (mut brokers, mut topics) = (BTreeSet::new(), BTreeMap::<String, Replicas>::new());
-    for change in changes.iter().filter(|change| !change.adding().is_empty()) {
-        let (index, topic) = (change.partition.partition, &change.partition.topic);
-        let name = |id: &i32| format!("{index}:{id}");
-        brokers.extend(change.from.iter().chain(&change.to));
-        let [leaders, followers] = topics.entry(topic.to_string()).or_default();
-        leaders.extend(change.from.iter().map(name));
-        followers.extend(change.adding().iter().map(name));
-    }
-    (brokers, topics)
-}
-
-/// The replicas that are not in a topic's list yet.
-fn missing(wanted: Vec<String>, known: &[String]) -> Vec<String> {
-    let is_known = |name: &String| known.iter().any(|known| known == name || known == "*");
-    wanted.into_iter().filter(|name| !is_known(name)).collect()
 }
 
 fn rates(configs: &[ConfigEntry]) -> Rates {
@@ -250,90 +227,6 @@ async fn throttled_by_moves(admin: &Admin) -> Result<BTreeSet<i32>> {
     };
     let throttled = moving.iter().filter(|m| is_throttled(&m.partition));
     Ok(throttled.flat_map(|m| m.replicas.iter().copied()).collect())
-}
-
-/// The lists of throttled replicas of these topics.
-async fn topic_lists(admin: &Admin, names: &[String]) -> Result<BTreeMap<String, Replicas>> {
-    if names.is_empty() {
-        return Ok(BTreeMap::new());
-    }
-    let mut lists = BTreeMap::new();
-    for (topic, configs) in admin.topic_configs(names, &[LEADERS, FOLLOWERS]).await? {
-        let configs = match configs {
-            // A deleted topic has no throttled replicas.
-            Err(error) if is_gone(&error) => continue,
-            configs => configs?,
-        };
-        let list = [LEADERS, FOLLOWERS].map(|key| {
-            let own = configs.iter().find(|config| config.name == key);
-            let value = own.and_then(|config| config.value.as_deref());
-            let names = value.unwrap_or_default().split(',').map(str::trim);
-            names
-                .filter(|name| !name.is_empty())
-                .map(ToOwned::to_owned)
-                .collect()
-        });
-        lists.insert(topic, list);
-    }
-    Ok(lists)
-}
-
-async fn change_lists(
-    admin: &Admin,
-    topic: &str,
-    replicas: &Replicas,
-    op: impl Fn(String) -> AlterOp,
-) -> Result<(), Error> {
-    let changes = [LEADERS, FOLLOWERS].into_iter().zip(replicas);
-    let changes = changes.filter(|(_, names)| !names.is_empty());
-    let changes: Vec<_> = changes
-        .map(|(key, names)| (key.to_owned(), op(names.join(","))))
-        .collect();
-    if !changes.is_empty() {
-        admin
-            .alter_configs(&of_topic(topic), &changes, false)
-            .await?;
-    }
-    Ok(())
-}
-
-fn is_gone(error: &Error) -> bool {
-    error.code() == Some(ErrorCode::UnknownTopicOrPartition)
-}
-
-async fn clear_topic(admin: &Admin, topic: &str, replicas: &Replicas) -> Result {
-    match change_lists(admin, topic, replicas, AlterOp::Subtract).await {
-        Err(error) if is_gone(&error) => return Ok(()),
-        changed => changed?,
-    }
-    // An empty list is deleted, as it looks like a throttle that is set.
-    let names = [topic.to_owned()];
-    for (topic, configs) in admin.topic_configs(&names, &[LEADERS, FOLLOWERS]).await? {
-        let is_empty = |value: &Option<String>| value.as_ref().is_none_or(String::is_empty);
-        let empty = configs.into_iter().flatten();
-        let empty = empty.filter(|c| c.source == ConfigSource::Topic && is_empty(&c.value));
-        let changes: Vec<_> = empty.map(|c| (c.name, AlterOp::Delete)).collect();
-        if !changes.is_empty() {
-            admin
-                .alter_configs(&of_topic(&topic), &changes, false)
-                .await?;
-        }
-    }
-    Ok(())
-}
-
-pub(crate) fn broker(id: i32) -> Resource {
-    Resource {
-        kind: ResourceKind::Broker,
-        name: id.to_string(),
-    }
-}
-
-pub(crate) fn of_topic(name: &str) -> Resource {
-    Resource {
-        kind: ResourceKind::Topic,
-        name: name.to_owned(),
-    }
 }
 
 /// Reads a rate: `10MB/s`, `512k`, `1048576`.

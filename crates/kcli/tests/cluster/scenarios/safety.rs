@@ -5,7 +5,7 @@ use std::process::Child;
 
 use serde_json::json;
 
-use crate::kcli::{Kcli, produce, run, until_json};
+use crate::kcli::{Kcli, produce, run, until, until_json};
 use crate::target::{Cluster, ServerSoftware};
 
 /// Runs kcli on, with these words.
@@ -74,6 +74,9 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
         "stays",
         &format!("{}\n", "x".repeat(1000)).repeat(20_000),
     );
+    let own_rate = "leader.replication.throttled.rate=777777";
+    run(cluster, &format!("config set broker/1 {own_rate}")).ok();
+    await_throttles(cluster, "broker/1");
     let command = start(cluster, "partition move stays/0 1,3 --throttle 100k");
     until_json(cluster, "partition status -o json", |moves| {
         moves != &json!([])
@@ -88,10 +91,44 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
         told.contains("stays/0 is on 1,2, not on 1,3: its reassignment was cancelled"),
         "{told}"
     );
-    assert_eq!(
-        run(cluster, "partition unthrottle -o json").json(),
-        json!([])
-    );
+    await_throttles(cluster, "broker/1");
+    until("the former rate is restored", || {
+        let configs = run(cluster, "config describe broker/1 -o json").ok();
+        configs.contains("777777")
+    });
+    run(cluster, "partition unthrottle").ok();
+    await_throttles(cluster, "");
+
+    // Without a waiting command, only the cancellation can remove a throttle. Broker 3 is needed by both moves.
+    run(cluster, "topic create other --replica-assignment 2").ok();
+    let records = format!("{}\n", "x".repeat(1000)).repeat(20_000);
+    produce(cluster, "other", &records);
+    for line in ["stays/0 1,3", "other 3"] {
+        let line = format!("partition move {line} --throttle 1k --no-wait");
+        run(cluster, &line).ok();
+    }
+    let all = "broker/1 broker/2 broker/3 topic/other topic/stays";
+    await_throttles(cluster, all);
+    run(cluster, "partition cancel stays --dry-run").ok();
+    await_throttles(cluster, all);
+    run(cluster, "partition cancel stays").ok();
+    await_throttles(cluster, "broker/2 broker/3 topic/other");
+    let by_hand = "follower.replication.throttled.replicas=0:2";
+    run(cluster, &format!("config set topic/stays {by_hand}")).ok();
+    await_throttles(cluster, "broker/2 broker/3 topic/other topic/stays");
+    run(cluster, "partition cancel other").ok();
+    await_throttles(cluster, "broker/2 topic/stays");
+    run(cluster, "partition unthrottle").ok();
+}
+
+/// Waits until exactly these resources have a throttle.
+#[track_caller]
+fn await_throttles(cluster: &Cluster, expected: &str) {
+    until_json(cluster, "partition unthrottle --dry-run -o json", |items| {
+        let items = items.as_array().into_iter().flatten();
+        let names = items.filter_map(|item| item["name"].as_str());
+        names.eq(expected.split_whitespace())
+    });
 }
 
 pub(crate) fn a_vote_is_not_taken_if_the_majority_goes_with_it(cluster: &mut Cluster) {
