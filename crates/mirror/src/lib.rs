@@ -34,6 +34,7 @@ mod foreign_records;
 mod formats;
 mod group_configs;
 mod groups;
+pub mod hidden_resources;
 pub mod inbound;
 mod journal;
 mod logs;

@@ -50,8 +50,13 @@ impl AliasedCluster {
 
     /// The same cluster over connections of its own, for requests that wait.
     pub(crate) async fn again(&self) -> Result<Self> {
+        self.again_with(self.client().config().clone()).await
+    }
+
+    /// As [`Self::again`], with other timeouts.
+    pub(crate) async fn again_with(&self, mut config: client::Config) -> Result<Self> {
         // The bootstrap address may be that of a broker which has died since.
-        let (mut config, known) = (self.client().config().clone(), self.client().cluster());
+        let known = self.client().cluster();
         config
             .bootstrap
             .extend(known.brokers.values().map(|it| it.address.clone()));

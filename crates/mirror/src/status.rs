@@ -1,12 +1,13 @@
 //! The progress and the problems of a flow. Works whether a mirror or MirrorMaker 2 runs it, and while its source is down.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
 use client::admin::{GroupFilter, ListedGroup};
 use client::{IsolationLevel, OffsetSpec};
-use tokio::time::{Instant, sleep};
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep, timeout};
 use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition};
 
 use crate::flow_state::FLOW_SUBJECT;
@@ -17,12 +18,17 @@ use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::FlowConfig;
 use crate::topics::{self, TopicToCopy};
 use crate::{
-    AliasedCluster, ClusterPair, Error, Result, failover_watch, groups, journal, skipped_records,
+    AliasedCluster, ClusterPair, Error, Result, failover_watch, groups, hidden_resources, journal,
+    skipped_records,
 };
 
 /// How long [`status`] waits for a running mirror to pick up a new topic or schema before it reports it as not copied.
 const PICKUP_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a broker of the target may take to accept a connection.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time limit for each request to the target while one of its brokers does not respond.
+const DEGRADED_TIMEOUT: Duration = Duration::from_secs(3);
 /// A mirror rewrites its status record every 10 s. The rest of this time allows for elections and clock skew.
 const STATUS_RECORD_EXPIRY_MS: i64 = 120_000;
 
@@ -38,18 +44,22 @@ pub enum FlowRunner {
 /// The state of a flow.
 #[derive(Clone, Debug)]
 pub struct FlowStatus {
-    /// `None` if no process runs it.
+    /// `None` if no process runs it, or if that is unknown.
     pub runner: Option<FlowRunner>,
+    /// Whether the target has told who runs the flow.
+    pub is_runner_known: bool,
     /// Why the source could not be asked.
     pub source_error: Option<Error>,
     /// The partitions of the source, in order.
     pub partitions: Vec<PartitionStatus>,
-    /// When each group got its last checkpoint.
-    pub checkpoints: BTreeMap<String, TimestampMs>,
+    /// When each group got its last checkpoint. `None` if the checkpoints could not be read.
+    pub checkpoints: Option<BTreeMap<String, TimestampMs>>,
     /// `None` if the flow copies no schemas, or the registries could not be compared.
     pub schemas: Option<SchemaComparison>,
     /// Every reason why something is not being copied, or why a group would skip records. Empty if the flow is healthy.
     pub problems: Vec<String>,
+    /// The brokers of the target that do not respond, and what the source's ACLs may hide from the flow.
+    pub warnings: Vec<String>,
 }
 
 /// How far a partition is copied.
@@ -71,38 +81,82 @@ pub struct PartitionStatus {
 
 /// Queries both clusters. Takes up to 10 s longer while a running mirror has not picked up a new topic or schema.
 ///
+/// What the target cannot tell is a problem in the status.
+///
 /// # Errors
-/// The target cannot be queried.
+/// No broker of the target can be reached.
 pub async fn status(flow: &FlowConfig) -> Result<FlowStatus> {
-    let target = AliasedCluster::connect(&flow.target).await?;
+    let mut target = AliasedCluster::connect(&flow.target).await?;
+    let unresponsive = unresponsive_brokers(&target).await;
+    if !unresponsive.is_empty() {
+        let mut config = target.client().config().clone();
+        config.api_timeout = config.api_timeout.min(DEGRADED_TIMEOUT);
+        config.request_timeout = config.request_timeout.min(DEGRADED_TIMEOUT);
+        target = Box::pin(target.again_with(config)).await?;
+    }
     let deadline = Instant::now() + PICKUP_TIMEOUT;
     loop {
-        let (status, is_final) = Box::pin(observe(flow, &target)).await?;
-        if is_final || Instant::now() >= deadline {
+        let (status, is_final) = Box::pin(observe(flow, &target, &unresponsive)).await;
+        if is_final || !unresponsive.is_empty() || Instant::now() >= deadline {
             return Ok(status);
         }
         sleep(RETRY_INTERVAL).await;
     }
 }
 
+/// Without a quorum, dead brokers stay in the metadata, and each request to one would be retried until its timeout.
+async fn unresponsive_brokers(target: &AliasedCluster) -> BTreeSet<i32> {
+    let limit = PROBE_TIMEOUT.min(target.client().config().api_timeout);
+    let cluster = target.client().cluster();
+    let probes = cluster.brokers.keys().map(|&id| async move {
+        let probed = timeout(limit, target.admin.api_versions(Some(id))).await;
+        (!matches!(probed, Ok(Ok(_)))).then_some(id)
+    });
+    join_all(probes).await.into_iter().flatten().collect()
+}
+
+/// Adds a problem if a part of the flow's state could not be read.
+fn known<T>(what: &str, result: Result<T>, problems: &mut Vec<String>) -> Option<T> {
+    let report = |error| problems.push(format!("cannot read {what}: {error}"));
+    result.map_err(report).ok()
+}
+
 /// Returns the status, and `false` if its only problems are ones that the mirror may be about to resolve.
-async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStatus, bool)> {
+async fn observe(
+    flow: &FlowConfig,
+    target: &AliasedCluster,
+    unresponsive: &BTreeSet<i32>,
+) -> (FlowStatus, bool) {
     let (alias, rules) = (&flow.source.alias, &flow.rules);
-    let runner = runner(target, &rules.own_topics.group).await?;
-    let mut checkpoints = BTreeMap::new();
-    let stored_checkpoints = journal::checkpoints(target, alias, rules).await?;
-    for (checkpoint, at_ms) in &stored_checkpoints {
-        let newest = checkpoints
-            .entry(checkpoint.group.clone())
-            .or_insert(*at_ms);
-        *newest = (*at_ms).max(*newest);
-    }
-    let positions = journal::positions(target, alias, rules).await?;
-    let record = read_status_record(flow, target).await?;
+    let (runner, stored_checkpoints, positions, record, is_stopped) = tokio::join!(
+        Box::pin(runner(target, &rules.own_topics.group)),
+        Box::pin(journal::checkpoints(target, alias, rules)),
+        Box::pin(journal::positions(target, alias, rules)),
+        Box::pin(read_status_record(flow, target)),
+        Box::pin(failover_watch::is_recorded(flow, target)),
+    );
+    let mut unread = Vec::new();
+    let runner = known("who runs the flow", runner, &mut unread);
+    let (is_runner_known, runner) = (runner.is_some(), runner.flatten());
+    let stored_checkpoints = known("the checkpoints", stored_checkpoints, &mut unread);
+    let stored = positions.and_then(|positions| Ok((positions, record?, is_stopped?)));
+    let stored = known("the position topic", stored, &mut unread);
+    let has_positions = stored.is_some();
+    let (positions, record, is_stopped) = stored.unwrap_or_default();
+    let checkpoints = stored_checkpoints.as_ref().map(|all| {
+        let mut times = BTreeMap::new();
+        for (checkpoint, at_ms) in all {
+            let newest = times.entry(checkpoint.group.clone()).or_insert(*at_ms);
+            *newest = (*at_ms).max(*newest);
+        }
+        times
+    });
+    let stored_checkpoints = stored_checkpoints.unwrap_or_default();
     let (mut problems, expiry) = reported_problems(record, runner, SystemClock::new().wall_ms());
-    let mut is_final = runner != Some(FlowRunner::Raudal) || !problems.is_empty();
+    let mut is_final =
+        runner != Some(FlowRunner::Raudal) || !problems.is_empty() || !unread.is_empty();
     problems.extend(expiry.map(|reason| ("status".to_owned(), reason)));
-    if failover_watch::is_recorded(flow, target).await? {
+    if is_stopped {
         let reason = failover_watch::stopped(alias, &target.alias).to_string();
         problems.insert(FLOW_SUBJECT.to_owned(), reason);
         is_final = true;
@@ -112,7 +166,9 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
         let source = AliasedCluster::connect(&flow.source).await?;
         let pair = ClusterPair::of(flow, source, target.clone());
         let listed = topics::list(&pair).await?;
-        let partitions = Box::pin(compare_logs(flow, &pair, &listed, &positions, runner)).await?;
+        let stored = has_positions.then_some(&positions);
+        let partitions = compare_logs(flow, &pair, &listed, stored, runner, unresponsive);
+        let partitions = Box::pin(partitions).await?;
         let skipped =
             skipped_records::of_checkpoints(&pair, &listed, &positions, stored_checkpoints);
         let skipped = Box::pin(skipped).await;
@@ -126,10 +182,19 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
                 let source = SourcePartition::unknown(partition.clone());
                 source.status(flow, Some(position), Ok(0), runner)
             });
-            (known.collect(), Vec::new(), None, Some(error))
+            let is_of_target =
+                matches!(&error, Error::Cluster { alias, .. } if *alias == target.alias);
+            unread.extend(is_of_target.then(|| format!("cannot read the remote topics: {error}")));
+            let source_error = (!is_of_target).then_some(error);
+            (known.collect(), Vec::new(), None, source_error)
         }
     };
     is_final |= !skipped.is_empty();
+    let name = |id| format!("{}: broker {id} does not respond", target.alias);
+    let mut warnings = Vec::from_iter(unresponsive.iter().map(name));
+    if let Some(pair) = &pair {
+        warnings.extend(hidden_resources::warnings(pair).await);
+    }
     let mut schemas = None;
     if let Some(pair) = pair.filter(|_| flow.syncs_schemas) {
         let task = schema_sync::TASK.to_owned();
@@ -153,63 +218,84 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
         .iter()
         .filter_map(|status| positions.get(&status.partition));
     is_final |= source_error.is_some() || stored.any(|position| position.trouble.is_some());
-    let of_runner = runner
-        .is_none()
-        .then(|| "no process runs the flow".to_owned());
+    let is_idle = is_runner_known && runner.is_none();
+    let of_runner = is_idle.then(|| "no process runs the flow".to_owned());
     let of_source = source_error
         .as_ref()
         .map(|error| format!("source: {error}"));
     let of_tasks = problems.iter().map(|(task, why)| format!("{task}: {why}"));
-    let problems = of_runner.into_iter().chain(of_source).chain(of_tasks);
+    let problems = of_runner
+        .into_iter()
+        .chain(unread)
+        .chain(of_source)
+        .chain(of_tasks);
     let problems = problems.chain(stalled_summary(&partitions));
     let problems: Vec<String> = problems.chain(skipped).collect();
     is_final |= problems.is_empty();
     let status = FlowStatus {
         runner,
+        is_runner_known,
         source_error,
         partitions,
         checkpoints,
         schemas,
         problems,
+        warnings,
     };
-    Ok((status, is_final))
+    (status, is_final)
 }
 
 /// The status of each partition that the flow has to copy. A stored position counts only as far as the copy confirms it.
+/// `positions` is `None` if they could not be read.
 async fn compare_logs(
     flow: &FlowConfig,
     pair: &ClusterPair,
     listed: &[TopicToCopy],
-    positions: &BTreeMap<TopicPartition, CopyPosition>,
+    positions: Option<&BTreeMap<TopicPartition, CopyPosition>>,
     runner: Option<FlowRunner>,
+    unresponsive: &BTreeSet<i32>,
 ) -> Result<Vec<PartitionStatus>> {
     let sources = source_partitions(pair, listed).await?;
     let topics = listed
         .iter()
         .flat_map(|topic| topic.source.partitions.iter().map(move |_| topic));
     let online = sources.iter().zip(topics.clone());
-    let online = online.filter(|(source, topic)| topic.is_copy_online(source.partition.partition));
+    let unresponsive_leader = |topic: &TopicToCopy, index: i32| {
+        let leader = topic.target.as_ref()?.partition(index)?.leader;
+        unresponsive.contains(&leader).then_some(leader)
+    };
+    let online = online.filter(|(source, topic)| {
+        let index = source.partition.partition;
+        topic.is_copy_online(index) && unresponsive_leader(topic, index).is_none()
+    });
     let copies = Vec::from_iter(online.map(|(source, _)| pair.remote(&source.partition)));
     let ends = pair
         .target
         .offsets(&copies, OffsetSpec::Latest, IsolationLevel::ReadUncommitted);
     let mut ends = ends.await?;
     let statuses = sources.into_iter().zip(topics).map(|(source, topic)| {
-        let position = positions.get(&source.partition);
+        let position = positions.and_then(|stored| stored.get(&source.partition));
         let position = position.filter(|stored| topic.has(stored) || stored.trouble.is_some());
         let expected = position.and_then(|stored| stored.target_end).unwrap_or(0);
         let copy = pair.remote(&source.partition);
         let offline = || {
-            Err(Error::State(format!(
-                "{}: {copy} has no leader",
-                pair.target.alias
-            )))
+            let alias = &pair.target.alias;
+            Err(Error::State(
+                match unresponsive_leader(topic, copy.partition) {
+                    Some(id) => {
+                        format!("{alias}: broker {id}, the leader of {copy}, does not respond")
+                    }
+                    None => format!("{alias}: {copy} has no leader"),
+                },
+            ))
         };
         let end = ends.remove(&copy).unwrap_or_else(offline);
         let copied_end = end.clone().ok().filter(|_| flow.preserves_offsets());
         let lost_count = end.map(|end| (expected - end).max(0));
         let lag = source.lag(copied_end);
-        let mut status = source.status(flow, position, lost_count, runner);
+        // Without the positions, a missing one proves neither a lag nor that the mirror has not started.
+        let mut status = source.status(flow, position, lost_count, positions.and(runner));
+        status.lag = positions.and(status.lag);
         if let Some(refusal) = &topic.refusal {
             (status.trouble, status.lag) = (Some(refusal.to_string()), None);
         } else if copied_end.is_some() && status.trouble.is_none() {

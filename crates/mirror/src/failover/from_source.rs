@@ -12,7 +12,10 @@ use crate::anchors::OffsetAnchor;
 use crate::formats::GroupCheckpoint;
 use crate::groups::{self, GroupWithOffsets, NOT_STARTED};
 use crate::settings::NameFilter;
-use crate::{AliasedCluster, ClusterPair, Error, Result, group_configs, skipped_records, topics};
+use crate::{
+    AliasedCluster, ClusterPair, Error, Result, group_configs, hidden_resources, skipped_records,
+    topics,
+};
 
 /// Translates what the groups have committed by now. Also returns why groups may be missing from the result.
 pub(super) async fn translate_all(
@@ -27,6 +30,7 @@ pub(super) async fn translate_all(
     let back = order
         .back
         .map(|flow| ClusterPair::of(flow, target.clone(), source.clone()));
+    let warnings = hidden_resources::warnings(&pair).await;
     let translator = GroupTranslator {
         forward: FlowProgress::open(order.flow.is_enabled.then(|| pair.clone())).await?,
         back: FlowProgress::open(back).await?,
@@ -67,7 +71,7 @@ pub(super) async fn translate_all(
     let translated = TranslatedGroups {
         pair,
         positions: positions.unwrap_or_default(),
-        warnings: Vec::new(),
+        warnings,
         configs: group_configs::read(&source, &order.flow.rules, &names).await,
         moves,
     };

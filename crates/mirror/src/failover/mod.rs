@@ -108,6 +108,7 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         Ok((translated, coordinator_error)) => {
             let mut all = from_checkpoints::read(flow, choice, &target).await?;
             all.pair = translated.pair;
+            all.warnings.extend(translated.warnings);
             all.moves.extend(translated.moves);
             all.configs.extend(translated.configs);
             (all, coordinator_error)

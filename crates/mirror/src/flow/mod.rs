@@ -20,7 +20,8 @@ use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::FlowConfig;
 use crate::settings::names::HEARTBEATS;
 use crate::{
-    AliasedCluster, ClusterPair, FlowNoticeListener, Result, acls, formats, groups, topics,
+    AliasedCluster, ClusterPair, FlowNoticeListener, Result, acls, formats, groups,
+    hidden_resources, topics,
 };
 pub(crate) use leader_election::LeaderElection;
 pub use monitor::{FlowMetrics, FlowMonitor};
@@ -121,6 +122,9 @@ impl Turn {
                 log.on_outcome::<()>(FLOW_SUBJECT, Err(error));
                 sleep(PAUSE).await;
             }
+            for warning in hidden_resources::warnings(&pair).await {
+                log.warn(warning);
+            }
             let work = self
                 .work
                 .insert(FlowTasks::start(&pair, &flow_state).await?);
@@ -186,7 +190,7 @@ pub struct FlowPlan {
     pub topics: Vec<topics::PlannedTopic>,
     /// Why the flow's internal topics could not be created, or ACLs not copied.
     pub obstacles: Vec<String>,
-    /// What would be less safe in the target than in the source.
+    /// What would be skipped because of ACLs, or be less safe in the target than in the source.
     pub warnings: Vec<String>,
     /// The groups that would get checkpoints.
     pub groups: Vec<String>,
@@ -227,9 +231,11 @@ pub async fn plan(flow: &FlowConfig) -> Result<FlowPlan> {
     } else {
         Ok(None)
     };
+    let mut warnings = hidden_resources::warnings(pair).await;
+    warnings.extend(acls.warning.into_iter().chain(retention));
     Ok(FlowPlan {
         obstacles,
-        warnings: acls.warning.into_iter().chain(retention).collect(),
+        warnings,
         topics,
         groups: groups.into_iter().map(|group| group.name).collect(),
         acl_count: acls.wanted.len(),

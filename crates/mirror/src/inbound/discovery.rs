@@ -2,13 +2,34 @@
 
 use std::collections::BTreeMap;
 
-use client::admin::GroupListing;
+use client::admin::{GroupFilter, GroupListing};
+use client::metadata::Cluster;
 use tokio::time::timeout;
 
 use super::{FLOWS_MAX, STEP_TIMEOUT};
 use crate::AliasedCluster;
 use crate::settings::OwnTopics;
 use crate::settings::names::HEARTBEATS;
+
+/// The states of a classic group with members.
+const ACTIVE_STATES: [&str; 3] = ["PreparingRebalance", "CompletingRebalance", "Stable"];
+
+/// Lists the groups that can belong to flows. Without a position topic of the default name, only those with members
+/// matter, because nothing else reveals a flow with its own `offset.storage.topic`.
+pub(super) async fn list_groups(
+    target: &AliasedCluster,
+    cluster: &Cluster,
+) -> Option<GroupListing> {
+    if cluster.topics.values().all(|topic| topic.is_internal) {
+        return None;
+    }
+    let (mut filter, mut names) = (GroupFilter::default(), cluster.topics.keys());
+    if !names.any(|name| OwnTopics::source_of(name).is_some()) {
+        filter.states = ACTIVE_STATES.map(str::to_owned).into();
+    }
+    let listing = timeout(STEP_TIMEOUT, target.admin.list_groups(&filter)).await;
+    listing.ok()?.ok()
+}
 
 /// The position topic of each source: the one that its running mirror subscribes to, or else the one with the default name.
 pub(super) async fn position_topics(

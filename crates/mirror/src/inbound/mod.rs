@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{GroupFilter, GroupListing};
+use client::admin::GroupListing;
 use config::MIRROR_SOURCE_CONFIG;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 use types::{Offset, TimestampMs, TopicPartition};
 
 use crate::mirror_topic::MirrorLink;
@@ -175,12 +175,8 @@ pub async fn inbound_flows(
     now_ms: TimestampMs,
 ) -> client::Result<InboundFlowListing> {
     let cluster = client.all_topics().await?;
-    let (target, filter) = (
-        AliasedCluster::new("target", client),
-        GroupFilter::default(),
-    );
-    let groups = timeout(STEP_TIMEOUT, Box::pin(target.admin.list_groups(&filter))).await;
-    let groups = groups.ok().and_then(Result::ok);
+    let target = AliasedCluster::new("target", client);
+    let groups = Box::pin(discovery::list_groups(&target, &cluster)).await;
     let topics = cluster.topics.keys().map(|topic| &**topic);
     let found = Box::pin(discovery::position_topics(&target, topics, groups.as_ref())).await;
     let mut listing = InboundFlowListing {
@@ -210,9 +206,8 @@ pub async fn inbound_flows(
             has_older_mirror_reported,
         );
         listing.flows.push(InboundFlow {
-            position_topic,
             read_error,
-            ..stored.into_flow(&name, membership, &links, now_ms)
+            ..stored.into_flow(&name, &position_topic, membership, &links, now_ms)
         });
     }
     Ok(listing)

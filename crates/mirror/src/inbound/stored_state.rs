@@ -242,6 +242,7 @@ impl StoredFlowState {
     pub(super) fn into_flow(
         mut self,
         name: &str,
+        position_topic: &str,
         membership: FlowMembership,
         links: &CopyLinks,
         now_ms: TimestampMs,
@@ -306,7 +307,7 @@ impl StoredFlowState {
         let own = OwnTopics::of(name);
         InboundFlow {
             source: clip(self.source_alias.as_deref().unwrap_or(name)),
-            position_topic: own.positions,
+            position_topic: position_topic.to_owned(),
             group: self.group.as_deref().map_or(own.group, clip),
             membership,
             health,

@@ -45,7 +45,13 @@ fn store<'r>(records: impl IntoIterator<Item = &'r MirrorStateRecord>) -> Stored
 }
 
 fn replay(records: &[&MirrorStateRecord], membership: FlowMembership, age_ms: i64) -> InboundFlow {
-    store(records.iter().copied()).into_flow("A", membership, &CopyLinks::new(), age_ms)
+    store(records.iter().copied()).into_flow(
+        "A",
+        "positions",
+        membership,
+        &CopyLinks::new(),
+        age_ms,
+    )
 }
 
 #[test]
@@ -99,7 +105,7 @@ fn stored_flow_state_ignores_the_other_flows_of_a_shared_topic() {
     ] {
         stored.apply(&key, &value, &[], 0).unwrap();
     }
-    let flow = stored.into_flow("A", RAUDAL, &CopyLinks::new(), 0);
+    let flow = stored.into_flow("A", "positions", RAUDAL, &CopyLinks::new(), 0);
     assert_eq!(flow.health, InboundFlowHealth::Running);
     assert_eq!(flow.partitions[0].copied_end, 10);
 }
@@ -149,7 +155,9 @@ fn the_newest_status_record_names_the_group() {
         .apply(&key, &value, &formats::status_headers("dr"), 0)
         .unwrap();
     assert_eq!(
-        stored.into_flow("A", RAUDAL, &CopyLinks::new(), 0).group,
+        stored
+            .into_flow("A", "positions", RAUDAL, &CopyLinks::new(), 0)
+            .group,
         "dr"
     );
 }
@@ -222,7 +230,7 @@ fn promoted_and_dropped_topics_have_no_lag_and_do_not_fail_their_flow() {
         preserved("frozen", 0, |_| {}),
         preserved("promoted", 0, stall),
     ];
-    let flow = store(&records).into_flow("A", RAUDAL, &links, 0);
+    let flow = store(&records).into_flow("A", "positions", RAUDAL, &links, 0);
     let states = Vec::from_iter(
         flow.topics
             .iter()
@@ -241,7 +249,7 @@ fn promoted_and_dropped_topics_have_no_lag_and_do_not_fail_their_flow() {
     assert_eq!((flow.lag.known, flow.lag.unknown_count), (Some(10), 0));
 
     records.push(preserved("stalled", 0, stall));
-    let flow = store(&records).into_flow("A", RAUDAL, &links, 0);
+    let flow = store(&records).into_flow("A", "positions", RAUDAL, &links, 0);
     assert_eq!(flow.health, InboundFlowHealth::Failing);
     assert_eq!(flow.topics[0].state, Stalled);
     assert_eq!(flow.topics[0].trouble.as_deref(), Some("rejected"));
@@ -252,7 +260,7 @@ fn lag_is_unknown_without_the_end_of_the_source_and_never_negative() {
     let ending = |index, end| preserved("orders", index, |position| position.source_end = end);
     let ends = [None, Some(15), Some(Offset::MIN), Some(Offset::MAX)];
     let records = Vec::from_iter((0..).zip(ends).map(|(index, end)| ending(index, end)));
-    let flow = store(&records).into_flow("A", RAUDAL, &CopyLinks::new(), 0);
+    let flow = store(&records).into_flow("A", "positions", RAUDAL, &CopyLinks::new(), 0);
     let lags = Vec::from_iter(flow.partitions.iter().map(|partition| partition.lag));
     assert_eq!(lags, [None, Some(5), Some(0), Some(Offset::MAX - 10)]);
     assert_eq!(flow.topics[0].lag.unknown_count, 1);
@@ -286,6 +294,6 @@ fn only_existing_copies_with_preserved_offsets_are_described_and_at_most_1000() 
     let stored = store(&records);
     let copies = stored.preserved_copies(|_| Some(id));
     assert_eq!((copies.len(), &*copies[0]), (1000, "z"));
-    let flow = stored.into_flow("A", RAUDAL, &CopyLinks::new(), 0);
+    let flow = stored.into_flow("A", "positions", RAUDAL, &CopyLinks::new(), 0);
     assert_eq!((flow.topics.len(), flow.topic_count), (1000, 1501));
 }

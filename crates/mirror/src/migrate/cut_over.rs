@@ -15,7 +15,7 @@ use crate::flow::FlowTasks;
 use crate::flow_state::FlowState;
 use crate::groups::{self, GroupWithOffsets};
 use crate::offset_translator::OffsetTranslator;
-use crate::{Error, Result, acls, topics};
+use crate::{Error, Result, acls, hidden_resources, topics};
 
 /// With fewer offsets left, it is the producers that a cut-over waits for, not the copying.
 const BEHIND_MAX: i64 = 100_000;
@@ -52,6 +52,8 @@ pub struct MigrationSummary {
     pub quota_count: usize,
     /// Whether the records have kept their offsets.
     pub preserves_offsets: bool,
+    /// The topics and groups that may have been skipped, because the principal may not describe them.
+    pub warnings: Vec<String>,
 }
 
 /// The source without active clients, and wholly copied.
@@ -293,6 +295,7 @@ impl CutOverRun<'_> {
             acl_count,
             quota_count: quotas.quotas.iter().count(),
             preserves_offsets: pair.rules.preserves_offsets,
+            warnings: hidden_resources::warnings(pair).await,
         })
     }
 

@@ -14,7 +14,7 @@ use super::{ClusterMigration, access, plugins, settings, write_block};
 use crate::acls::GroupDenialCheck;
 use crate::groups::{self, GroupWithOffsets, offline_partitions};
 use crate::topics::{self, PlannedTopic, TopicToCopy, configs};
-use crate::{AliasedCluster, Result, acls, group_configs, journal};
+use crate::{AliasedCluster, Result, acls, group_configs, hidden_resources, journal};
 
 /// The result of a migration's preflight.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +31,8 @@ pub struct MigrationPlan {
     pub quota_count: usize,
     /// What does not move, moves changed, or makes the cut-over wait.
     pub remarks: Vec<String>,
+    /// The topics and groups that may be skipped, because the principal may not describe them.
+    pub warnings: Vec<String>,
     /// Why the migration cannot run.
     pub obstacles: Vec<String>,
     /// Problems that allow copying but prevent the cut-over.
@@ -65,6 +67,7 @@ impl ClusterMigration {
         let pair = &self.pair;
         let mut plan = MigrationPlan {
             topics: topics::plan(pair).await?,
+            warnings: hidden_resources::warnings(pair).await,
             ..MigrationPlan::default()
         };
         let (listed, ledger) = (
@@ -357,13 +360,6 @@ impl ClusterMigration {
             plan.cut_over_obstacles.push(format!(
                 "group {name} cannot be read: {error}; allow DESCRIBE on it, or leave it out with --groups"
             ));
-        }
-        if access::lacks_on_cluster(source, Operation::Describe).await? {
-            plan.remarks.push(
-                "the principal is not authorized to describe the source cluster, so only the \
-                 groups and topics that it can describe are migrated"
-                    .to_owned(),
-            );
         }
         let moving = self.moving_groups(survey.groups);
         let active = self.active_in_target(&moving).await?;

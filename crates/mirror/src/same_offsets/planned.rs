@@ -153,6 +153,8 @@ impl PromotionRun<'_> {
         let groups = groups.await?;
         let warnings = group_configs::copy(pair, &groups, self.options.is_dry_run).await;
         promotion.warnings.extend(warnings);
+        let hidden = crate::hidden_resources::warnings(pair).await;
+        promotion.warnings.extend(hidden);
         Ok(())
     }
 

@@ -40,6 +40,15 @@ impl NamePatterns {
         Self::any_of(&alternatives.collect::<Vec<_>>().join("|"))
     }
 
+    /// The names that match, if no pattern has a character with a special meaning.
+    pub(crate) fn plain_names(&self) -> Option<Vec<String>> {
+        let text = self.0.as_ref()?.as_str();
+        let alternatives = text.strip_prefix("^(?s:")?.strip_suffix(")$")?;
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"_-|".contains(&byte);
+        (alternatives.bytes().all(is_plain))
+            .then(|| alternatives.split('|').map(str::to_owned).collect())
+    }
+
     pub(crate) fn matches(&self, name: &str) -> bool {
         self.0.as_ref().is_some_and(|regex| regex.is_match(name))
     }

@@ -7,7 +7,7 @@ use mirror::migrate::{
 use mirror::settings::{NameFilter, NamePatterns};
 
 use super::{LiveSourceArgs, MigrateRunArgs};
-use crate::cmd::mirror::to_terminal;
+use crate::cmd::mirror::{print_warnings, to_terminal};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
@@ -97,6 +97,7 @@ pub(super) async fn run(run: &MigrateRunArgs, context: &CommandContext) -> Resul
     for remark in &plan.remarks {
         context.remark(&format!("note: {remark}"));
     }
+    print_warnings(&plan.warnings);
     for obstacle in &plan.cut_over_obstacles {
         note(&format!(
             "warning: a cut-over is not possible yet: {obstacle}"
@@ -136,7 +137,11 @@ pub(super) async fn run(run: &MigrateRunArgs, context: &CommandContext) -> Resul
         "if Kafka's topics are closed to writes, `kcli migrate reopen` reopens them".to_owned()
     });
     match outcome {
-        Ok(Some(summary)) => context.output.print(&report(&summary)),
+        Ok(Some(summary)) => {
+            context.output.print(&report(&summary))?;
+            print_warnings(&summary.warnings);
+            Ok(())
+        }
         Ok(None) if run.cut_over => {
             let failure = CommandFailure::new(
                 ExitReason::Interrupted,
@@ -178,6 +183,7 @@ fn report(summary: &MigrationSummary) -> CommandReport {
         .with("groups", "groups", fact(summary.group_count))
         .with("ACLs", "acls", fact(summary.acl_count))
         .with("quotas", "quotas", fact(summary.quota_count))
+        .json_only("warnings", fact(&summary.warnings))
         .shown_only(
             "next",
             if summary.preserves_offsets {

@@ -2,7 +2,7 @@
 
 use mirror::migrate::MigrationPlan;
 
-use crate::cmd::mirror::topic_rows;
+use crate::cmd::mirror::{print_warnings, topic_rows};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
@@ -29,6 +29,7 @@ pub(super) fn show(plan: &MigrationPlan, context: &CommandContext) -> Result {
         .with("ACLs", "acls", fact(plan.acl_count))
         .with("quotas", "quotas", fact(plan.quota_count))
         .json_only("remarks", fact(&plan.remarks))
+        .json_only("warnings", fact(&plan.warnings))
         .json_only("obstacles", fact(&obstacles))
         .into_parts();
     let page = ReportPage::from(rows.table(&plan.topics)).facts(shown);
@@ -36,6 +37,7 @@ pub(super) fn show(plan: &MigrationPlan, context: &CommandContext) -> Result {
     for remark in &plan.remarks {
         context.remark(&format!("note: {remark}"));
     }
+    print_warnings(&plan.warnings);
     for obstacle in &obstacles {
         note(&format!("error: {obstacle}"));
     }

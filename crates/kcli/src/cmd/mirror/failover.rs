@@ -71,9 +71,7 @@ pub(super) async fn run(arguments: &MirrorFailoverArgs, context: &CommandContext
     }
     failures.extend(outcome.problems);
     context.output.print(&rows(context).report(&moved))?;
-    for warning in &outcome.warnings {
-        note(&format!("warning: {warning}"));
-    }
+    super::print_warnings(&outcome.warnings);
     if moved.iter().any(|(_, offset)| offset.is_share) {
         context.remark(
             "note: a share group resumes at the first unfinished record of each partition, and \

@@ -15,6 +15,7 @@ use clap::Subcommand;
 
 use crate::context::CommandContext;
 use crate::failure::Result;
+use crate::output::note;
 pub(super) use plan::topic_rows;
 pub(super) use run::to_terminal;
 
@@ -74,5 +75,12 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Promote(promote) => Box::pin(promote::run(&promote, context)).await,
         Command::Reverse(reverse) => Box::pin(reverse::run(&reverse, context)).await,
         Command::Resync(resync) => Box::pin(resync::run(&resync, context)).await,
+    }
+}
+
+/// Prints each warning to standard error, even with `--quiet`.
+pub(super) fn print_warnings(warnings: &[String]) {
+    for warning in warnings {
+        note(&format!("warning: {warning}"));
     }
 }

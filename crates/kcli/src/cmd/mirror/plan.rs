@@ -9,7 +9,7 @@ use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{
-    ColorTone, CommandReport, ObjectFields, ReportPage, RowFields, TableCell, fact, note,
+    ColorTone, CommandReport, ObjectFields, ReportPage, RowFields, TableCell, fact,
 };
 
 /// Shows what each flow would copy. Fails if a topic or a schema cannot be copied.
@@ -30,9 +30,7 @@ pub(super) async fn run(flows: &MirrorFlowArgs, context: &CommandContext) -> Res
             Err(error) => (None, vec![format!("schemas cannot be copied: {error}")]),
         };
         obstacles.extend(plan.obstacles);
-        for warning in &plan.warnings {
-            note(&format!("warning: {warning}"));
-        }
+        super::print_warnings(&plan.warnings);
         is_possible &=
             obstacles.is_empty() && plan.topics.iter().all(|topic| topic.obstacle.is_none());
         let rows = topic_rows();

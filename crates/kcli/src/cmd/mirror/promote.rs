@@ -122,9 +122,7 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
         )));
     }
     context.output.print(&report(&promotion))?;
-    for warning in &promotion.warnings {
-        note(&format!("warning: {warning}"));
-    }
+    super::print_warnings(&promotion.warnings);
     for problem in &promotion.problems {
         note(&format!("error: {problem}"));
     }

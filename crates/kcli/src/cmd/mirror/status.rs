@@ -1,14 +1,19 @@
 //! `kcli mirror status`.
 
+use std::collections::BTreeMap;
+
 use mirror::status::{FlowRunner, FlowStatus, PartitionStatus, status};
 use serde_json::json;
+use types::TimestampMs;
 
 use super::file::MirrorFlowArgs;
 use super::plan::{with_reasons, with_schemas};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
-use crate::output::{ColorTone, CommandReport, ObjectFields, ReportPage, RowFields, fact};
+use crate::output::{
+    ColorTone, CommandReport, FieldValue, ObjectFields, ReportPage, RowFields, fact,
+};
 use crate::time_spec;
 
 /// Shows each flow. Fails if one of them has a problem.
@@ -17,6 +22,7 @@ pub(super) async fn run(flows: &MirrorFlowArgs, context: &CommandContext) -> Res
     let (mut all, mut page, mut is_healthy) = (Vec::new(), ReportPage::default(), true);
     for flow in flows.enabled(&settings)? {
         let status = status(flow).await?;
+        super::print_warnings(&status.warnings);
         is_healthy &= status.problems.is_empty();
         let rows = rows();
         let (json, shown) = facts(flow.name(), &status, context)
@@ -40,6 +46,7 @@ fn facts(name: String, status: &FlowStatus, context: &CommandContext) -> ObjectF
         Some(FlowRunner::MirrorMaker) => fact("mirrormaker")
             .shown("MirrorMaker 2")
             .toned(ColorTone::Good),
+        None if !status.is_runner_known => fact("unknown").toned(ColorTone::Warn),
         None => fact(()).shown("no process").toned(ColorTone::Bad),
     };
     let source = match &status.source_error {
@@ -47,19 +54,12 @@ fn facts(name: String, status: &FlowStatus, context: &CommandContext) -> ObjectF
         None => fact(()).shown("reachable"),
     };
     let lag: Option<i64> = status.partitions.iter().map(|it| it.lag).sum();
-    let newest = status.checkpoints.values().max().map(|at_ms| {
-        let (count, age) = (
-            status.checkpoints.len(),
-            time_spec::age(*at_ms, context.now_ms()),
-        );
-        format!("groups: {count}; the newest is {age} old")
-    });
-    let times = status
-        .checkpoints
-        .iter()
-        .map(|(group, at_ms)| json!({"group": group, "time": time_spec::display(*at_ms)}));
-    let checkpoints =
-        fact(times.collect::<Vec<_>>()).shown(newest.unwrap_or_else(|| "none".to_owned()));
+    // With a problem, the list of partitions may be empty because it could not be read.
+    let lag = lag.filter(|_| status.problems.is_empty() || !status.partitions.is_empty());
+    let checkpoints = status.checkpoints.as_ref().map_or_else(
+        || fact(()).shown("unknown").toned(ColorTone::Warn),
+        |times| checkpoint_times(times, context),
+    );
     let facts = ObjectFields::default()
         .with("flow", "flow", fact(name))
         .with("run by", "runBy", runner)
@@ -67,7 +67,19 @@ fn facts(name: String, status: &FlowStatus, context: &CommandContext) -> ObjectF
         .with("lag", "lag", fact(lag))
         .with("checkpoints", "checkpoints", checkpoints);
     let facts = with_schemas(facts, status.schemas.as_ref());
+    let facts = facts.json_only("warnings", fact(&status.warnings));
     with_reasons(facts, "problem", "problems", &status.problems)
+}
+
+fn checkpoint_times(times: &BTreeMap<String, TimestampMs>, context: &CommandContext) -> FieldValue {
+    let newest = times.values().max().map(|at_ms| {
+        let (count, age) = (times.len(), time_spec::age(*at_ms, context.now_ms()));
+        format!("groups: {count}; the newest is {age} old")
+    });
+    let times = times
+        .iter()
+        .map(|(group, at_ms)| json!({"group": group, "time": time_spec::display(*at_ms)}));
+    fact(times.collect::<Vec<_>>()).shown(newest.unwrap_or_else(|| "none".to_owned()))
 }
 
 fn rows<'a>() -> RowFields<'a, PartitionStatus> {

@@ -1,8 +1,8 @@
 //! `kcli mirror verify`.
 
 use clap::Args;
-use mirror::ClusterPair;
 use mirror::verify::{VerificationFindings, VerifiedPartition, skipping_groups, verify};
+use mirror::{ClusterPair, hidden_resources};
 
 use super::file::MirrorFlowArgs;
 use crate::context::CommandContext;
@@ -32,11 +32,13 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
     let is_wanted =
         |name: &str| arguments.topic.is_empty() || arguments.topic.iter().any(|it| it == name);
     let (mut all, mut skipped, line) = (Vec::new(), Vec::new(), ProgressLine::new(context));
+    let mut warnings = Vec::new();
     for flow in arguments.flows.enabled(&settings)? {
         let name = flow.name();
         let progress =
             |done, count| line.show(&format!("{name}: {done} of {count} partitions compared"));
         let pair = ClusterPair::connect(flow).await?;
+        warnings.extend(hidden_resources::warnings(&pair).await);
         let verified = verify(&pair, is_wanted, progress).await?;
         let stale = verified.iter().filter(|it| {
             flow.preserves_offsets()
@@ -58,6 +60,7 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
         all.extend(verified.into_iter().map(|it| (name.clone(), it)));
     }
     drop(line);
+    super::print_warnings(&warnings);
     let is_seen = |name: &&String| {
         all.iter()
             .any(|(_, it)| *it.partition.topic == ***name || it.remote == **name)

@@ -289,7 +289,7 @@ pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
 pub(crate) fn missing_permissions(binary: &Path) {
     let clusters = MigrationClusters::start(binary, 1, "-c offsets.topic.num.partitions=1");
     let (source, target) = (&clusters.source, &clusters.target);
-    run_all(source, &["topic create t fixed secret kept -p 1"]);
+    run_all(source, &["topic create t fixed secret kept payroll -p 1"]);
     write(source, "t", "a b c");
     run_all(
         source,
@@ -300,6 +300,7 @@ pub(crate) fn missing_permissions(binary: &Path) {
             "quota create user ana produce=1MiB",
             "acl create ANONYMOUS read,describe-configs topic fixed",
             "acl create ANONYMOUS describe,alter-configs topic secret",
+            "acl create ana read topic pay --prefixed",
             "acl create ana read group hidden",
         ],
     );
@@ -323,12 +324,15 @@ pub(crate) fn missing_permissions(binary: &Path) {
     clusters.await_obstacles("", &obstacles);
     assert_has(&clusters.cut_over("").exits(1).stderr, &obstacles);
     assert!(clusters.is_open("t"));
+    assert_has(&clusters.plan("").stderr, &["if they exist: pay*\n"]);
+    let excluded = clusters.plan("--exclude-topics pay.*").stderr;
+    assert!(!excluded.contains("if they exist"), "{excluded}");
 
     // A mirror reports the group that it may not describe, and syncs the others, also after the target has lost them.
     let (from, to) = (source.base_port(), target.base_port());
     let flow = format!(
         "clusters=A,B\nA.bootstrap.servers=127.0.0.1:{from}\nB.bootstrap.servers=127.0.0.1:{to}\nA->B.enabled=true\n\
-         topics=t\ngroups=g,hidden\nemit.heartbeats.enabled=false\nsync.topic.acls.enabled=false\n\
+         topics=t,payroll\ngroups=g,hidden\nemit.heartbeats.enabled=false\nsync.topic.acls.enabled=false\n\
          emit.checkpoints.interval.seconds=1\nsync.group.offsets.enabled=true\nsync.group.offsets.interval.seconds=1\n"
     );
     fs::write(target.path("flow"), flow).expect("written");
@@ -342,6 +346,12 @@ pub(crate) fn missing_permissions(binary: &Path) {
     };
     await_sync();
     mirror.await_line("group hidden");
+    let skipped = "skipped if they exist: payroll";
+    mirror.await_line(skipped);
+    for verb in ["status", "verify", "failover --group g --dry-run"] {
+        let outcome = target.kcli(&format!("mirror {verb} flow"));
+        assert_has(&outcome.stderr, &[skipped]);
+    }
     run_all(target, &["group delete g"]);
     await_sync();
     drop(mirror);
@@ -349,15 +359,21 @@ pub(crate) fn missing_permissions(binary: &Path) {
 
     // A tenant has no permission on the source cluster, and here none to close one of its topics.
     run_all(source, &["acl create admin all cluster"]);
-    let tenant = "--topics t,fixed --groups g";
+    let tenant = "--topics t,fixed,payroll --groups g";
     clusters.await_obstacles(tenant, &["add --without-acls"]);
     let tenant = format!("{tenant} --without-acls --leave-open");
-    let remarks = [
-        "quotas are not migrated",
-        "only the groups and topics that it can describe",
+    let skipped = [
+        "so they are skipped if they exist: payroll",
+        "groups that the principal may not describe are skipped",
     ];
-    assert_has(&clusters.plan(&tenant).ok().stderr, &remarks);
-    clusters.cut_over(&tenant).ok();
+    let plan = clusters.plan(&tenant).ok().stderr;
+    assert_has(&plan, &skipped);
+    assert_has(&plan, &["quotas are not migrated"]);
+    let unnamed = clusters.plan("").stderr;
+    assert_has(&unnamed, &["topics that the principal may not describe"]);
+    let cut_over = clusters.cut_over(&format!("{tenant} -o json")).ok();
+    assert_has(&cut_over.stderr, &skipped);
+    assert_has(&cut_over.json()["warnings"].to_string(), &skipped);
     assert_eq!(
         (&*values(target, "t"), offset(target, "g")),
         ("a b c", Some(1))

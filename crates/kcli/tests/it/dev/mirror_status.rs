@@ -142,6 +142,47 @@ pub(crate) fn status_and_metrics_report_what_is_not_copied_until_it_is(binary: &
     });
 }
 
+pub(crate) fn status_without_a_quorum_shows_what_the_live_broker_knows(binary: &Path) {
+    let (source, target) = (Cluster::new(1), Cluster::new(2));
+    start(&source, binary, "");
+    start(&target, binary, "--controllers 1");
+    source.kcli("topic create t -p 2").ok();
+    produce(&source, "t -p 0", 0..10).ok();
+    for line in [
+        "topic create A.t --replica-assignment 1,2",
+        "topic create lost --replica-assignment 2",
+        "dev kill 101",
+        "dev kill 2",
+    ] {
+        target.kcli(line).ok();
+    }
+    let status = |keys: &str| {
+        write_file(&source, &target, keys);
+        let status = target.kcli("mirror status mm2 --timeout 2s -o json");
+        assert!(status.stderr.contains("B: broker 2 does not"), "{status:?}");
+        status.exits(10).json()[0].clone()
+    };
+    let flow = status("");
+    let (live, dead) = (&flow["partitions"][0], &flow["partitions"][1]);
+    assert_eq!(flow["runBy"], "unknown");
+    assert_eq!((&live["lag"], &live["trouble"]), (&json!(10), &Value::Null));
+    let trouble = "B: broker 2, the leader of A.t-1, does not respond";
+    assert_eq!(dead["trouble"], trouble);
+
+    let flow = status("B.offset.storage.topic = lost\n");
+    let live = &flow["partitions"][0];
+    assert_eq!(
+        (&live["lag"], &live["sourceEnd"]),
+        (&Value::Null, &json!(10))
+    );
+    assert_eq!(flow["checkpoints"], Value::Null);
+    let problems = flow["problems"].to_string();
+    assert!(
+        problems.contains("cannot read the position topic"),
+        "{flow}"
+    );
+}
+
 /// Registers an Avro record with one string field.
 fn register(cluster: &Cluster, subject: &str, field: &str) {
     let fields = [json!({"name": field, "type": "string"})];

@@ -269,6 +269,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         mirror_status::status_and_metrics_report_what_is_not_copied_until_it_is,
     ),
     (
+        "mirror_status_without_a_quorum_shows_what_the_live_broker_knows",
+        mirror_status::status_without_a_quorum_shows_what_the_live_broker_knows,
+    ),
+    (
         "schemas_keep_their_ids_and_never_replace_those_of_the_target",
         mirror_status::schemas_keep_their_ids_and_never_replace_those_of_the_target,
     ),
