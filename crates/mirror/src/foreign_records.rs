@@ -297,7 +297,8 @@ fn is_uninterrupted(first: &BatchHeader, last: &BatchHeader) -> bool {
     let sequence_count = i64::from(last.base_sequence) - i64::from(first.base_sequence);
     let foreign_count = last.base_offset - first.base_offset - sequence_count;
     // Sequences wrap at 2³¹.
-    first.producer_id == last.producer_id && foreign_count % (1 << 31) == 0
+    (first.producer_id, first.producer_epoch) == (last.producer_id, last.producer_epoch)
+        && foreign_count % (1 << 31) == 0
 }
 
 /// Advances past the next record with this fingerprint, and returns the number of records before it.

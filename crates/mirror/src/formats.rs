@@ -238,6 +238,9 @@ pub(crate) struct CopyPosition {
     /// While a compacted partition is copied again, the source's offset up to which it was copied before. Exclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) recopy_end: Option<Offset>,
+    /// The producer epoch that fences the batches which were in flight when the source deleted their records.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) fence_epoch: Option<i16>,
     /// The source's high watermark, as last seen.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) source_end: Option<Offset>,

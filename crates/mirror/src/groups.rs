@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::admin::{CommittedOffset, GroupFilter, GroupType, ListedGroup, NewOffset, ShareOffset};
 use client::metadata::Cluster;
 use client::{IsolationLevel, OffsetSpec};
-use types::{ErrorCode, OFFSETS_TOPIC, Offset, TopicPartition};
+use types::{ErrorCode, OFFSETS_TOPIC, Offset, TopicPartition, Uuid};
 
 use crate::anchors::OffsetAnchor;
 use crate::formats::GroupCheckpoint;
@@ -396,20 +396,74 @@ pub(crate) async fn commit(
         }
     }
     if !is_dry_run && !changes.is_empty() {
-        let altered = if is_share {
-            let starts = Vec::from_iter(changes.into_iter().map(|(key, new)| (key, new.offset)));
-            Box::pin(side.admin.alter_share_offsets(group, &starts)).await
-        } else {
-            let ids = checkpoints.iter().filter_map(|checkpoint| {
-                let id = checkpoint.target_id.as_ref()?.parse().ok()?;
-                Some((&*checkpoint.partition.topic, id))
-            });
-            let ids = ids.collect();
-            Box::pin(side.admin.alter_offsets_by_id(group, &changes, &ids)).await
-        };
-        for altered in altered.map_err(side.blame())?.into_values() {
+        let ids = checkpoints.iter().filter_map(|checkpoint| {
+            let id = checkpoint.target_id.as_ref()?.parse().ok()?;
+            Some((&*checkpoint.partition.topic, id))
+        });
+        let (ids, target) = (ids.collect(), (side, group, is_share));
+        let altered = Box::pin(alter(target, &changes, &ids)).await;
+        // A request that has failed as a whole may still have been applied.
+        changes.retain(|(partition, _)| {
+            !matches!(&altered, Ok(results) if results.get(partition).is_some_and(Result::is_err))
+        });
+        Box::pin(revert_if_recreated(target, changes, &ids)).await?;
+        for altered in altered?.into_values() {
             altered.map_err(side.blame())?;
         }
     }
     Ok(offsets)
+}
+
+/// A cluster, the name of a group there, and whether that is a share group.
+type TargetGroup<'a> = (&'a AliasedCluster, &'a str, bool);
+
+async fn alter(
+    (side, group, is_share): TargetGroup<'_>,
+    changes: &[(TopicPartition, NewOffset)],
+    topic_ids: &BTreeMap<&str, Uuid>,
+) -> Result<BTreeMap<TopicPartition, client::Result<()>>> {
+    let altered = if is_share {
+        let starts = Vec::from_iter(changes.iter().map(|(key, new)| (key.clone(), new.offset)));
+        Box::pin(side.admin.alter_share_offsets(group, &starts)).await
+    } else {
+        Box::pin(side.admin.alter_offsets_by_id(group, changes, topic_ids)).await
+    };
+    altered.map_err(side.blame())
+}
+
+/// Share groups and older brokers take offsets by the topic's name. If the topic was recreated just before, the group would
+/// skip the first records of the new one, so its offsets there are set to 0, and the commit fails.
+async fn revert_if_recreated(
+    target: TargetGroup<'_>,
+    mut changes: Vec<(TopicPartition, NewOffset)>,
+    topic_ids: &BTreeMap<&str, Uuid>,
+) -> Result<()> {
+    let (side, group, _is_share) = target;
+    changes.retain(|(_, new)| new.offset > 0);
+    let mut recreated = Vec::new();
+    for (name, id) in topic_ids {
+        if changes.iter().any(|(key, _)| *key.topic == **name)
+            && side.topic(name).await?.is_some_and(|topic| topic.id != *id)
+        {
+            recreated.push(*name);
+        }
+    }
+    if recreated.is_empty() {
+        return Ok(());
+    }
+    changes.retain(|(key, _)| recreated.contains(&&*key.topic));
+    for (_, new) in &mut changes {
+        *new = NewOffset::from(0);
+    }
+    let reverted = alter(target, &changes, &BTreeMap::new()).await;
+    let outcome = if reverted.is_ok_and(|results| results.values().all(Result::is_ok)) {
+        "the group now reads it from its start"
+    } else {
+        "reset the group there with `kcli group reset`, or it skips records"
+    };
+    Err(Error::State(format!(
+        "{}: {} was recreated while the offsets of group {group} were committed; {outcome}",
+        side.alias,
+        recreated.join(", ")
+    )))
 }

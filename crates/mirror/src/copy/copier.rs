@@ -42,8 +42,6 @@ const FLOWING_BYTES: i32 = 512 * 1024;
 const BACKOFF: ExponentialBackoff = ExponentialBackoff::from_millis(50, 2000);
 /// Two minutes of refused sequences. Batches that wait for a slow follower are committed or lost long before.
 const REFUSALS_MAX: u32 = 64;
-/// How long batches are read back after records were skipped: twice the time after which a late request has failed.
-const READ_BACK_FOR: Duration = Duration::from_mins(1);
 /// After a longer pause between two fetches by name, the source's topic may be a recreated one that has reached the position.
 const BY_NAME_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// The first version of `Fetch` with topic IDs, that of Kafka 3.1.
@@ -89,7 +87,6 @@ struct Running {
     partition: TopicPartition,
     started: StartedCopy,
     is_compacted: bool,
-    since: Instant,
     fetched_at: Instant,
     sent_batch_count: usize,
 }
@@ -264,7 +261,6 @@ impl FlowCopier {
             partition,
             started,
             is_compacted: slot.route.is_compacted,
-            since: Instant::now(),
             fetched_at: Instant::now(),
             sent_batch_count: 0,
         };
@@ -371,8 +367,10 @@ impl FlowCopier {
                     let Some(running) = self.partition_copies.get_mut(&ticket) else {
                         return false;
                     };
+                    let is_read_back = running.reads_back();
                     if bytes < REQUEST_BYTES_MAX
-                        && let Some(outbound) = running.started.partition_copy.send(now)
+                        && let Some(outbound) =
+                            running.started.partition_copy.send(now, is_read_back)
                     {
                         bytes += outbound.size_bytes;
                         deliveries.push(BatchDelivery {
@@ -380,7 +378,7 @@ impl FlowCopier {
                             outbound,
                             topic: Arc::clone(&running.started.target.topic),
                             partition: running.partition.partition,
-                            is_read_back: running.reads_back(),
+                            is_read_back,
                         });
                         running.sent_batch_count += 1;
                     }
@@ -556,8 +554,6 @@ impl Running {
     /// Whether another mirror, or an earlier partition copy, may have seen other records at the
     /// same offsets. After any start, its last requests may still arrive with records that the source has lost since.
     fn reads_back(&self) -> bool {
-        self.is_compacted
-            || self.sent_batch_count < IN_FLIGHT_MAX
-            || (self.started.has_skipped && self.since.elapsed() < READ_BACK_FOR)
+        self.is_compacted || self.sent_batch_count < IN_FLIGHT_MAX
     }
 }

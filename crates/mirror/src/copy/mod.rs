@@ -7,6 +7,9 @@
 //! conditional: if another batch got there first, such as a late one of a mirror that was killed, the broker refuses this
 //! one or knows it as a duplicate.
 //!
+//! That needs all mirrors to give a record the same sequence. After the source has deleted uncopied records, they would
+//! not, so the copy continues with a new producer epoch, which fences the batches of the old one.
+//!
 //! ```text
 //!            ┌──────────────────────── any error ◀─────────────────────────┐
 //!            ▼                                                              │

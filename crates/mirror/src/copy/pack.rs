@@ -41,6 +41,8 @@ pub(super) struct BatchPacker {
     /// only one batch in flight.
     small_bytes: usize,
     open: Option<Open>,
+    /// Whether the next batch begins a new producer epoch. No sequence makes its append conditional, so it has only one record.
+    is_fencing: bool,
 }
 
 /// A batch that is being built.
@@ -62,6 +64,7 @@ impl BatchPacker {
                 false => SMALL_BYTES,
             },
             open: None,
+            is_fencing: writer.producer.epoch.0 > 0 && writer.next_sequence == 0,
         }
     }
 
@@ -73,7 +76,8 @@ impl BatchPacker {
             let (header, expected_bytes) = (&batch.header, left_bytes);
             left_bytes -= batch.bytes.len();
             let is_worth_joining = batches.len() > 1 && self.is_small(header);
-            if header.base_offset < from || is_worth_joining || !self.may_pass(header) {
+            let is_split = header.base_offset < from || self.is_fencing;
+            if is_split || is_worth_joining || !self.may_pass(header) {
                 self.rebuild(batch, from, expected_bytes, &mut outbound_batches)?;
                 continue;
             }
@@ -136,6 +140,9 @@ impl BatchPacker {
                 let open = Open::new(compression, expected_bytes.min(room));
                 let added = self.open.insert(open).add(&item, header);
                 added.map_err(|error| Error::batch(header.base_offset, &error))?;
+            }
+            if std::mem::take(&mut self.is_fencing) {
+                self.close(outbound_batches)?;
             }
         }
         Ok(())

@@ -54,6 +54,8 @@ pub(super) struct PartitionCopy {
     /// The last log start offset that the target has acknowledged.
     trimmed_to: Offset,
     acknowledged_at: Option<Duration>,
+    /// The ends of both logs at the comparison, until the first batch of a new producer epoch is acknowledged.
+    fence_ends: Option<OffsetAnchor>,
 }
 
 impl PartitionCopy {
@@ -61,6 +63,7 @@ impl PartitionCopy {
         let packer = Packer::Translating(Box::new(BatchPacker::new(resumed.writer, route)));
         Self {
             is_pipelined: !route.is_compacted,
+            fence_ends: resumed.fence_ends,
             ..Self::new(packer, resumed.anchor, leader_epoch)
         }
     }
@@ -92,6 +95,7 @@ impl PartitionCopy {
             leader_epoch,
             trimmed_to: 0,
             acknowledged_at: None,
+            fence_ends: None,
         }
     }
 
@@ -114,6 +118,16 @@ impl PartitionCopy {
         match &mut self.packer {
             Packer::Translating(packer) => {
                 for outbound in packer.pack(&batches, from)? {
+                    // The fence is not conditional, so it must directly follow a comparison.
+                    if let Some(ends) = self.fence_ends.filter(|_| self.held_bytes == 0)
+                        && outbound
+                            .offsets
+                            .iter()
+                            .all(|run| run.start >= ends.upstream)
+                    {
+                        let message = "the logs are compared again before a new producer epoch";
+                        return Err(Error::State(message.to_owned()));
+                    }
                     self.held_bytes += outbound.size_bytes;
                     self.waiting.push_back(outbound);
                 }
@@ -135,10 +149,11 @@ impl PartitionCopy {
         Ok(())
     }
 
-    /// The next batch, if it may be sent now.
-    pub(super) fn send(&mut self, now: Duration) -> Option<PackedRecords> {
+    /// The next batch, if it may be sent now. While batches are read back, only one is in flight: its successor would
+    /// also be appended after another mirror's batch with the same sequences.
+    pub(super) fn send(&mut self, now: Duration, reads_back: bool) -> Option<PackedRecords> {
         let is_known = self.acknowledged_at.is_some_and(|at| now < at + KNOWN_FOR);
-        let may_send = (is_known && self.is_pipelined) || self.sent.is_empty();
+        let may_send = (is_known && self.is_pipelined && !reads_back) || self.sent.is_empty();
         let outbound = self.waiting.pop_front_if(|_next| may_send)?;
         self.sent.push_back((outbound.clone(), None));
         Some(outbound)
@@ -159,6 +174,15 @@ impl PartitionCopy {
         while let Some((outbound, Some(at))) = self.sent.pop_front_if(|(_, at)| at.is_some()) {
             if at < self.copied.downstream {
                 let message = format!("the target has lost its records from offset {at} on");
+                return Err(Error::State(message));
+            }
+            // A late batch may have these records, so the logs have to be compared again.
+            if self
+                .fence_ends
+                .take()
+                .is_some_and(|ends| ends.downstream != at)
+            {
+                let message = format!("other records were appended before offset {at}");
                 return Err(Error::State(message));
             }
             let mut downstream = at;

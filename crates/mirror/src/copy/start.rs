@@ -38,8 +38,6 @@ pub(super) struct StartedCopy {
     pub(super) target: PartitionEndpoint,
     /// `None` if the records are sent with `MirrorAppend`.
     pub(super) appender: Option<Appender>,
-    /// Whether the source's log begins after the position.
-    pub(super) has_skipped: bool,
     pub(super) position: CopyPosition,
     /// The records that the comparison found in the target.
     pub(super) found_count: u64,
@@ -101,6 +99,10 @@ impl CopyStartAttempt {
         let is_takeover = stored
             .as_ref()
             .is_some_and(|position| position.target_end.is_none());
+        let stored_fence = stored.as_ref().and_then(|position| position.fence_epoch);
+        let is_recreated = stored.as_ref().is_some_and(|position| {
+            is_same_topic(&source.topic, position.source_id.as_ref()) == Some(false)
+        });
         let mut recopy_end = stored.and_then(|position| position.recopy_end);
         if resumed.is_repeating {
             recopy_end = Some(here.end);
@@ -127,6 +129,18 @@ impl CopyStartAttempt {
                 here.start - 1
             ));
         }
+        // A compacted partition needs no fence, because each batch is read back before the next is sent.
+        let mut fence_epoch = None;
+        if !self.route.is_compacted {
+            let is_all_copied = resume_input.anchor.upstream + resumed.mirrored_count == here.start;
+            let has_lost =
+                (has_skipped && !is_all_copied) || (is_recreated && resumed.found_count == 0);
+            let ends = OffsetAnchor::new(here.end, there.end);
+            fence_epoch = resumed.fence(has_lost, stored_fence, ends);
+            if resumed.has_duplicate {
+                self.report_duplicate(resumed.writer_end - 1);
+            }
+        }
         if has_skipped {
             resumed.anchor.upstream = here.start;
             // The copy lacks the source's first record, so all that it has is older. The position stays at the
@@ -146,6 +160,7 @@ impl CopyStartAttempt {
             source_start: Some(here.start).filter(|start| *start > 0),
             takeover_end: is_takeover.then_some(there.end),
             recopy_end: recopy_end.map(|end| end.min(here.end)),
+            fence_epoch,
             ..CopyPosition::default()
         };
         position.move_to(resumed.anchor, leader_epoch);
@@ -159,7 +174,6 @@ impl CopyStartAttempt {
             appender: Some(appender.map_err(self.writing.blame())?),
             source,
             target,
-            has_skipped,
             position,
             found_count: resumed.found_count,
         })
@@ -213,7 +227,6 @@ impl CopyStartAttempt {
             appender: None,
             source,
             target,
-            has_skipped: false,
             position,
             found_count: 0,
         })
@@ -347,6 +360,15 @@ impl CopyStartAttempt {
                  are copied again, so consumers may receive duplicates",
             );
         }
+    }
+
+    fn report_duplicate(&self, offset: Offset) {
+        let text = format!(
+            "the record at offset {offset} of the target is a duplicate, because a late batch arrived after the \
+             source had deleted uncopied records"
+        );
+        self.flow_state
+            .report_incident(self.partition.to_string(), &text);
     }
 
     fn warn(&self, what: &str) {

@@ -2,27 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{GroupMove, TranslatedGroups};
-use crate::settings::{FlowConfig, NameFilter};
+use super::{FailoverRequest, GroupMove, TranslatedGroups};
+use crate::settings::NameFilter;
 use crate::{AliasedCluster, Error, Result, group_configs, journal};
 
 /// What the last checkpoints say.
 pub(super) async fn read(
-    flow: &FlowConfig,
+    order: &FailoverRequest<'_>,
     choice: &NameFilter,
     target: &AliasedCluster,
 ) -> Result<TranslatedGroups> {
+    let flow = order.flow;
     let (source_alias, rules) = (&flow.source.alias, &flow.rules);
     let mut all = journal::checkpoints(target, source_alias, rules).await?;
     all.retain(|(checkpoint, _)| choice.has_group(&checkpoint.group));
     let positions = journal::positions(target, source_alias, rules).await?;
     let existing = target.all_topics().await?;
     let mut by_group: BTreeMap<String, Vec<_>> = BTreeMap::new();
-    let mut unverified = BTreeSet::new();
     for (mut checkpoint, at_ms) in all {
         // MirrorMaker 2 and older mirrors name no topic ID. The position has one until a mirror notices the new topic.
-        if checkpoint.target_id.is_none() {
-            unverified.insert(checkpoint.partition.topic.to_string());
+        let has_id = checkpoint.target_id.is_some();
+        if !has_id {
             let original = rules
                 .naming
                 .original_partition(source_alias, &checkpoint.partition);
@@ -30,24 +30,17 @@ pub(super) async fn read(
             checkpoint.target_id = position.and_then(|stored| stored.target_id.clone());
         }
         let of_group = by_group.entry(checkpoint.group.clone()).or_default();
-        of_group.push((checkpoint, at_ms));
+        of_group.push((checkpoint, at_ms, has_id));
     }
     let (mut moves, mut configs) = (BTreeMap::new(), group_configs::stored(flow, target).await?);
     let mut warnings = Vec::new();
-    if !unverified.is_empty() {
-        warnings.push(format!(
-            "the checkpoints for {} have no topic ID; if such a topic was recreated in {} since then, reset its groups, or they skip records",
-            Vec::from_iter(unverified).join(", "),
-            target.alias
-        ));
-    }
     for (name, mut checkpoints) in by_group {
         // The group may have been deleted, and recreated with another type.
-        let newest = checkpoints.iter().max_by_key(|(_, at_ms)| *at_ms);
-        let is_share = newest.is_some_and(|(checkpoint, _)| checkpoint.is_share);
-        checkpoints.retain(|(checkpoint, _)| checkpoint.is_share == is_share);
-        let mut moving = GroupMove::default();
-        for (mut checkpoint, at_ms) in checkpoints {
+        let newest = checkpoints.iter().max_by_key(|(_, at_ms, _)| *at_ms);
+        let is_share = newest.is_some_and(|(checkpoint, ..)| checkpoint.is_share);
+        checkpoints.retain(|(checkpoint, ..)| checkpoint.is_share == is_share);
+        let (mut moving, mut unverified) = (GroupMove::default(), BTreeSet::new());
+        for (mut checkpoint, at_ms, has_id) in checkpoints {
             let copy = &checkpoint.partition;
             if !existing.topics.contains_key(&copy.topic) {
                 let warning = format!("group {name} gets no offset for {copy}, which was deleted");
@@ -63,9 +56,22 @@ pub(super) async fn read(
                     checkpoint.offsets.downstream = 0;
                 }
             }
+            if !has_id && checkpoint.offsets.downstream > 0 {
+                unverified.insert(copy.topic.to_string());
+            }
             moving.checkpoints.push((checkpoint, Some(at_ms)));
         }
         if moving.checkpoints.is_empty() {
+            continue;
+        }
+        if !unverified.is_empty() && !order.trusts_checkpoints {
+            let message = format!(
+                "its checkpoints for {} have no topic ID, so it would skip records if such a topic was recreated in {} \
+                 since they were written; if none was, add --trust-checkpoints, or else set the offsets with `kcli group reset`",
+                Vec::from_iter(unverified).join(", "),
+                target.alias
+            );
+            moves.insert(name, Err(Error::State(message)));
             continue;
         }
         if is_share && !configs.contains_key(&name) {

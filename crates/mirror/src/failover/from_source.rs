@@ -11,6 +11,7 @@ use super::{FailoverRequest, GroupMove, TranslatedGroups, has_members};
 use crate::anchors::OffsetAnchor;
 use crate::formats::GroupCheckpoint;
 use crate::groups::{self, GroupWithOffsets, NOT_STARTED};
+use crate::pair::topic_id;
 use crate::settings::NameFilter;
 use crate::{
     AliasedCluster, ClusterPair, Error, Result, group_configs, hidden_resources, skipped_records,
@@ -63,6 +64,13 @@ pub(super) async fn translate_all(
             let topic = &partition.topic;
             let message = format!("topic {topic} was deleted during the failover; run it again");
             moves.insert(group.name.clone(), Err(Error::State(message)));
+        }
+    }
+    // With these IDs, the commit detects a topic that is recreated later.
+    for moving in moves.values_mut().flatten() {
+        for (checkpoint, _) in &mut moving.checkpoints {
+            let topic = after[1].topics.get(&checkpoint.partition.topic);
+            checkpoint.target_id = topic.and_then(|topic| topic_id(topic));
         }
     }
     let names = Vec::from_iter(moves.keys().cloned());

@@ -119,6 +119,7 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
     run(cluster, "partition cancel other").ok();
     await_throttles(cluster, "broker/2 topic/stays");
     run(cluster, "partition unthrottle").ok();
+    run(cluster, "topic delete other -y").ok();
 }
 
 /// Waits until exactly these resources have a throttle.

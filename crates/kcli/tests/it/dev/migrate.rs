@@ -81,13 +81,13 @@ impl MigrationClusters {
 }
 
 /// A kcli whose standard error goes to a file. It is killed when it is dropped.
-struct BackgroundKcli {
+pub(super) struct BackgroundKcli {
     child: Child,
     log: PathBuf,
 }
 
 impl BackgroundKcli {
-    fn start(cluster: &Cluster, name: &str, line: &str) -> Self {
+    pub(super) fn start(cluster: &Cluster, name: &str, line: &str) -> Self {
         let log = cluster.path(name);
         let file = fs::File::create(&log).expect("a log file");
         let mut command = cluster.command(line);
@@ -130,7 +130,7 @@ impl BackgroundKcli {
 
     /// Ends it as Ctrl-C does, so that it leaves its group at once.
     #[track_caller]
-    fn interrupt(mut self) {
+    pub(super) fn interrupt(mut self) {
         let pid = self.child.id().to_string();
         let sent = Command::new("kill").args(["-INT", &pid]).status();
         assert!(sent.expect("kill runs").success());
@@ -152,7 +152,7 @@ fn run_all(cluster: &Cluster, lines: &[&str]) {
 }
 
 /// Writes one record for each word.
-fn write(cluster: &Cluster, topic_and_options: &str, words: &str) {
+pub(super) fn write(cluster: &Cluster, topic_and_options: &str, words: &str) {
     fs::write(cluster.path("input"), words.replace(' ', "\n") + "\n").expect("an input file");
     cluster
         .kcli(&format!("produce {topic_and_options} input"))
@@ -166,7 +166,7 @@ fn values(cluster: &Cluster, topic: &str) -> String {
 }
 
 #[track_caller]
-fn await_values(cluster: &Cluster, topic: &str, expected: &str) {
+pub(super) fn await_values(cluster: &Cluster, topic: &str, expected: &str) {
     eventually(testkit::TIMEOUT, || {
         let found = values(cluster, topic);
         (found == expected).then_some(()).ok_or(found)
@@ -186,7 +186,7 @@ fn config(cluster: &Cluster, topic: &str, key: &str) -> String {
 }
 
 /// The offset of a group that has one partition.
-fn offset(cluster: &Cluster, group: &str) -> Option<i64> {
+pub(super) fn offset(cluster: &Cluster, group: &str) -> Option<i64> {
     let lag = cluster.kcli(&format!("group lag {group} -o json"));
     let lag: Value = serde_json::from_str(&lag.stdout).ok()?;
     lag[0]["partitions"][0]["committed"].as_i64()

@@ -360,7 +360,7 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
     let cut_over = format!("migrate run {from} --cut-over --quiet-for 1s -o json");
     b.kcli(&cut_over).exits(5);
     let summary = b.kcli(&format!("{cut_over} --yes")).ok().json();
-    let expected = json!({"topics": 1, "partitions": 2, "recordsCompared": 1667, "groups": 1, "acls": 1, "quotas": 0});
+    let expected = json!({"topics": 1, "partitions": 2, "recordsCompared": 1667, "groups": 1, "acls": 1, "quotas": 0, "warnings": []});
     assert_eq!(summary, expected);
     assert!(records(&b, "t") == originals);
     read.extend(read_on(&b, "t", "-e"));

@@ -10,6 +10,7 @@ mod load;
 mod migrate;
 mod mirror;
 mod mirror_failover;
+mod mirror_fencing;
 mod mirror_promotion;
 mod mirror_status;
 mod options;

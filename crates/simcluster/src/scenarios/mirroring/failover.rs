@@ -300,7 +300,10 @@ async fn mirror_applies_no_checkpoint_of_a_former_copy() -> Result<()> {
     let record = (1, str::from_utf8(&key)?, str::from_utf8(&value)?);
     target.append(topic, None, &[record]).await?;
     let outcome = clusters.fail_over_without_source().await?;
-    check_reports(&outcome.warnings, "for A.t have no topic ID");
+    let errors = outcome.groups.into_values().filter_map(Result::err);
+    let errors = Vec::from_iter(errors.map(|error| error.to_string()));
+    check_reports(&errors, "for A.t have no topic ID");
+    check_equal(clusters.offset_in_copy().await?, 0);
     Ok(())
 }
 

@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use mirror::dead_letters::REDRIVE_PRODUCER_IDS;
-use mirror::failover::FailoverOutcome;
-use tokio::time::sleep;
+use mirror::failover::{FailoverOutcome, fail_over};
+use tokio::time::{Instant, sleep, timeout};
 use types::Offset;
 
-use super::steps::{COPY, DEFAULTS, GROUP, MirrorFixture, SETTLE, TOPIC, check_equal, partition};
+use super::steps::{
+    COPY, DEFAULTS, FlowOptions, GROUP, MirrorFixture, NO_OFFSET_SYNC, SETTLE, TOPIC, check_equal,
+    partition,
+};
 use crate::mirrored_clusters::MirroredCluster;
 use crate::topic::{create_topic, only_result};
 
@@ -18,6 +21,7 @@ scenarios![
     mirror_offset_sync_counts_identical_jobs_beyond_the_checkpoint,
     mirror_offset_sync_passes_identical_jobs_once_the_source_has_finished_all,
     mirror_offset_sync_passes_the_finished_jobs_that_mirror_maker_has_copied,
+    mirror_failover_leaves_no_start_offset_of_a_former_copy,
 ];
 
 /// The cluster gives no producer an ID as high as this.
@@ -93,6 +97,42 @@ async fn mirror_offset_sync_passes_the_finished_jobs_that_mirror_maker_has_copie
     Ok(())
 }
 
+/// `AlterShareGroupOffsets` has no topic IDs, so the broker accepts the offset for the new topic.
+async fn mirror_failover_leaves_no_start_offset_of_a_former_copy() -> Result<()> {
+    const STEP_COUNT: u32 = 8;
+    for step in STEP_COUNT / 2..STEP_COUNT {
+        let options = FlowOptions {
+            mirror_settings: NO_OFFSET_SYNC,
+            ..DEFAULTS
+        };
+        let queues = MirrorFixture::new(options).await?;
+        queues.submit("abcd").await?;
+        queues.set_start_in_source(2).await?;
+        queues.run_mirror().await;
+        // The first failover also creates the internal topics of the target.
+        new_start(queues.fail_over().await?)?;
+        queues.set_start_in_source(3).await?;
+        let mut request = queues.request();
+        request.is_dry_run = true;
+        let begun = Instant::now();
+        Box::pin(fail_over(&request)).await?;
+        let share = (f64::from(step) + rand::random::<f64>()) / f64::from(STEP_COUNT);
+        // The failover is suspended until the new topic has enough records for the offset.
+        let mut failover = Box::pin(queues.fail_over());
+        let Err(_elapsed) = timeout(begun.elapsed().mul_f64(share), &mut failover).await else {
+            continue;
+        };
+        queues.target.delete_topic(COPY).await?;
+        create_topic(&queues.target.admin, COPY, 1, "").await?;
+        queues.target.write_foreign(COPY, 4).await?;
+        drop(failover.await);
+        let copy = partition(COPY);
+        let start = queues.target.share_start_offset(GROUP, &copy).await?;
+        check_equal(start.unwrap_or(0), 0);
+    }
+    Ok(())
+}
+
 impl MirrorFixture {
     async fn submit(&self, jobs: &str) -> Result<()> {
         append_jobs(&self.source, TOPIC, FIRST_PRODUCER_ID, jobs).await
@@ -102,11 +142,15 @@ impl MirrorFixture {
         append_jobs(&self.target, COPY, REDRIVE_PRODUCER_IDS.start, jobs).await
     }
 
-    /// Sets the start offset in the source, and returns the one to which the mirror syncs it.
-    async fn finish_before(&self, offset: Offset) -> Result<Offset> {
+    async fn set_start_in_source(&self, offset: Offset) -> Result<()> {
         let offsets = [(partition(TOPIC), offset)];
         let results = self.source.admin.alter_share_offsets(GROUP, &offsets);
-        only_result(Vec::from_iter(results.await?))?;
+        only_result(Vec::from_iter(results.await?))
+    }
+
+    /// Sets the start offset in the source, and returns the one to which the mirror syncs it.
+    async fn finish_before(&self, offset: Offset) -> Result<Offset> {
+        self.set_start_in_source(offset).await?;
         sleep(SETTLE).await;
         self.start_in_copy().await
     }

@@ -139,6 +139,7 @@ impl MirrorFixture {
             flow: &self.flow,
             back: None,
             groups: None,
+            trusts_checkpoints: false,
             is_dry_run: false,
         }
     }

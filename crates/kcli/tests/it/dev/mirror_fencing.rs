@@ -1,0 +1,123 @@
+//! What a mirror does with the leftovers of its predecessors: late batches, and checkpoints without a topic ID.
+
+use std::path::Path;
+
+use client::producer::SealedBatch;
+use client::{Address, Client, Config};
+use protocol::records::{BatchBuilder, Compression};
+use tokio::runtime::Runtime;
+use types::{ErrorCode, Offset, ProducerIdAndEpoch};
+
+use super::migrate::{BackgroundKcli, await_values, offset, write};
+use super::mirror::{start, wait_for, write_file};
+use crate::cluster::Cluster;
+
+/// The time of all records, so that a record which a test writes to both clusters is the same in both.
+const TIME: &str = "2100-01-01T00:00:00Z";
+const TIME_MS: i64 = 4_102_444_800_000;
+
+/// Appends a batch with one record to partition 0, optionally as this producer with this sequence.
+fn append(
+    cluster: &Cluster,
+    topic: &str,
+    producer: Option<(ProducerIdAndEpoch, i32)>,
+    (key, value): (Option<&[u8]>, &[u8]),
+) -> client::Result<Offset> {
+    let mut builder = BatchBuilder::new(Compression::None);
+    if let Some((producer, sequence)) = producer {
+        builder.set_producer(producer.id, producer.epoch, sequence);
+    }
+    builder
+        .append(TIME_MS, key, Some(value), &[])
+        .expect("fits");
+    let config = Config::new(vec![Address::new("127.0.0.1", cluster.base_port())]);
+    Runtime::new().expect("a runtime").block_on(async {
+        let client = Client::connect(config).await?;
+        let batch = SealedBatch {
+            topic: client.topic(topic).await?,
+            partition: 0,
+            records: builder.build().expect("a batch").bytes.into(),
+        };
+        client
+            .appender(1)
+            .await?
+            .append(vec![batch])
+            .await
+            .remove(0)
+    })
+}
+
+fn start_clusters(binary: &Path) -> (Cluster, Cluster) {
+    let (source, target) = (Cluster::new(1), Cluster::new(1));
+    let options = format!("-c log.message.timestamp.after.max.ms={}", i64::MAX);
+    start(&source, binary, &options);
+    start(&target, binary, &options);
+    write_file(&source, &target, "emit.heartbeats.enabled = false\n");
+    (source, target)
+}
+
+/// Starts a mirror, and waits until it has stored a position at this offset of the source.
+fn mirror_up_to(target: &Cluster, end: Offset) -> BackgroundKcli {
+    let mirror = BackgroundKcli::start(target, "mirror.log", "mirror run mm2");
+    wait_for(&format!("the position {end}"), || {
+        let status = target.kcli("mirror status mm2 -o json").json();
+        status[0]["partitions"][0]["copiedEnd"] == end
+    });
+    mirror
+}
+
+pub(crate) fn late_batches_are_fenced_after_the_source_has_deleted_their_records(binary: &Path) {
+    let (source, target) = start_clusters(binary);
+    let produce = |values| write(&source, &format!("t --timestamp {TIME}"), values);
+    let trim = || source.kcli("topic trim t --before end --yes").ok();
+    source.kcli("topic create t -p 1").ok();
+    produce("a");
+    mirror_up_to(&target, 1).interrupt();
+    let producers = target.kcli("txn producers A.t -o json").ok().json();
+    let id = producers[0]["producerId"].as_i64().expect("a producer ID");
+    let append_late = |epoch, sequence, value: &str| {
+        let producer = Some((ProducerIdAndEpoch::new(id, epoch), sequence));
+        append(&target, "A.t", producer, (None, value.as_bytes()))
+    };
+
+    // `b` and `c` are in flight with the sequences 1 and 2. Only the position tells the third mirror of the deletion.
+    produce("b c");
+    trim();
+    mirror_up_to(&target, 3).interrupt();
+    produce("d");
+    mirror_up_to(&target, 4).interrupt();
+    let rejected = append_late(0, 2, "c").expect_err("`c` must not follow `d`");
+    assert_eq!(rejected.code(), Some(ErrorCode::InvalidProducerEpoch));
+
+    // A deposed mirror copies further records before there is one for the fence.
+    produce("e");
+    trim();
+    let _mirror = mirror_up_to(&target, 5);
+    for (sequence, value) in [(1, "e"), (2, "f"), (3, "g")] {
+        append_late(1, sequence, value).expect("not fenced yet");
+    }
+    produce("f g h");
+    await_values(&target, "A.t", "a d e f g h");
+    let rejected = append_late(1, 4, "h").expect_err("`h` is copied");
+    assert_eq!(rejected.code(), Some(ErrorCode::InvalidProducerEpoch));
+}
+
+pub(crate) fn checkpoints_without_a_topic_id_need_the_operators_trust(binary: &Path) {
+    let (source, target) = start_clusters(binary);
+    source.kcli("dev kill 1").ok();
+    target
+        .kcli("topic create A.t A.checkpoints.internal -p 1")
+        .ok();
+    write(&target, "A.t", "a b c");
+    // MirrorMaker 2's checkpoint of group `g` in `A.t-0`: version 0, the offsets 7 and 2, and no metadata.
+    let key = b"\0\x01g\0\x03A.t\0\0\0\0";
+    let value = b"\0\0\0\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x02\0\0";
+    append(&target, "A.checkpoints.internal", None, (Some(key), value)).expect("appended");
+
+    let failover = "mirror failover mm2 --group g --timeout 3s";
+    let refusal = target.kcli(failover).exits(1).stderr;
+    assert!(refusal.contains("add --trust-checkpoints"), "{refusal}");
+    assert_eq!(offset(&target, "g"), None);
+    target.kcli(&format!("{failover} --trust-checkpoints")).ok();
+    assert_eq!(offset(&target, "g"), Some(2));
+}
