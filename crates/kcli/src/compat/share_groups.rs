@@ -63,13 +63,13 @@ struct Action {
     #[arg(long)]
     describe: bool,
     /// Delete share groups and their delivery state
-    #[arg(long)]
+    #[arg(long, conflicts_with = "dry_run")]
     delete: bool,
     /// Reset the start offsets of a share group
     #[arg(long)]
     reset_offsets: bool,
     /// Delete a share group's start offsets for topics
-    #[arg(long)]
+    #[arg(long, conflicts_with = "dry_run")]
     delete_offsets: bool,
 }
 

@@ -72,13 +72,13 @@ struct Action {
     #[arg(long)]
     describe: bool,
     /// Delete consumer groups and all their committed offsets
-    #[arg(long)]
+    #[arg(long, conflicts_with = "dry_run")]
     delete: bool,
     /// Reset the committed offsets of consumer groups
     #[arg(long)]
     reset_offsets: bool,
     /// Delete a group's committed offsets for topics
-    #[arg(long)]
+    #[arg(long, conflicts_with = "dry_run")]
     delete_offsets: bool,
     /// Check whether a regular expression is valid
     #[arg(long, value_name = "RE")]
