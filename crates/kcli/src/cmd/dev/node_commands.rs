@@ -60,7 +60,10 @@ pub(crate) struct DevRestartArgs {
 pub(super) async fn kill(kill: &DevKillArgs, context: &CommandContext) -> Result {
     let cluster = kill.node.place.find()?;
     let node = cluster.node(kill.node.node)?;
-    if !context.is_dry_run {
+    if !previews(
+        &format!("node {} would be sent the signal", node.id),
+        context,
+    ) {
         node.send(kill.signal).await?;
         let is_asked_to_end = [Signal::TERM, Signal::INT, Signal::QUIT].contains(&kill.signal);
         if is_asked_to_end && !node.wait_for(ProcessState::Gone, SIGNAL_TIMEOUT).await {
@@ -73,8 +76,9 @@ pub(super) async fn kill(kill: &DevKillArgs, context: &CommandContext) -> Result
 /// `kcli dev pause`.
 pub(super) async fn pause(one: &DevNodeArgs, context: &CommandContext) -> Result {
     let cluster = one.place.find()?;
-    if !context.is_dry_run {
-        cluster.node(one.node)?.send(Signal::STOP).await?;
+    let node = cluster.node(one.node)?;
+    if !previews(&format!("node {} would be paused", node.id), context) {
+        node.send(Signal::STOP).await?;
     }
     show::print(&cluster, context)
 }
@@ -82,8 +86,9 @@ pub(super) async fn pause(one: &DevNodeArgs, context: &CommandContext) -> Result
 /// `kcli dev resume`.
 pub(super) async fn resume(one: &DevNodeArgs, context: &CommandContext) -> Result {
     let cluster = one.place.find()?;
-    if !context.is_dry_run {
-        cluster.node(one.node)?.send(Signal::CONT).await?;
+    let node = cluster.node(one.node)?;
+    if !previews(&format!("node {} would be resumed", node.id), context) {
+        node.send(Signal::CONT).await?;
     }
     show::print(&cluster, context)
 }
@@ -97,7 +102,8 @@ pub(super) async fn stop(stop: &DevStopArgs, context: &CommandContext) -> Result
         Some(node) if node.life() == ProcessState::Gone => {
             return Err(Error::Down { node: node.id }.into());
         }
-        _ if context.is_dry_run => {}
+        Some(node) if previews(&format!("node {} would be stopped", node.id), context) => {}
+        None if previews("all nodes would be stopped", context) => {}
         Some(node) => cluster.stop(&[node], timeout).await?,
         None => cluster.stop_all(timeout).await?,
     }
@@ -108,7 +114,7 @@ pub(super) async fn stop(stop: &DevStopArgs, context: &CommandContext) -> Result
 pub(super) async fn restart(restart: &DevRestartArgs, context: &CommandContext) -> Result {
     let mut cluster = restart.node.place.find()?;
     let node = cluster.node(restart.node.node)?;
-    if context.is_dry_run {
+    if previews(&format!("node {} would be restarted", node.id), context) {
         return show::print(&cluster, context);
     }
     let timeout = context.timeout_given.unwrap_or(STOP_TIMEOUT);
@@ -139,6 +145,14 @@ pub(super) async fn wipe(cluster_dir: &DevClusterDir, context: &CommandContext) 
     cluster.wipe().await?;
     context.remark("wiped");
     Ok(())
+}
+
+/// Whether this is a dry run. If so, says what would change, because the table of nodes shows only their present state.
+pub(super) fn previews(change: &str, context: &CommandContext) -> bool {
+    if context.is_dry_run {
+        context.remark(change);
+    }
+    context.is_dry_run
 }
 
 fn signal(text: &str) -> Result<Signal, String> {

@@ -6,6 +6,7 @@ use clap::Args;
 use lab::cluster::{ProcessState, SavedCluster};
 
 use super::layout::replicas;
+use super::node_commands::previews;
 use super::options::{ClusterOptions, FREE_PORTS};
 use super::reconfigure::{self, ClusterReconfiguration};
 use super::{conflict, health, secure, show, tiered};
@@ -62,10 +63,11 @@ impl DevStartArgs {
         }
         conflict::check(&cluster, &self.options, &self.place)?;
         let reconfiguration = ClusterReconfiguration::plan(&cluster, &self.options, context)?;
-        if context.is_dry_run {
-            if reconfiguration.is_some() {
-                context.remark("the cluster would be restarted with the new options");
-            }
+        let change = match reconfiguration {
+            Some(_) => "the cluster would be restarted with the new options",
+            None => "any node that is down would be started",
+        };
+        if previews(change, context) {
             return Ok(cluster);
         }
         if self.raudal.is_some() {
@@ -85,7 +87,7 @@ impl DevStartArgs {
         let mut homes = nodes.iter().map(|node| node.home().try_exists());
         let has_earlier_files = homes.any(|exists| exists.unwrap_or(true));
         let mut cluster = SavedCluster::new(dir, binary, nodes);
-        if context.is_dry_run {
+        if previews("these nodes would be created and started", context) {
             return Ok(cluster);
         }
         match format_and_start(&mut cluster, &self.options, context).await {
