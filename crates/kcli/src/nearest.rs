@@ -1,5 +1,9 @@
 //! "Did you mean": finds the known names that are most like an unknown one.
 
+use config::{ConfigKey, ConfigKeyScope};
+
+use crate::failure::CommandFailure;
+
 const SUGGESTIONS_MAX: usize = 3;
 const LIKENESS_MIN: f64 = 0.72;
 
@@ -36,6 +40,35 @@ pub(crate) fn did_you_mean<'a>(
     (!names.is_empty()).then(|| format!("did you mean {}?", names.join(" or ")))
 }
 
+/// A hint with the configs of `scope` that an unknown key may mean. `None` if the key is known.
+pub(crate) fn config_key_hint(scope: ConfigKeyScope, key: &str) -> Option<String> {
+    if config::key(scope, key).is_some() {
+        return None;
+    }
+    let Some(meant) = config::nearest(scope, key) else {
+        return did_you_mean(key, config::keys(scope).iter().map(ConfigKey::name));
+    };
+    // The value must not be carried over unchanged.
+    let unit = match key.rsplit('.').next() {
+        Some("hours" | "minutes") if meant.ends_with(".ms") => ", in milliseconds",
+        _ => "",
+    };
+    Some(format!("did you mean {meant}{unit}?"))
+}
+
+/// Adds a hint for each unknown key.
+pub(crate) fn with_key_hints<'k>(
+    mut failure: CommandFailure,
+    scope: ConfigKeyScope,
+    keys: impl Iterator<Item = &'k str>,
+) -> CommandFailure {
+    let hints = keys.filter_map(|key| config_key_hint(scope, key));
+    // Raudal's error message already names the nearest key.
+    let hints = hints.filter(|hint| !failure.message.contains(hint.as_str()));
+    failure.hints.extend(hints);
+    failure
+}
+
 /// The known name that differs from this one by a single typing mistake or by upper and lower case. It is stricter
 /// than [`nearest`], so that users' own names are not taken for mistakes.
 pub(crate) fn mistyped<'a>(typed: &str, known: &[&'a str]) -> Option<&'a str> {
@@ -63,6 +96,29 @@ mod tests {
         assert_eq!(
             did_you_mean("Cities", ["cities", "orders"]).as_deref(),
             Some("did you mean cities?")
+        );
+    }
+
+    #[test]
+    fn a_key_of_another_scope_leads_to_its_synonym() {
+        for scope in [ConfigKeyScope::Topic, ConfigKeyScope::Group] {
+            for key in config::keys(scope) {
+                let (name, synonyms) = (key.name(), key.synonym_names());
+                for synonym in synonyms.iter().filter(|synonym| **synonym != name) {
+                    let hint = config_key_hint(scope, synonym).expect(synonym);
+                    assert!(hint.contains(&format!(" {name}")), "{synonym}: {hint}");
+                    // Brokers put this name into their error.
+                    assert_eq!(config::nearest(scope, synonym), Some(name));
+                }
+            }
+        }
+        assert_eq!(
+            config_key_hint(ConfigKeyScope::Topic, "log.retention.hours").as_deref(),
+            Some("did you mean retention.ms, in milliseconds?")
+        );
+        assert_eq!(
+            config_key_hint(ConfigKeyScope::Broker, "max.message.bytes").as_deref(),
+            Some("did you mean message.max.bytes?")
         );
     }
 

@@ -6,7 +6,7 @@ use config::ConfigKeyScope;
 use types::ErrorCode;
 
 use crate::failure::CommandFailure;
-use crate::nearest::did_you_mean;
+use crate::nearest::{config_key_hint, with_key_hints};
 use crate::notation::{SEPARATORS, node_id};
 use crate::numbers;
 
@@ -77,11 +77,7 @@ pub(crate) fn scope(resource: &Resource) -> ConfigKeyScope {
 
 /// The known key that is most like an unknown one.
 pub(crate) fn nearest_key(resource: &Resource, key: &str) -> Option<String> {
-    let scope = scope(resource);
-    match config::key(scope, key) {
-        Some(_) => None,
-        None => did_you_mean(key, config::keys(scope).iter().map(config::ConfigKey::name)),
-    }
+    config_key_hint(scope(resource), key)
 }
 
 /// A broker's error about a resource, with the nearest known key or topic as a hint.
@@ -94,13 +90,7 @@ pub(crate) async fn explain<'k>(
     if error.code() == Some(ErrorCode::UnknownTopicOrPartition) {
         return crate::topics::explain(admin.client(), &resource.name, error).await;
     }
-    let mut failure = CommandFailure::from(error);
-    // Raudal's error message already names the nearest key.
-    let is_new = |hint: &String| !failure.message.contains(hint.as_str());
-    let hints = keys.filter_map(|key| nearest_key(resource, key));
-    let hints: Vec<String> = hints.filter(is_new).collect();
-    failure.hints.extend(hints);
-    failure
+    with_key_hints(error.into(), scope(resource), keys)
 }
 
 #[cfg(test)]

@@ -1,7 +1,10 @@
-//! Warnings about config changes that brokers accept, but that delete records or stop a share group.
+//! Warnings about config changes that brokers accept, but that delete records, have no effect, or stop a share group.
+
+use std::collections::BTreeMap;
 
 use client::Admin;
-use client::admin::{AlterOp, Resource, ResourceKind};
+use client::admin::{AlterOp, ConfigEntry, Resource, ResourceKind};
+use config::remote::TOPIC_DEFAULT_ENABLE;
 use inspect::record_deletion::{RecordDeletion, TopicsByDeletion};
 use inspect::topic_config_sources::{TopicConfigSources, broker_configs};
 use mirror::dead_letters::{DEAD_LETTER_TOPIC, DEAD_LETTERS_ENABLED};
@@ -25,6 +28,17 @@ pub(super) async fn of_change(
         Ok(deletions) => of_deletions(&deletions, context),
         Err(error) => vec![of_unknown_deletions(&error)],
     };
+    let sets_local_retention = operations
+        .iter()
+        .any(|(key, operation)| is_local_retention(key) && *operation != AlterOp::Delete);
+    if resource.kind == ResourceKind::Topic
+        && sets_local_retention
+        && let Ok(entries) = admin.describe_configs(resource, false).await
+    {
+        let configs = TopicConfigSources::default().with_topic(&entries);
+        let configs = configs.altered(resource, operations);
+        warnings.extend(of_local_retention(&resource.name, &configs));
+    }
     let topic = operations.iter().find_map(|(key, operation)| {
         match (resource.kind, key.as_str(), operation) {
             (ResourceKind::Group, DEAD_LETTER_TOPIC, AlterOp::Set(topic)) if !topic.is_empty() => {
@@ -54,6 +68,51 @@ pub(super) async fn of_change(
         warnings.extend(rules.warnings(name, configs.as_ref()));
     }
     warnings
+}
+
+/// Whether a topic config limits what a tiered topic keeps on the brokers' disks.
+fn is_local_retention(key: &str) -> bool {
+    matches!(key, "local.retention.ms" | "local.retention.bytes")
+}
+
+/// One warning for each limit of local retention that an untiered topic sets.
+pub(crate) fn of_local_retention(name: &str, configs: &TopicConfigSources) -> Vec<String> {
+    // -2 is the default, which stands for the topic's retention.
+    let limits = configs.topic.iter();
+    let limits = limits.filter(|(key, value)| is_local_retention(key) && *value != "-2");
+    let unused = limits.filter(|_| !configs.effective().remote.storage_enable);
+    let warning = |(key, _): (&String, &String)| {
+        format!(
+            "warning: {key} has no effect, because topic {name} is not tiered (remote.storage.enable); \
+             {} limits its retention",
+            key.trim_start_matches("local.")
+        )
+    };
+    unused.map(warning).collect()
+}
+
+/// The same for a topic that is created with these configs, and that the cluster may tier by default.
+pub(crate) async fn of_new_local_retention(
+    admin: &Admin,
+    name: &str,
+    topic: BTreeMap<String, String>,
+) -> Vec<String> {
+    let configs = TopicConfigSources {
+        topic,
+        ..TopicConfigSources::default()
+    };
+    let warnings = of_local_retention(name, &configs);
+    if warnings.is_empty() || configs.topic.contains_key("remote.storage.enable") {
+        return warnings;
+    }
+    let enables_tiering = |entry: &ConfigEntry| {
+        let value = entry.value.as_deref().unwrap_or_default();
+        entry.name == TOPIC_DEFAULT_ENABLE && value.eq_ignore_ascii_case("true")
+    };
+    match broker_configs(admin, None).await {
+        Ok(entries) if !entries.iter().any(enables_tiering) => warnings,
+        _ => Vec::new(),
+    }
 }
 
 /// One warning for each kind of deletion.

@@ -2,10 +2,13 @@
 
 use client::Admin;
 use client::admin::{AlterOp, NewTopic, Resource};
+use config::ConfigKeyScope;
 use security::acl::Acl;
 use security::quota::{Clients, Kind, Limit};
+use types::ErrorCode;
 
 use crate::failure::{CommandFailure, Result};
+use crate::nearest::with_key_hints;
 
 /// Well below the 10,000 records that Kafka's controller accepts for one request.
 const ACLS_PER_REQUEST: usize = 1000;
@@ -105,7 +108,12 @@ pub(super) async fn validate(
             Ok(()) => {}
             Err(error) if is_outdated(&error) => {}
             Err(error @ client::Error::Refused(_)) => {
-                change.status = ChangeStatus::Refused(CommandFailure::from(error));
+                let mut failure = CommandFailure::from(error);
+                if change.kind == "topic" && failure.code() == Some(ErrorCode::InvalidConfig) {
+                    let keys = change.values.iter().map(|value| value.key.as_str());
+                    failure = with_key_hints(failure, ConfigKeyScope::Topic, keys);
+                }
+                change.status = ChangeStatus::Refused(failure);
             }
             Err(error) => return Err(error.into()),
         }

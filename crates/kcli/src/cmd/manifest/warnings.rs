@@ -5,12 +5,14 @@ use std::collections::BTreeSet;
 use client::Admin;
 use inspect::record_deletion::{RecordDeletion, TopicsByDeletion, is_deletion_key};
 
+use super::change::{ChangeRequest, ResourceChange};
 use super::file::ClusterManifest;
 use super::plan::ManifestPlan;
 use super::state::all_brokers;
 use crate::cmd::acl::{ignored_groups_warning, never_matches_warning};
 use crate::cmd::config::warnings::{
-    DeadLetterTopicRules, accepts_dead_letters, of_deletions, of_unknown_deletions,
+    DeadLetterTopicRules, accepts_dead_letters, of_deletions, of_local_retention,
+    of_new_local_retention, of_unknown_deletions,
 };
 use crate::context::CommandContext;
 
@@ -31,6 +33,22 @@ pub(super) async fn add(
             if accepts_dead_letters(configs) {
                 plan.remarks.extend(rules.warnings(name, Ok(configs)));
             }
+        }
+    }
+    let mut altered = BTreeSet::new();
+    for request in plan.changes.iter().filter_map(ResourceChange::request) {
+        match request {
+            ChangeRequest::CreateTopic(topic) => {
+                let warnings = of_new_local_retention(admin, &topic.name, topic.configs.clone());
+                plan.remarks.extend(warnings.await);
+            }
+            ChangeRequest::AlterConfigs(resource, _) if altered.insert(&resource.name) => {
+                if let Some(configs) = plan.new_configs.get(&resource.name) {
+                    plan.remarks
+                        .extend(of_local_retention(&resource.name, configs));
+                }
+            }
+            _ => {}
         }
     }
     plan.remarks.extend(of_deletions(&plan.deletions, context));

@@ -8,11 +8,13 @@ use client::{Admin, Error};
 use config::ConfigKeyScope;
 use types::ErrorCode;
 
+use crate::cmd::config::warnings::of_new_local_retention;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
-use crate::nearest::did_you_mean;
+use crate::nearest::with_key_hints;
+use crate::output::note;
 use crate::topics::{self, config_value};
 
 const EXAMPLES: &str = "\
@@ -83,6 +85,10 @@ pub(crate) async fn run(create: TopicCreateArgs, context: &CommandContext) -> Re
                     create.warn_about_absent(&admin, &name, context).await;
                     create.warn_about_single(&admin, &created, context);
                 }
+                let configs = create.config.iter().cloned().collect();
+                for warning in Box::pin(of_new_local_retention(&admin, &name, configs)).await {
+                    note(&warning);
+                }
                 item(&created, context.is_dry_run)
             }
             Err(error) if create.accepts(&error) => ItemResult::done(name, "exists"),
@@ -129,7 +135,10 @@ impl TopicCreateArgs {
             Some(ErrorCode::InvalidReplicationFactor | ErrorCode::InvalidReplicaAssignment) => {
                 failure.hints.extend(self.replication_hint(admin).await);
             }
-            Some(ErrorCode::InvalidConfig) => failure.hints.extend(self.config_hint()),
+            Some(ErrorCode::InvalidConfig) => {
+                let keys = self.config.iter().map(|(key, _)| key.as_str());
+                return with_key_hints(failure, ConfigKeyScope::Topic, keys);
+            }
             _ => {}
         }
         failure
@@ -190,19 +199,6 @@ impl TopicCreateArgs {
                 created.name
             ));
         }
-    }
-
-    fn config_hint(&self) -> Option<String> {
-        let keys = self.config.iter().map(|(key, _)| key.as_str());
-        let unknown = keys.filter(|key| config::key(ConfigKeyScope::Topic, key).is_none());
-        let known = || {
-            config::keys(ConfigKeyScope::Topic)
-                .iter()
-                .map(config::ConfigKey::name)
-        };
-        unknown
-            .into_iter()
-            .find_map(|key| did_you_mean(key, known()))
     }
 }
 

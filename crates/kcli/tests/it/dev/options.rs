@@ -76,6 +76,7 @@ pub(crate) fn tiered_storage(binary: &Path) {
         &cluster.kcli(create).exits(1),
         "Tiered Storage functionality is disabled",
     );
+    assert_retention_keys_are_explained(&cluster);
     let enabled = cluster.kcli("dev start --tiered -c raudal.remote.roll.ms=100");
     says(&enabled.ok(), create);
     let first = nodes(&cluster);
@@ -83,6 +84,14 @@ pub(crate) fn tiered_storage(binary: &Path) {
     assert_eq!(nodes(&cluster), first, "the value of -c is kept");
     cluster.kcli(create).ok();
     cluster.kcli("remote check").ok();
+    for line in [
+        "config set topic/archive local.retention.ms=1h",
+        "config set broker/default raudal.remote.topic.default.enable=true",
+        "topic create by-default -c local.retention.ms=1h",
+    ] {
+        let errors = cluster.kcli(line).ok().stderr;
+        assert!(!errors.contains("not tiered"), "{line}: {errors}");
+    }
 
     let foreign = cluster.path("dev/bucket/notes");
     fs::write(&foreign, "").expect("the bucket's folder exists");
@@ -90,6 +99,29 @@ pub(crate) fn tiered_storage(binary: &Path) {
     let left = fs::read_dir(cluster.path("dev/bucket")).expect("kept");
     let left: Vec<_> = left.flatten().map(|entry| entry.path()).collect();
     assert_eq!(left, [foreign]);
+}
+
+/// On a cluster without tiered storage, every way to set a topic's config leads to `retention.ms`.
+fn assert_retention_keys_are_explained(cluster: &Cluster) {
+    cluster.kcli("topic create plain").ok();
+    for (key, status, text) in [
+        ("log.retention.hours", 1, "retention.ms, in milliseconds?"),
+        ("local.retention.ms", 0, "retention.ms limits its retention"),
+    ] {
+        for topic in ["plain", "new"] {
+            let file = format!("topics:\n- name: {topic}\n  configs:\n    {key}: 7\n");
+            fs::write(cluster.path(&format!("{topic}.yaml")), file).expect("written");
+        }
+        for line in [
+            format!("config set topic/plain {key}=7"),
+            format!("topic create new -c {key}=7"),
+            "apply -f plain.yaml".to_owned(),
+            "apply -f new.yaml".to_owned(),
+        ] {
+            let outcome = cluster.kcli(&format!("{line} --dry-run"));
+            says(&outcome.exits(status), text);
+        }
+    }
 }
 
 pub(crate) fn fixed_options(binary: &Path) {

@@ -13,7 +13,7 @@ use crate::cmd::manifest::file::ConfigValues;
 use crate::cmd::manifest::order::compacts_tiered;
 use crate::cmd::manifest::state::{ConfigOverrides, ExistingTopic, all_brokers, topic_resource};
 use crate::failure::{CommandFailure, Result};
-use crate::nearest::did_you_mean;
+use crate::nearest::config_key_hint;
 
 impl Planner<'_> {
     /// All changes of the defaults are one request. It must be planned before the topics.
@@ -198,9 +198,8 @@ fn require_comparable(
         Err(CommandFailure::failed(message).hint(hint))
     } else if existing.is_none() && definition.is_none() && scope == ConfigKeyScope::Broker {
         // Brokers accept any key, and treat those that they do not know as sensitive.
-        let known = config::keys(scope).iter().map(ConfigKey::name);
         let failure = CommandFailure::failed(format!("{key} is not a known broker config"));
-        Err(failure.hint(did_you_mean(key, known).unwrap_or_else(|| hint.to_owned())))
+        Err(failure.hint(config_key_hint(scope, key).unwrap_or_else(|| hint.to_owned())))
     } else {
         Ok(())
     }
