@@ -2,6 +2,7 @@
 
 mod balance;
 mod drain;
+mod dry_run;
 mod events;
 mod fields;
 mod group_routes;

@@ -17,6 +17,10 @@ use crate::cluster::Cluster;
 
 /// All of them.
 pub(crate) const ALL: &[(&str, Scenario)] = &[
+    (
+        "dry_run_changes_nothing_in_any_command",
+        super::dry_run::changes_nothing_in_any_command,
+    ),
     ("columns_and_json_fields_stay", fields::stay),
     (
         "broker_drain_needs_only_the_other_brokers",
