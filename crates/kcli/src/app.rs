@@ -3,25 +3,27 @@
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser as _};
+use clap::{CommandFactory as _, FromArgMatches as _};
 use clap_complete::CompleteEnv;
 
 use crate::cli::{self, Command, KcliArgs, for_help, with_brokers_as_bootstrap};
-use crate::cmd::{broker, cluster, dev, group, migrate, mirror, partition};
+use crate::cmd::dev;
 use crate::context::{CommandContext, output_before_context};
+use crate::declarations::{CommandInvocation, InterruptHandling, SourceSelection};
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::flags::GlobalArgs;
 use crate::local_system::LocalSystem;
+use crate::output::{note, note_hints, write_stdout};
 use crate::session::{start_log, until_interrupted, with_context};
-use crate::{compat, removed_options};
+use crate::{compat, removed_options, suggestions};
 
 /// Runs the program.
 pub(crate) fn main() -> ExitCode {
     if let Some(path) = config::jvm_options::kerberos_config_file(&LocalSystem)
         && let Err(error) = net::kerberos::restart_with_config_file(&path)
     {
-        crate::output::note(&format!("error: {error}"));
+        note(&format!("error: {error}"));
         return ExitCode::FAILURE;
     }
     let arguments: Vec<OsString> = std::env::args_os().collect();
@@ -33,8 +35,11 @@ pub(crate) fn main() -> ExitCode {
     // Shell completion calls kcli with an environment variable set. It is answered here, and the process ends.
     CompleteEnv::with_factory(KcliArgs::command).complete();
     let arguments = with_brokers_as_bootstrap(arguments);
-    let exit = match KcliArgs::try_parse_from(&arguments) {
-        Ok(cli) => run(cli),
+    let parsed = KcliArgs::command()
+        .try_get_matches_from(&arguments)
+        .and_then(|matches| Ok((KcliArgs::from_arg_matches(&matches)?, matches)));
+    let exit = match parsed {
+        Ok((cli, matches)) => run(cli, &CommandInvocation::new(&matches)),
         Err(error) => usage(&with_short_help(error, &arguments), &arguments),
     };
     ExitCode::from(exit.code())
@@ -55,19 +60,25 @@ fn with_short_help(error: clap::Error, arguments: &[OsString]) -> clap::Error {
 /// Help and version go to standard output. Anything else is a usage error, also printed as JSON if the arguments ask
 /// for JSON.
 fn usage(error: &clap::Error, arguments: &[OsString]) -> ExitReason {
-    // If standard error is closed, there is no place left to report to.
-    drop(error.print());
+    let text = error.render().to_string();
+    let message = text.lines().next().unwrap_or_default();
+    let failure = CommandFailure {
+        hints: suggestions::for_usage_error(error, arguments),
+        ..CommandFailure::usage(message.trim_start_matches("error: "))
+    };
+    if failure.hints.is_empty() {
+        // If standard error is closed, there is no place left to report to.
+        drop(error.print());
+    } else {
+        note(message);
+        note_hints(&failure);
+    }
     if !error.use_stderr() {
         return ExitReason::Ok;
     }
     if wants_json(arguments) {
-        let text = error.render().to_string();
-        let message = text.lines().next().unwrap_or_default();
-        let message = message.trim_start_matches("error: ");
-        let json = serde_json::json!({ "error": CommandFailure::usage(message).to_json() });
-        drop(crate::output::write_stdout(
-            format!("{json:#}\n").as_bytes(),
-        ));
+        let json = serde_json::json!({ "error": failure.to_json() });
+        drop(write_stdout(format!("{json:#}\n").as_bytes()));
     }
     ExitReason::Usage
 }
@@ -90,21 +101,16 @@ fn wants_json(arguments: &[OsString]) -> bool {
         || words.iter().any(|word| attached.contains(&&**word))
 }
 
-fn run(mut cli: KcliArgs) -> ExitReason {
-    cli.global.skips_profile = matches!(
-        cli.command,
-        Command::Profile(_)
-            | Command::Generate(_)
-            | Command::Cheat
-            | Command::Version
-            | Command::Help(_)
-    );
-    cli.global.skips_client_configs = matches!(cli.command, Command::Dev(dev::Command::Run(_)));
+fn run(mut cli: KcliArgs, invocation: &CommandInvocation<'_>) -> ExitReason {
+    let declared = invocation.declaration();
+    cli.global.skips_profile = declared.sources == SourceSelection::WithoutProfile;
+    cli.global.skips_client_configs = declared.sources == SourceSelection::WithoutClientConfigs;
     start_log(cli.global.verbose);
     let early_output = output_before_context(&cli.global);
     let outcome = early_hints(&cli).and_then(|()| {
         with_context(&cli.global, async |context| {
-            carry_out(cli.command, &cli.global, context).await
+            invocation.check(&cli.global, context)?;
+            carry_out(cli.command, declared.interrupt, &cli.global, context).await
         })
     });
     match outcome {
@@ -129,34 +135,23 @@ fn early_hints(cli: &KcliArgs) -> Result {
 }
 
 /// Runs a command.
-async fn carry_out(command: Command, global: &GlobalArgs, context: &CommandContext) -> Result {
+async fn carry_out(
+    command: Command,
+    interrupt: InterruptHandling,
+    global: &GlobalArgs,
+    context: &CommandContext,
+) -> Result {
     if let (Command::Dev(dev::Command::Start(_)), Some(name)) = (&command, &context.profile) {
         context.remark(&format!(
             "note: other commands connect to the cluster of profile {name}, not to the dev \
              cluster; see `kcli profile use --help`"
         ));
     }
-    let handles_signals = matches!(command, Command::Dev(dev::Command::Run(_)));
-    let says_goodbye = matches!(
-        command,
-        Command::Produce(_)
-            | Command::Consume(_)
-            | Command::Perf(_)
-            | Command::Drill(_)
-            | Command::Reassign(_)
-            | Command::Group(group::Command::Redrive(_))
-            | Command::Mirror(mirror::Command::Run(_))
-            | Command::Migrate(migrate::Command::Run(_))
-            | Command::Partition(partition::Command::Move(_) | partition::Command::Rebalance(_))
-            | Command::Broker(broker::Command::Drain(_) | broker::Command::Decommission(_))
-            | Command::Cluster(cluster::Command::Roll(_) | cluster::Command::Grow(_))
-            | Command::Cluster(cluster::Command::Maintenance(
-                broker::MaintenanceCommand::Enable(_)
-            ))
-    );
     let run = async || Box::pin(cli::run(command, global, context)).await;
-    if handles_signals {
-        return run().await;
+    match interrupt {
+        InterruptHandling::Own => return run().await,
+        InterruptHandling::Deferred if !context.is_dry_run => context.defer_interrupts()?,
+        _ => {}
     }
-    until_interrupted(run, says_goodbye, context).await
+    until_interrupted(run, interrupt != InterruptHandling::Immediate, context).await
 }

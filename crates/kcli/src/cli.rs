@@ -7,6 +7,7 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 use crate::cmd;
 use crate::compat;
 use crate::context::CommandContext;
+use crate::declarations::has_preview;
 use crate::failure::Result;
 use crate::flags::GlobalArgs;
 
@@ -187,8 +188,8 @@ pub(crate) async fn run(command: Command, global: &GlobalArgs, context: &Command
         Command::Drill(command) => cmd::drill::run(command, context).await,
         Command::Audit(audit) => cmd::audit::run(audit, context).await,
         Command::Debug(command) => cmd::debug::run(command, context).await,
-        Command::Compat(command) => compat::run(&command, context),
-        Command::Generate(command) => cmd::generate::run(&command, KcliArgs::command()),
+        Command::Compat(command) => compat::run(&command, global, context),
+        Command::Generate(command) => cmd::generate::run(&command, for_manual()),
         Command::Profile(command) => cmd::profile::run(command, global, context),
         Command::Cheat => cmd::cheat::run(),
         Command::Version => cmd::version::run(context),
@@ -196,19 +197,66 @@ pub(crate) async fn run(command: Command, global: &GlobalArgs, context: &Command
     }
 }
 
-/// The command tree for help output. Global options are listed by `kcli --help` only.
-pub(crate) fn for_help() -> clap::Command {
+/// The commands that have no commands below them, each with the words that name it.
+pub(crate) fn leaf_commands(parent: &clap::Command) -> Vec<(Vec<&str>, &clap::Command)> {
+    let mut leaves = Vec::new();
+    for command in parent.get_subcommands() {
+        let mut below = leaf_commands(command);
+        if below.is_empty() {
+            below.push((Vec::new(), command));
+        }
+        for (path, _) in &mut below {
+            path.insert(0, command.get_name());
+        }
+        leaves.extend(below);
+    }
+    leaves
+}
+
+/// The command tree for man pages and completions. Only commands with a preview list `--dry-run`.
+fn for_manual() -> clap::Command {
     let mut root = KcliArgs::command();
     root.build();
-    root.mut_subcommands(without_globals)
+    root.mut_subcommands(|command| without_unused_dry_run(command, &[]))
+}
+
+fn without_unused_dry_run(command: clap::Command, parent: &[&str]) -> clap::Command {
+    let name = command.get_name().to_owned();
+    let path = [parent, &[name.as_str()]].concat();
+    let command = command.mut_subcommands(|below| without_unused_dry_run(below, &path));
+    let is_listed = has_preview(&path) || command.get_subcommands().any(lists_dry_run);
+    command.mut_args(|arg| {
+        let is_hidden = !is_listed && is_dry_run(&arg);
+        if is_hidden { arg.hide(true) } else { arg }
+    })
+}
+
+fn is_dry_run(arg: &clap::Arg) -> bool {
+    arg.get_long() == Some("dry-run")
+}
+
+fn lists_dry_run(command: &clap::Command) -> bool {
+    let mut arguments = command.get_arguments();
+    arguments.any(|arg| is_dry_run(arg) && !arg.is_hide_set())
+}
+
+/// The command tree for help output. Global options are listed by `kcli --help` only.
+pub(crate) fn for_help() -> clap::Command {
+    for_manual().mut_subcommands(without_globals)
 }
 
 fn without_globals(command: clap::Command) -> clap::Command {
-    const GLOBALS: &str =
-        "Global options (-b HOST:PORT, -o json, -y, --dry-run, --timeout 10s, …): see kcli --help";
+    let dry_run = if lists_dry_run(&command) {
+        " --dry-run,"
+    } else {
+        ""
+    };
+    let globals = format!(
+        "Global options (-b HOST:PORT, -o json, -y,{dry_run} --timeout 10s, …): see kcli --help"
+    );
     let after = match command.get_after_help() {
-        Some(text) => format!("{text}\n\n{GLOBALS}"),
-        None => GLOBALS.to_owned(),
+        Some(text) => format!("{text}\n\n{globals}"),
+        None => globals,
     };
     let hidden = |arg: clap::Arg| {
         let is_global = arg.is_global_set();
@@ -258,6 +306,17 @@ mod tests {
             "{help}"
         );
         assert!(!help.contains("--command-config"), "{help}");
+    }
+
+    #[test]
+    fn help_names_dry_run_only_if_the_command_has_a_preview() {
+        for (path, command) in leaf_commands(&for_help()) {
+            let help = command.clone().render_long_help().to_string();
+            // An example may pipe into another command.
+            let mut own = help.lines().filter_map(|line| line.split("| kcli").next());
+            let is_named = own.any(|line| line.contains("--dry-run"));
+            assert_eq!(is_named, has_preview(&path), "{path:?}");
+        }
     }
 
     #[test]

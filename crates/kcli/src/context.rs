@@ -8,6 +8,7 @@
 use std::ffi::OsString;
 use std::io::IsTerminal as _;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use types::{Clock as _, SystemClock, TimestampMs};
 
+use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::flags::GlobalArgs;
 use crate::output::{OutputFormat, OutputOptions, note};
@@ -28,6 +30,25 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(25);
 
 /// Advice on a login, if any is known for clusters at these addresses.
 type LoginHint = fn(&[Address]) -> Option<String>;
+
+/// What a command is doing, as far as that decides the effect of Ctrl-C.
+#[derive(Debug, Default)]
+pub(crate) struct CommandActivity {
+    is_asking: AtomicBool,
+    defers_interrupts: AtomicBool,
+}
+
+impl CommandActivity {
+    /// Whether a question is waiting for its answer. Then Ctrl-C answers it.
+    pub(crate) fn is_asking(&self) -> bool {
+        self.is_asking.load(Ordering::Relaxed)
+    }
+
+    /// Whether [`CommandContext::defer_interrupts`] has been called.
+    pub(crate) fn defers_interrupts(&self) -> bool {
+        self.defers_interrupts.load(Ordering::Relaxed)
+    }
+}
 
 /// The settings, output and connection of a command.
 #[derive(Debug)]
@@ -58,7 +79,7 @@ pub(crate) struct CommandContext {
     pub(crate) timeout_given: Option<Duration>,
     /// `--yes`.
     pub(crate) is_confirmed: bool,
-    /// Whether `protected = true` in `.kcli.toml` or the profile, or `KCLI_PROTECTED`, forbids drills.
+    /// Whether `protected = true` in `.kcli.toml` or the profile, or `KCLI_PROTECTED`, forbids drills and load tests.
     pub(crate) is_protected: bool,
     /// `--dry-run`.
     pub(crate) is_dry_run: bool,
@@ -68,8 +89,8 @@ pub(crate) struct CommandContext {
     pub(crate) interrupt: CancellationToken,
     /// Whether the bootstrap addresses are those of controllers.
     is_to_controllers: bool,
-    /// Whether a question is waiting for its answer.
-    is_asking: AtomicBool,
+    /// Shared with the task that waits for signals.
+    pub(crate) activity: Arc<CommandActivity>,
     /// The hint for a user who connected to these addresses without credentials.
     login_hint: LoginHint,
     clock: SystemClock,
@@ -119,7 +140,7 @@ impl CommandContext {
             is_quiet: global.quiet,
             interrupt: CancellationToken::new(),
             is_to_controllers: global.is_to_controllers,
-            is_asking: AtomicBool::new(false),
+            activity: Arc::default(),
             login_hint,
             clock: SystemClock::new(),
         })
@@ -148,10 +169,18 @@ impl CommandContext {
         let security = security.await?;
         let bootstrap = config.bootstrap.clone();
         let route = self.local_route.get().cloned().flatten();
-        let connected = if self.is_to_controllers {
-            Client::connect_to_controllers(config, security).await
-        } else {
-            Client::connect_via(config, security, route).await
+        let connecting = Box::pin(async {
+            if self.is_to_controllers {
+                Client::connect_to_controllers(config, security).await
+            } else {
+                Client::connect_via(config, security, route).await
+            }
+        });
+        let connected = tokio::select! {
+            connected = connecting => connected,
+            () = self.interrupt.cancelled(), if !self.activity.defers_interrupts() => {
+                return Err(CommandFailure::reported(ExitReason::Interrupted));
+            }
         };
         connected.map_err(|error| {
             let mut failure = CommandFailure::from(error);
@@ -180,9 +209,9 @@ impl CommandContext {
 
     /// Asks for a password, which is not shown while it is typed. `None` without a terminal.
     pub(crate) async fn ask_password(&self, what: &str) -> Result<Option<String>> {
-        self.is_asking.store(true, Ordering::Relaxed);
+        self.activity.is_asking.store(true, Ordering::Relaxed);
         let typed = crate::password::ask(what, &self.interrupt).await;
-        self.is_asking.store(false, Ordering::Relaxed);
+        self.activity.is_asking.store(false, Ordering::Relaxed);
         typed
     }
 
@@ -211,24 +240,46 @@ impl CommandContext {
         }
     }
 
-    /// Asks before data is destroyed. Without a terminal, `--yes` is needed.
+    /// Asks before data is destroyed. Without a terminal, `--yes` is needed. A confirmed change
+    /// [defers interrupts](Self::defer_interrupts).
     pub(crate) async fn confirm(&self, what: &str) -> Result {
         if self.is_confirmed {
-            return Ok(());
+            return self.defer_interrupts();
         }
         let what = match &self.profile {
             Some(name) => format!("{what} (profile {name})"),
             None => what.to_owned(),
         };
-        self.is_asking.store(true, Ordering::Relaxed);
+        self.activity.is_asking.store(true, Ordering::Relaxed);
         let answer = crate::confirmation::confirm(&what, &self.interrupt).await;
-        self.is_asking.store(false, Ordering::Relaxed);
-        answer
+        self.activity.is_asking.store(false, Ordering::Relaxed);
+        answer.and_then(|()| self.defer_interrupts())
     }
 
-    /// Whether a question is waiting for its answer. Then Ctrl-C answers it.
-    pub(crate) fn is_asking(&self) -> bool {
-        self.is_asking.load(Ordering::Relaxed)
+    /// Announces work that must be cleaned up, such as a fault, a throttle or a transaction. From now on, a command that
+    /// handles Ctrl-C has as long as it needs after the first one.
+    ///
+    /// # Errors
+    /// Ctrl-C was already pressed, so the work must not begin.
+    pub(crate) fn defer_interrupts(&self) -> Result {
+        if self.interrupt.is_cancelled() {
+            return Err(CommandFailure::reported(ExitReason::Interrupted));
+        }
+        self.activity
+            .defers_interrupts
+            .store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Refuses a command that injects faults or generates load, if the cluster is protected.
+    pub(crate) fn require_unprotected(&self, command: &str) -> Result {
+        if !self.is_protected {
+            return Ok(());
+        }
+        let message = format!("this cluster is protected, so {command} is not allowed");
+        Err(CommandFailure::new(ExitReason::NotConfirmed, message).hint(
+            "protected=true is set in the profile or in .kcli.toml, or KCLI_PROTECTED is set",
+        ))
     }
 }
 

@@ -106,7 +106,7 @@ pub(crate) struct GlobalArgs {
     #[arg(short = 'y', long, global = true)]
     pub(crate) yes: bool,
 
-    /// Validate the operation and show what it would do, without changing anything
+    /// Show what the command would do, and change nothing; a command without a preview rejects it, unless it only reads
     #[arg(long, global = true)]
     pub(crate) dry_run: bool,
 

@@ -1,15 +1,26 @@
-//! What work on a cluster runs in: the settings of all sources, a runtime, the log, and signals that end it.
+//! The environment of a running command: its settings, the runtime, the log, and the signals that end it.
 
 use std::io::IsTerminal as _;
+use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::oneshot;
+use tokio::time::sleep;
 
-use crate::context::CommandContext;
+use crate::context::{CommandActivity, CommandContext};
 use crate::dev_cluster;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::flags::GlobalArgs;
 use crate::output::note;
+
+/// How long a command that handles Ctrl-C may take to end, unless it has deferred interrupts.
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
+/// A command that takes longer than this to end says how to end it immediately.
+const NOTICE_DELAY: Duration = Duration::from_secs(2);
+/// How long the main thread has to abandon the command. It cannot while it is blocked, for example by a full pipe.
+const ABANDON_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Does something with a context, in a runtime of its own.
 pub(crate) fn with_context(
@@ -31,41 +42,70 @@ pub(crate) fn with_context(
     outcome
 }
 
-/// Does something until it is done. The first Ctrl-C, or SIGTERM from `timeout` or a container runtime, ends it. Work that
-/// cleans up and says goodbye, and work that waits for the answer to a question, is only ended by the second one.
+/// Runs `work` until it is done, or until Ctrl-C or SIGTERM ends it.
+///
+/// Work that `is_graceful`, or that waits for the answer to a question, ends by itself when the context's `interrupt` is
+/// cancelled. It is abandoned at the second signal, or after the grace period if it has not deferred interrupts.
 pub(crate) async fn until_interrupted(
     work: impl AsyncFnOnce() -> Result,
-    says_goodbye: bool,
+    is_graceful: bool,
     context: &CommandContext,
 ) -> Result {
-    let interrupt = context.interrupt.clone();
-    let mut stops = Stops {
+    let mut signals = StopSignals {
         interrupt: signal(SignalKind::interrupt())?,
         terminate: signal(SignalKind::terminate())?,
     };
-    let interrupted = async {
-        stops.next().await;
-        let has_last_word = says_goodbye || context.is_asking();
-        interrupt.cancel();
-        if has_last_word {
-            stops.next().await;
+    let (interrupt, activity) = (context.interrupt.clone(), Arc::clone(&context.activity));
+    let (abandon, abandoned) = oneshot::channel();
+    // A task of its own still runs while the command blocks the main thread.
+    let watcher = tokio::spawn(async move {
+        signals.next().await;
+        let mut failure = CommandFailure::reported(ExitReason::Interrupted);
+        if is_graceful || activity.is_asking() {
+            interrupt.cancel();
+            tokio::select! {
+                () = signals.next() => {}
+                overdue = end_of_grace_period(&activity) => failure = overdue,
+            }
         }
-    };
-    tokio::select! {
-        // Polled first, so that Ctrl-C is handled before the command can ask a question.
+        // The command may just have ended.
+        drop(abandon.send(failure));
+        interrupt.cancel();
+        sleep(ABANDON_TIMEOUT).await;
+        #[expect(clippy::exit, reason = "the main thread is blocked, and cannot return")]
+        std::process::exit(ExitReason::Interrupted.code().into());
+    });
+    let outcome = tokio::select! {
         biased;
-        () = interrupted => Err(CommandFailure::reported(ExitReason::Interrupted)),
+        Ok(failure) = abandoned => Err(failure),
         outcome = work() => outcome,
+    };
+    watcher.abort();
+    outcome
+}
+
+/// Returns the failure of a command that is still running after the grace period. Never returns if interrupts are deferred.
+async fn end_of_grace_period(activity: &CommandActivity) -> CommandFailure {
+    sleep(NOTICE_DELAY).await;
+    // Standard error can be blocked too.
+    tokio::task::spawn_blocking(|| note("still stopping; press Ctrl-C again to stop immediately"));
+    sleep(GRACE_PERIOD.saturating_sub(NOTICE_DELAY)).await;
+    if activity.defers_interrupts() {
+        std::future::pending::<()>().await;
     }
+    CommandFailure::new(
+        ExitReason::Interrupted,
+        "interrupted while waiting for the cluster; the outcome of unanswered requests is unknown",
+    )
 }
 
 /// The signals that end a command.
-struct Stops {
+struct StopSignals {
     interrupt: Signal,
     terminate: Signal,
 }
 
-impl Stops {
+impl StopSignals {
     async fn next(&mut self) {
         tokio::select! {
             _ = self.interrupt.recv() => {}
@@ -88,5 +128,40 @@ pub(crate) fn start_log(verbose: u8) {
         .try_init();
     if started.is_err() {
         note("warning: logging could not be initialized");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::*;
+
+    fn confirmed_context() -> CommandContext {
+        let global = GlobalArgs {
+            yes: true,
+            skips_profile: true,
+            skips_client_configs: true,
+            ..GlobalArgs::default()
+        };
+        CommandContext::new(&global, None, |_addresses| None).expect("no settings")
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_grace_period_ends_only_until_a_change_is_confirmed() {
+        let context = confirmed_context();
+        let ends =
+            async || timeout(GRACE_PERIOD * 100, end_of_grace_period(&context.activity)).await;
+        assert!(ends().await.is_ok());
+        context.confirm("run the drill").await.expect("--yes");
+        assert!(ends().await.is_err());
+    }
+
+    #[tokio::test]
+    async fn yes_does_not_confirm_a_change_after_ctrl_c() {
+        let context = confirmed_context();
+        context.interrupt.cancel();
+        let failure = context.confirm("run the drill").await.expect_err("Ctrl-C");
+        assert_eq!(failure.exit, ExitReason::Interrupted);
     }
 }

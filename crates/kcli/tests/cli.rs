@@ -1,6 +1,7 @@
 //! What kcli does without a cluster.
 
 mod export;
+mod interrupt;
 
 use std::io::{Read as _, Write as _};
 use std::process::Stdio;
@@ -105,10 +106,80 @@ fn a_command_line_that_makes_no_sense_exits_with_2_and_a_hint() {
         ("group list --state asleep", "stable, empty"),
         ("group delete-offsets g --topic t:x", "TOPIC/PARTITION"),
         ("--timeout soon topic list", "duration"),
+        ("list topics", "did you mean `kcli topic list`?"),
+        ("-b a:1 create topic t", "did you mean `kcli topic create`?"),
+        ("describe group g", "did you mean `kcli group describe`?"),
+        ("list acls", "did you mean `kcli acl list`?"),
+        ("list", "first, as in `kcli topic list`"),
+        ("cluster describe", "did you mean `kcli cluster info`?"),
+        ("lag g", "did you mean `kcli group lag`?"),
+        ("topic --list", "did you mean `kcli topic list`?"),
+        ("schema list", "did you mean `kcli registry subject list`?"),
+        ("cluster status", "did you mean `kcli cluster health`?"),
+        ("topic purge t", "did you mean `kcli topic trim`?"),
+        (
+            "group lag --topic t",
+            "topic describe TOPIC --section groups",
+        ),
+        ("consume --topic t", "omit --topic: `kcli consume TOPIC`"),
+        ("topic list shop", "`kcli topic list --regex shop`"),
+        ("broker list 1", "`kcli broker describe 1`"),
+        (
+            "-b a:1 compat run kafka-topics",
+            "--bootstrap-server does not",
+        ),
     ] {
         let text = stderr(&mut kcli(line), 2);
         assert!(text.contains(part), "{line}: {text}");
     }
+}
+
+#[test]
+fn an_output_option_without_effect_is_named() {
+    for (line, warning) in [
+        ("generate prometheus-rules -o json", Some("--output has no")),
+        ("cheat --columns name", Some("--columns has no")),
+        (
+            "debug error 3 -o json --columns name",
+            Some("--columns has"),
+        ),
+        ("debug error 3 -o csv --columns name", None),
+    ] {
+        let text = stderr(&mut kcli(line), 0);
+        let is_expected = warning.map_or(text.is_empty(), |warning| text.contains(warning));
+        assert!(is_expected, "{line}: {text}");
+    }
+}
+
+#[test]
+fn a_protected_cluster_refuses_load_and_faults_but_not_administration() {
+    let dir = tempfile::tempdir().expect("a directory");
+    for line in [
+        "profile create p -b 127.0.0.1:1 --protected",
+        "profile use p",
+    ] {
+        stdout(&mut kcli_in(&dir, line));
+    }
+    // Exit code 3 shows that the command tried to connect.
+    for (line, status) in [
+        ("perf produce t", 5),
+        ("perf consume t", 5),
+        ("drill kill -y", 5),
+        ("drill isolate -y", 5),
+        ("drill corrupt -y", 5),
+        ("drill rolling-restart -y", 5),
+        ("drill kill --dry-run", 3),
+        ("topic delete t -y", 3),
+        ("cluster roll -y", 3),
+        ("produce t", 3),
+    ] {
+        let text = stderr(kcli_in(&dir, line).env("KCLI_DEV_DIR", dir.path()), status);
+        assert_eq!(text.contains("is protected"), status == 5, "{line}: {text}");
+    }
+    let tool = "compat run kafka-producer-perf-test --bootstrap-server 127.0.0.1:1 --topic t \
+                --num-records 1 --record-size 1 --throughput -1 --command-property max.block.ms=1";
+    let text = stderr(kcli(tool).env("KCLI_PROTECTED", "true"), 1);
+    assert!(text.contains("is protected"), "{text}");
 }
 
 #[test]

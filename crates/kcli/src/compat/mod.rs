@@ -55,6 +55,7 @@ use clap::{Args, Subcommand};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::nearest::did_you_mean;
 use crate::output::{OutputFormat, OutputOptions};
 use crate::session::start_log;
@@ -208,18 +209,25 @@ pub(crate) struct CompatRunArgs {
 }
 
 /// Runs a verb.
-pub(crate) fn run(command: &Command, context: &CommandContext) -> Result {
+pub(crate) fn run(command: &Command, global: &GlobalArgs, context: &CommandContext) -> Result {
     match command {
         Command::Install(install) => {
             install::run(install, TOOLS.iter().map(|tool| tool.name), context)
         }
-        Command::Run(run) => run.become_tool(),
+        Command::Run(run) => run.become_tool(global),
     }
 }
 
 impl CompatRunArgs {
     /// Runs kcli again, under the tool's name: a tool sees to its cluster, signals and exit codes by itself.
-    fn become_tool(&self) -> Result {
+    fn become_tool(&self, global: &GlobalArgs) -> Result {
+        let mut ignored = global.connection_arguments();
+        ignored.extend(global.timeout.map(|_| OsString::from("--timeout")));
+        if let Some(option) = ignored.first() {
+            let message = format!("{} does not apply to `kcli compat run`", option.display());
+            return Err(CommandFailure::usage(message)
+                .hint("the tool has its own options, which go after its name"));
+        }
         let (name, words) = self
             .words
             .split_first()

@@ -129,6 +129,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     let mut random = StdRng::seed_from_u64(options.random_seed.cast_unsigned());
     let payloads = options.payloads(&mut random)?;
     with_context(&global, async |context| {
+        context.require_unprotected("kafka-producer-perf-test")?;
         let mut producer = Box::pin(options.producer(transactions, context)).await?;
         let topic = Arc::<str>::from(options.topic.as_str());
         let records = (0..options.num_records).map(|index| Record {

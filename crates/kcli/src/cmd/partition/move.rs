@@ -89,6 +89,7 @@ pub(crate) async fn run(command: PartitionMoveArgs, context: &CommandContext) ->
             replaces_moves: true,
             pins: true,
         };
+        context.defer_interrupts()?;
         items.extend(moves::carry_out(context, &admin, &changes, manner).await?);
     }
     items::finish(context, "PARTITION", &items)

@@ -77,6 +77,7 @@ pub(crate) async fn run(mut produce: ProduceArgs, context: &CommandContext) -> R
     if let Some(transaction) = transaction.filter(|_| !context.is_dry_run) {
         transaction::check_level(&client).await?;
         let producer = TransactionalProducer::init(client, config, transaction.clone()).await?;
+        context.defer_interrupts()?;
         if is_prompting {
             let verb = if events.produce.transaction.abort {
                 "aborts, as does Ctrl-C"

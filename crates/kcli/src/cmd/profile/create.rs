@@ -26,7 +26,7 @@ pub(crate) struct ProfileCreateArgs {
     /// The name of the profile
     #[arg(value_name = "NAME")]
     name: String,
-    /// Forbid drills on this cluster
+    /// Forbid drills and load tests on this cluster
     #[arg(long)]
     protected: bool,
     /// Replace the profile if it exists
