@@ -80,7 +80,7 @@ pub(crate) struct CommandContext {
     /// `--yes`.
     pub(crate) is_confirmed: bool,
     /// Whether `protected = true` in `.kcli.toml` or the profile, or `KCLI_PROTECTED`, forbids drills and load tests.
-    pub(crate) is_protected: bool,
+    is_protected: bool,
     /// `--dry-run`.
     pub(crate) is_dry_run: bool,
     /// `--quiet`.

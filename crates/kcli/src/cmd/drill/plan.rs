@@ -6,8 +6,7 @@ use super::args::LoadArgs;
 use super::cluster_state::DrillClusterState;
 use super::preflight::{PreflightReport, PreflightSeverity};
 use crate::context::CommandContext;
-use crate::exit::ExitReason;
-use crate::failure::{CommandFailure, Result};
+use crate::failure::Result;
 use crate::output::{ColorTone, CommandReport, ReportPage, TableCell, note};
 
 /// Labels and texts, one pair for each line.
@@ -45,7 +44,7 @@ pub(super) fn load_lines(args: &LoadArgs, cluster_state: &DrillClusterState) -> 
 /// Prints the plan and asks. `false` with `--dry-run`.
 ///
 /// # Errors
-/// The plan was not confirmed, or the cluster is protected.
+/// The plan was not confirmed.
 pub(super) async fn confirm(
     plan: &DrillPlan,
     preflight: &PreflightReport,
@@ -64,12 +63,6 @@ pub(super) async fn confirm(
             .output
             .print(&CommandReport::new(&json, page(plan, preflight)))?;
         return Ok(false);
-    }
-    if context.is_protected {
-        let message = "this cluster is protected, so drills are not allowed";
-        return Err(CommandFailure::new(ExitReason::NotConfirmed, message).hint(
-            "protected=true is set in the profile or in .kcli.toml, or KCLI_PROTECTED is set",
-        ));
     }
     // The plan must be visible before the question, even with `--quiet`.
     if !(context.is_quiet && context.is_confirmed) {
