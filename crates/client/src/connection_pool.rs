@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
+use tokio::time::{Instant, sleep};
 
 use crate::Address;
 use crate::client::ConnectionPurpose;
@@ -16,8 +17,10 @@ use crate::connection::BrokerConnection;
 
 /// The most connections for one broker and purpose without pipelining. Further requests wait for the first idle one.
 const CONNECTIONS_MAX: usize = 32;
-/// How often such a request looks for an idle connection.
-const IDLE_POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// How long a request waits for an idle connection before it opens another. Most responses arrive sooner than a login
+/// would complete, so a healthy cluster needs few connections.
+const OPEN_AFTER: Duration = Duration::from_millis(25);
+const IDLE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A purpose and a node ID.
 pub(crate) type PoolKey = (ConnectionPurpose, i32);
@@ -66,15 +69,16 @@ impl ConnectionPool {
     /// # Cancel safety
     /// Cancel-safe.
     pub(crate) async fn slot(&self, key: PoolKey, address: &Address) -> ConnectionSlot {
+        let open_at = Instant::now() + OPEN_AFTER;
         loop {
-            if let Some(slot) = self.try_slot(key, address) {
+            if let Some(slot) = self.try_slot(key, address, Instant::now() >= open_at) {
                 return slot;
             }
-            tokio::time::sleep(IDLE_POLL_INTERVAL).await;
+            sleep(IDLE_POLL_INTERVAL).await;
         }
     }
 
-    fn try_slot(&self, key: PoolKey, address: &Address) -> Option<ConnectionSlot> {
+    fn try_slot(&self, key: PoolKey, address: &Address, may_add: bool) -> Option<ConnectionSlot> {
         let mut all = self.slots.lock();
         let slots = all.entry(key).or_default();
         let count = slots.len();
@@ -90,6 +94,9 @@ impl ConnectionPool {
             .find(|slot| !self.is_exclusive || slot.is_idle());
         if let Some(slot) = usable {
             return Some(slot.clone());
+        }
+        if !may_add && !slots.is_empty() {
+            return None;
         }
         if slots.len() >= CONNECTIONS_MAX {
             // Closes a connection whose response nobody awaits.

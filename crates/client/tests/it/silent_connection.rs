@@ -7,10 +7,13 @@ use std::time::Duration;
 use client::metadata::Broker;
 use client::{Address, Admin, Client, Config};
 use protocol::frame::RequestHeader;
-use protocol::messages::metadata::MetadataResponse;
+use protocol::messages::create_topics::CreateTopicsRequest;
+use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
 use protocol::{ApiKey, Segments};
 
-use crate::fake::{LateAnswer, Reply, all_versions, converse, listener, metadata, reply, serve};
+use crate::fake::{
+    LateAnswer, Reply, all_versions, converse, listener, metadata, reply, serve, serve_late,
+};
 
 /// The timeout of one response is longer than that of the whole call.
 fn config(address: std::net::SocketAddr) -> Config {
@@ -105,4 +108,37 @@ async fn a_broker_that_restarts_is_asked_again_while_another_one_hangs() {
     hangs.store(true, Ordering::SeqCst);
     let cluster = client.all_topics().await.expect("the second one is back");
     assert_eq!(cluster.topics["t"].partitions[0].leader, 2);
+}
+
+/// The fake broker never answers `CreateTopics`, like one that forwards it to a lost quorum.
+#[tokio::test]
+async fn without_pipelining_no_request_queues_behind_one_that_waits_or_was_abandoned() {
+    let (listener, address) = listener().await;
+    let (arrived, mut arrivals) = tokio::sync::mpsc::channel(1);
+    let conversation: LateAnswer = Arc::new(move |header, _body| -> Reply {
+        let arrived = arrived.clone();
+        Box::pin(async move {
+            if header.api_key == ApiKey::CreateTopics {
+                arrived.send(()).await.expect("the test is running");
+                std::future::pending::<()>().await;
+            }
+            answer(&header, &metadata(&[(1, address)], 1, 0))
+        })
+    });
+    serve_late(listener, conversation);
+    let client = Client::connect(config(address)).await.expect("connects");
+    let admin = Admin::new(client.without_pipelining());
+    let (waiting, quick) = (CreateTopicsRequest::default(), MetadataRequest::default());
+    for node_id in [None, Some(1)] {
+        // More requests are abandoned than the client keeps connections.
+        for _ in 0..40 {
+            tokio::select! {
+                response = admin.raw(node_id, &waiting) => panic!("{response:?}"),
+                response = async {
+                    arrivals.recv().await;
+                    admin.raw(node_id, &quick).await
+                } => assert_eq!(response.expect("a response").brokers.len(), 1),
+            }
+        }
+    }
 }
