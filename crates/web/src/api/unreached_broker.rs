@@ -74,10 +74,6 @@ impl UnreachedBroker {
             Some((*node, &*query_failure.why))
         });
         let all = fenced.chain(silent);
-        all.map(|(node, why)| Self {
-            node,
-            why: why.to_owned(),
-        })
-        .collect()
+        Self::all(all.map(|(node, why)| (node, why.to_owned())).collect())
     }
 }
