@@ -4,6 +4,7 @@
 
 mod commands;
 mod resets;
+mod routes;
 
 use std::fs;
 use std::path::Path;
@@ -58,6 +59,7 @@ fn check(binary: &Path, outage: Outage) {
     let broken = BrokenCluster::start(binary, outage);
     resets::check(&broken);
     commands::check(&broken);
+    routes::check(&broken);
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,6 +95,7 @@ impl BrokenCluster {
         broken.create_topics();
         broken.write_records();
         broken.create_groups();
+        routes::prepare(&broken);
         broken.cause_outage();
         broken
     }
