@@ -150,7 +150,7 @@ export function Answer<T>({ of, down = [], children }: AnswerProps<T>) {
         {errors.length > 0 && (
           <Note tone="warn" title={t.partial}>
             <p className="verbatim" lang="en">
-              {errors.join('\n')}
+              {marked(errors.join('\n'), '\n')}
             </p>
           </Note>
         )}
