@@ -294,6 +294,7 @@ test('the replication factor changes as previewed, and a reassignment shows its 
   await confirm(dialog, 'Cancel reassignment');
   await see(page, 'No reassignment is in progress');
   await expect.poll(replicas).toEqual(['1, 2', '2, 1']);
+  await expect.poll(() => cluster.json('partition', 'unthrottle', '--dry-run')).toEqual([]);
   const history = await cluster.kcli('history', 'topic/rios');
   expect(history).toContain('olga');
 

@@ -1,19 +1,28 @@
 //! Warns of topics and groups that a flow selects, but that the source omits from its listings because of its ACLs.
 
+use std::time::Duration;
+
 use inspect::access::hidden_topics;
 use inspect::access::name_patterns::{AclNamePattern, AclNamePatterns};
 use security::acl::ResourceKind;
+use tokio::time::timeout;
 
 use crate::settings::FlowPurpose;
 use crate::{ClusterPair, topics};
 
 /// The most patterns in one warning.
 const NAMED_MAX: usize = 20;
+/// A broker of the source that hangs must not hold up a failover for a warning.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A sentence for the topics and one for the groups that may be skipped. A failed check is a warning too.
 pub async fn warnings(pair: &ClusterPair) -> Vec<String> {
     let alias = &pair.source.alias;
-    let warnings = Box::pin(check(pair)).await.unwrap_or_else(|error| {
+    let checked = match timeout(CHECK_TIMEOUT, Box::pin(check(pair))).await {
+        Ok(checked) => checked.map_err(|error| error.to_string()),
+        Err(_elapsed) => Err("a broker does not respond".to_owned()),
+    };
+    let warnings = checked.unwrap_or_else(|error| {
         vec![format!(
             "it is unknown whether ACLs hide topics or groups: {error}"
         )]

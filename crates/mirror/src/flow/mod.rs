@@ -122,15 +122,15 @@ impl Turn {
                 log.on_outcome::<()>(FLOW_SUBJECT, Err(error));
                 sleep(PAUSE).await;
             }
-            for warning in hidden_resources::warnings(&pair).await {
-                log.warn(warning);
-            }
             let work = self
                 .work
                 .insert(FlowTasks::start(&pair, &flow_state).await?);
             monitor.on_started(&pair, &flow_state);
             log.on_outcome(FLOW_SUBJECT, Ok(()));
             log.notify("this process runs the flow".to_owned());
+            for warning in hidden_resources::warnings(&pair).await {
+                log.warn(warning);
+            }
             tokio::select! {
                 error = work.failed() => Err(error),
                 never = schema_sync::watch(&pair, &flow_state), if flow.syncs_schemas => match never {},
