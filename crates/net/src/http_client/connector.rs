@@ -45,7 +45,13 @@ async fn connect(options: &HttpClientOptions, uri: &Uri) -> Result<HttpSocket, B
     connector.set_connect_timeout(Some(options.connect_timeout));
     let is_plain = uri.scheme_str() == Some("http");
     let variable = options.proxies.variable_for(uri);
-    let proxy = variable.and_then(|variable| variable.server.as_ref());
+    let proxy = variable.map(|variable| {
+        variable
+            .server
+            .as_ref()
+            .ok_or("the proxy setting is invalid")
+    });
+    let proxy = proxy.transpose()?;
     let tcp = match proxy {
         None => connector.call(uri.clone()).await?,
         Some(proxy) if is_plain => connector.call(proxy.uri.clone()).await?,

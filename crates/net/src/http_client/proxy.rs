@@ -29,7 +29,7 @@ pub struct ProxySettings {
 #[derive(Debug)]
 pub(super) struct ProxyVariable {
     name: String,
-    /// `None` if the value is unusable. Requests then go directly, because the variable may be meant for another program.
+    /// `None` if the value is unusable. Requests then fail, because a direct connection would bypass the proxy.
     pub(super) server: Option<ProxyServer>,
     logged: Once,
 }
@@ -91,7 +91,7 @@ impl ProxySettings {
             Some(server) => {
                 info!(variable = variable.name, proxy = %server.uri, host, "using an HTTP proxy");
             }
-            None => warn!(host, "connecting {variable}"),
+            None => warn!(host, "cannot connect {variable}"),
         });
         Some(variable)
     }
@@ -142,8 +142,8 @@ impl fmt::Display for ProxyVariable {
             Some(server) => write!(f, "through the proxy {} from {name}", server.uri),
             None => write!(
                 f,
-                "without a proxy, because {name} is not a URL such as http://proxy:3128; SOCKS \
-                 and https:// proxies are not supported"
+                "through the proxy from {name}: set it to a URL such as http://proxy:3128, or add \
+                 the host to NO_PROXY; SOCKS and https:// proxies are not supported"
             ),
         }
     }

@@ -87,15 +87,16 @@ fn no_proxy_excludes_domains_addresses_ranges_and_ports() {
     }
 }
 
-#[test]
-fn an_unusable_value_is_reported_by_its_name_only() {
+#[tokio::test]
+async fn an_unusable_value_fails_the_request_and_is_reported_by_its_name_only() {
+    let authority = Authority::new("ca");
     let values = "socks5://ann:hunter2@a:1 https://a http://ann:hunter2 a:99999 http:// :1 a/b";
     for value in values.split(' ') {
-        let variables = [("ALL_PROXY", value)];
-        let route = route(&variables, "https://bucket.test").unwrap();
-        let text = format!("{route} {:?}", proxies(&variables));
-        let is_named = text.starts_with("without a proxy, because ALL_PROXY");
-        assert!(is_named && !text.contains("hunter2"), "{value}: {text}");
+        let error = get(value, "https://bucket.test", &authority)
+            .await
+            .unwrap_err();
+        let is_named = error.contains("setting is invalid (through the proxy from ALL_PROXY");
+        assert!(is_named && !error.contains("hunter2"), "{value}: {error}");
     }
 }
 
