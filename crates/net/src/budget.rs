@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::Notify;
 
+use crate::buffers::{CHUNK_BYTES, MAX_POOLED_BYTES};
+
 /// Limits the bytes of requests that are in memory at the same time.
 ///
 /// A frame is admitted while *any* budget is left, so that a frame larger than the rest, or than the whole budget,
@@ -37,6 +39,11 @@ impl MemoryBudget {
 
     pub(crate) const fn limit_bytes(&self) -> usize {
         self.limit_bytes
+    }
+
+    /// Whether a connection waits for this budget.
+    pub(crate) fn is_contended(&self) -> bool {
+        self.waiting_count.load(Ordering::Relaxed) > 0
     }
 
     /// Charges a frame to the budget. Refuses if the budget is used up.
@@ -91,38 +98,29 @@ impl Drop for Waiting<'_> {
     }
 }
 
-/// The two budgets of a listener, each with half of its bytes: one for large frames, one for small ones. A large frame
-/// is charged when its length arrives, long before its body. Peers that announce large frames and send them slowly
-/// delay other large frames, but never the small requests of other clients.
+/// The budgets of a listener, by frame size, so that uploads never delay the small requests of other clients.
+///
+/// | Frames | Share | Charged when |
+/// |---|---|---|
+/// | that fit a connection's read buffer | 2/8 | they are complete |
+/// | up to 1 MiB | 3/8 | their length arrives |
+/// | larger | 3/8 | their length arrives |
 #[derive(Clone, Debug)]
-pub(crate) struct ListenerBudgets {
-    pub(crate) small: Arc<MemoryBudget>,
-    pub(crate) large: Arc<MemoryBudget>,
-}
-
-/// Larger frames are charged to the budget for large ones.
-const SMALL_BYTES_MAX: usize = 1024 * 1024;
+pub(crate) struct ListenerBudgets(pub(crate) [Arc<MemoryBudget>; 3]);
 
 impl ListenerBudgets {
     pub(crate) fn new(limit_bytes: usize) -> Self {
-        Self {
-            small: MemoryBudget::new(limit_bytes / 2),
-            large: MemoryBudget::new(limit_bytes / 2),
-        }
+        Self([2, 3, 3].map(|eighths| MemoryBudget::new(limit_bytes / 8 * eighths)))
     }
 
-    /// Whether a frame of `frame_bytes` counts as large.
-    pub(crate) const fn is_large(frame_bytes: usize) -> bool {
-        frame_bytes > SMALL_BYTES_MAX
+    /// The index of the budget to which a frame of `frame_bytes` is charged.
+    pub(crate) const fn index_of(frame_bytes: usize) -> usize {
+        (frame_bytes > CHUNK_BYTES) as usize + (frame_bytes > MAX_POOLED_BYTES) as usize
     }
 
     /// The budget to which a frame of `frame_bytes` is charged.
     pub(crate) const fn of(&self, frame_bytes: usize) -> &Arc<MemoryBudget> {
-        if Self::is_large(frame_bytes) {
-            &self.large
-        } else {
-            &self.small
-        }
+        &self.0[Self::index_of(frame_bytes)]
     }
 }
 

@@ -19,8 +19,8 @@ pub(super) struct MemoryCharges {
     admitted_bytes: Option<usize>,
     /// Bytes of the requests that wait for their response.
     pub(super) in_flight_bytes: usize,
-    /// The bytes that those requests hold of the budgets for small and for large frames.
-    held_bytes: [usize; 2],
+    /// The bytes that those requests hold of each budget.
+    held_bytes: [usize; 3],
 }
 
 impl MemoryCharges {
@@ -29,7 +29,7 @@ impl MemoryCharges {
             budgets,
             admitted_bytes: None,
             in_flight_bytes: 0,
-            held_bytes: [0; 2],
+            held_bytes: [0; 3],
         }
     }
 
@@ -44,6 +44,12 @@ impl MemoryCharges {
     /// Whether a frame is being read that is charged already.
     pub(super) const fn is_admitted(&self) -> bool {
         self.admitted_bytes.is_some()
+    }
+
+    /// Whether the frame that is being read holds a budget for which another connection waits.
+    pub(super) fn is_blocking_others(&self) -> bool {
+        self.admitted_bytes
+            .is_some_and(|bytes| self.budgets.of(bytes).is_contended())
     }
 
     /// Counts the frame that was read as in flight, until [`Self::release`].
@@ -72,11 +78,7 @@ impl MemoryCharges {
     }
 
     const fn held_of(&mut self, frame_bytes: usize) -> &mut usize {
-        let [small, large] = &mut self.held_bytes;
-        match ListenerBudgets::is_large(frame_bytes) {
-            true => large,
-            false => small,
-        }
+        &mut self.held_bytes[ListenerBudgets::index_of(frame_bytes)]
     }
 }
 
@@ -85,8 +87,8 @@ impl Drop for MemoryCharges {
         if let Some(bytes) = self.admitted_bytes.take() {
             self.budgets.of(bytes).release(bytes);
         }
-        let [small_bytes, large_bytes] = self.held_bytes;
-        self.budgets.small.release(small_bytes);
-        self.budgets.large.release(large_bytes);
+        for (budget, held_bytes) in self.budgets.0.iter().zip(self.held_bytes) {
+            budget.release(held_bytes);
+        }
     }
 }

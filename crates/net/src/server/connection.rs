@@ -38,7 +38,7 @@ use super::{
     RequestService, ResponseFrame, ServiceReply,
 };
 use crate::budget::ListenerBudgets;
-use crate::buffers::BufferPool;
+use crate::buffers::{BufferPool, CHUNK_BYTES};
 use crate::frames::{FrameError, FrameReader, LENGTH_BYTES};
 use crate::send_queue::SendQueue;
 use crate::threads::{self, PerThread};
@@ -339,6 +339,10 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
                 return Ok(Next::Read);
             };
             self.stage = Stage::Serving;
+            // The read buffer has room for a small frame, so it needs no budget until it is complete.
+            if LENGTH_BYTES + announced <= CHUNK_BYTES && self.frames.has_partial_frame() {
+                return Ok(Next::Read);
+            }
             if self.poll_admission(announced, cx).is_pending() {
                 return Ok(Next::Wait);
             }
@@ -458,8 +462,8 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
         is_over
     }
 
-    /// Whether the client has to pause. A frame that it has begun is still read: its bytes are charged to the listener's
-    /// budget, and other clients would wait for them as long as the pause lasts.
+    /// Whether the client has to pause. A frame that is charged to the listener's budget is still read, because
+    /// other clients would wait for them as long as the pause lasts.
     const fn is_ignored(&self) -> bool {
         self.paused.is_some() && !self.charges.is_admitted()
     }
@@ -503,6 +507,8 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
             if let Some(waiting) = &mut self.waiting_for_budget {
                 ready!(waiting.as_mut().poll(cx));
                 self.waiting_for_budget = None;
+                // The wait does not count as the client's silence.
+                self.last_traffic = Instant::now();
             }
             let frame_bytes = LENGTH_BYTES + announced;
             if self.charges.try_admit(frame_bytes) {
@@ -577,7 +583,9 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
             return opened + limits.handshake;
         }
         let timeout = if self.is_mid_frame() {
-            limits.stall.min(limits.idle)
+            // Nothing wakes this task when another connection begins to wait, so it checks that at intervals.
+            let next_check = self.last_traffic.elapsed() + limits.contended_stall;
+            self.stall_timeout().min(next_check)
         } else if self.shared.may_rest
             && self.frames.peek().is_empty()
             && !self
@@ -594,6 +602,15 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
         };
         // A year at most, so that the addition cannot overflow.
         self.last_traffic + timeout.min(Duration::from_hours(24 * 365))
+    }
+
+    fn stall_timeout(&self) -> Duration {
+        let limits = &self.shared.limits;
+        if self.charges.is_blocking_others() {
+            limits.contended_stall.min(limits.stall)
+        } else {
+            limits.stall.min(limits.idle)
+        }
     }
 
     fn is_mid_frame(&self) -> bool {
@@ -638,7 +655,9 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
                 limits.handshake,
             )))
         } else if self.is_mid_frame() {
-            Some(ConnectionExit::Closed(CloseReason::Stalled(limits.stall)))
+            Some(ConnectionExit::Closed(CloseReason::Stalled(
+                self.stall_timeout(),
+            )))
         } else if !self.slots.is_empty() {
             None
         } else if now.saturating_duration_since(self.last_traffic) >= limits.idle {

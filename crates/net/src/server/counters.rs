@@ -46,8 +46,8 @@ impl ListenerCounters {
     /// The bytes of requests that are in memory, and their limit.
     #[must_use]
     pub fn request_bytes(&self) -> (usize, usize) {
-        let ListenerBudgets { small, large } = &self.budgets;
-        let limit_bytes = small.limit_bytes() + large.limit_bytes();
-        (small.used_bytes() + large.used_bytes(), limit_bytes)
+        self.budgets.0.iter().fold((0, 0), |(used, limit), budget| {
+            (used + budget.used_bytes(), limit + budget.limit_bytes())
+        })
     }
 }

@@ -36,9 +36,10 @@ pub struct ListenerLimits {
     /// 1/128 of this time. It should exceed the heartbeat interval of group members, because
     /// parking and resuming cost some microseconds.
     pub rest: Duration,
-    /// A connection whose frame has begun is closed if nothing more of it arrives for this long: it holds memory budget
-    /// that others wait for.
+    /// A connection whose frame has begun is closed if nothing more of it arrives for this long.
     pub stall: Duration,
+    /// The same, while other connections wait for the memory budget that the frame holds.
+    pub contended_stall: Duration,
     /// How long a client of a listener with TLS may take from its connection to the end of the handshake.
     pub handshake: Duration,
     /// How long a stopping server waits for its requests in flight.
@@ -91,6 +92,7 @@ impl Default for ListenerLimits {
             idle: Duration::from_mins(10),
             rest: Duration::from_secs(16),
             stall: Duration::from_secs(30),
+            contended_stall: Duration::from_secs(2),
             handshake: Duration::from_secs(10),
             drain: Duration::from_secs(5),
         }

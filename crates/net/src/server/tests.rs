@@ -267,19 +267,20 @@ async fn a_client_that_has_to_pause_is_answered_and_then_ignored() {
 }
 
 #[tokio::test]
-async fn a_frame_that_was_begun_before_a_pause_is_read_and_the_next_one_is_not() {
+async fn an_upload_that_was_begun_before_a_pause_is_read_and_the_next_one_is_not() {
     let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1", b"q\xff"]).await;
     server.orders.wait_for_dispatched(2).await;
-    peer.0.write_all(b"\0\0\0\x05he").await.expect("written");
+    let upload = vec![b'x'; 100_000];
+    peer.0.write_u32(100_000).await.expect("written");
     tokio::time::sleep(Duration::from_millis(20)).await;
     server.orders.complete(b'1');
     for expected in [&b"l1"[..], b"q\xff"] {
         assert_eq!(peer.receive().await.expect("a reply"), expected);
     }
-    peer.0.write_all(b"llo").await.expect("written");
-    assert_eq!(peer.receive().await.expect("a reply"), b"hello");
+    peer.0.write_all(&upload).await.expect("written");
+    assert!(peer.receive().await.expect("a reply") == upload);
     peer.send(&[b"z"]).await;
     assert!(peer.has_nothing_to_read().await);
 }
@@ -373,30 +374,6 @@ async fn the_memory_budget_delays_other_requests_until_a_reply_was_sent() {
     server.orders.complete(b'1');
     assert_eq!(second.receive().await.expect("a reply"), b"hello");
     assert_eq!(first.receive().await.expect("a reply"), b"l1");
-}
-
-#[tokio::test]
-async fn incomplete_large_frames_do_not_delay_small_requests() {
-    let limits = ListenerLimits {
-        stall: Duration::from_hours(1),
-        ..ListenerLimits::default()
-    };
-    let server = start(limits);
-    let mut halves = Vec::new();
-    for _ in 0..4 {
-        let mut half = Peer::connect(&server).await;
-        let announced = 90_000_000_i32.to_be_bytes();
-        half.0.write_all(&announced).await.expect("written");
-        half.0.write_all(&[b'x'; 1000]).await.expect("written");
-        halves.push(half);
-    }
-    let mut other = Peer::connect(&server).await;
-    other.send(&[b"hello"]).await;
-    let reply = timeout(Duration::from_secs(10), other.receive());
-    let reply = reply
-        .await
-        .expect("small requests do not wait for large ones");
-    assert_eq!(reply.expect("a reply"), b"hello");
 }
 
 #[tokio::test]

@@ -87,3 +87,49 @@ async fn large_responses_of_a_crowd_arrive_whole_and_in_order() {
     let read = timeout(Duration::from_mins(1), reading.join_all()).await;
     assert_eq!(read.expect("no connection is forgotten").len(), 30);
 }
+
+/// Connections that have each sent the first bytes of a frame of `frame_bytes`.
+async fn stall_uploads(server: &Running, count: usize, frame_bytes: u32) -> Vec<Peer> {
+    let mut stalled = Vec::new();
+    for _ in 0..count {
+        let mut peer = Peer::connect(server).await;
+        // The response shows that the server has read the length behind this frame.
+        let bytes = [&[0, 0, 0, 1, b'x'][..], &frame_bytes.to_be_bytes(), b"x"].concat();
+        peer.0.write_all(&bytes).await.expect("written");
+        let response = timeout(Duration::from_secs(30), peer.receive()).await;
+        response.expect("not delayed").expect("answered");
+        stalled.push(peer);
+    }
+    stalled
+}
+
+#[tokio::test]
+async fn stalled_uploads_of_any_size_do_not_delay_small_requests() {
+    for frame_bytes in [60_000, 1_000_000, 90_000_000] {
+        let server = start(ListenerLimits {
+            max_listener_bytes: 1 << 20,
+            stall: Duration::from_hours(1),
+            contended_stall: Duration::from_hours(1),
+            ..ListenerLimits::default()
+        });
+        let _stalled = stall_uploads(&server, 20, frame_bytes).await;
+        assert_eq!(server.orders.dispatched.lock().len(), 20);
+    }
+}
+
+#[tokio::test]
+async fn a_stalled_upload_is_closed_early_only_if_another_waits_for_its_memory() {
+    let server = start(ListenerLimits {
+        max_listener_bytes: 1 << 20,
+        stall: Duration::from_hours(1),
+        contended_stall: Duration::from_millis(10),
+        ..ListenerLimits::default()
+    });
+    let mut stalled = stall_uploads(&server, 1, 1_000_000).await.remove(0);
+    assert!(stalled.has_nothing_to_read().await);
+    let (mut other, upload) = (Peer::connect(&server).await, vec![b'x'; 100_000]);
+    other.send(&[&upload]).await;
+    let response = timeout(Duration::from_secs(30), other.receive()).await;
+    assert!(response.expect("admitted").expect("answered") == upload);
+    assert!(stalled.is_closed().await);
+}
