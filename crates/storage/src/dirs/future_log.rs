@@ -12,20 +12,24 @@
 //!
 //! At most one folder has the partition's name at any time, so no start can open an outdated copy, whichever disks it
 //! finds. [`moved_logs`](super::moved_logs) has step 6, and the recovery of interrupted moves.
+//!
+//! Requests wait for the log's lock on threads that serve other partitions too. Steps 3 and 5 therefore access the
+//! target on [another thread](TargetTask), and the log is unlocked if that takes long.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
+use parking_lot::MutexGuard;
 use types::{DirectoryId, TopicPartition};
 
 use super::dir::{CheckpointKind, LogDirectory};
 use super::moved_logs::{FolderDisposal, MovedLog, RESUME_MARKER};
 use super::set_aside::{FUTURE_SUFFIX, MOVED_SUFFIX, move_name};
 use super::{LogDirs, OpenLog, SharedLog};
-use crate::disk::NAME_BYTES_MAX;
+use crate::disk::{Disk, NAME_BYTES_MAX};
 use crate::free_space::check_for_move;
 use crate::log::{LogCopy, RelocationOffsets};
 use crate::{Error, Log};
@@ -34,8 +38,12 @@ use crate::{Error, Log};
 const CATCH_UP_BYTES_MAX: u64 = 256 << 20;
 /// The limit for what is copied while appends wait.
 const LOCKED_BYTES_MAX: u64 = 16 << 20;
-/// How long the source's locks are held for a target disk that does not respond. The source's watchdog takes longer.
+/// A target disk that does not respond for this long goes offline. The source's watchdog takes longer.
 const TARGET_WAIT_MAX: Duration = Duration::from_secs(45);
+/// How long the log stays locked for the first attempt of step 3. Each late attempt doubles it, so a slow disk succeeds.
+const FIRST_LOCKED_WAIT: Duration = Duration::from_millis(250);
+/// The same for step 5, which cannot be abandoned. After this time the log is offline until the target responds.
+const COMMITTED_LOCKED_WAIT: Duration = Duration::from_secs(2);
 /// How often, and at which interval, the sync of a rename is retried while descriptors or memory are lacking.
 const SYNC_RETRIES_MAX: usize = 200;
 const SYNC_RETRY_PAUSE: Duration = Duration::from_millis(10);
@@ -51,7 +59,37 @@ pub struct FutureLog {
     cleaning_pause: Arc<()>,
     /// Whether step 4 may be durable. The copy must then be kept.
     is_committed: bool,
+    /// How long the log may stay locked for the next attempt of step 3.
+    locked_wait: Duration,
 }
+
+/// Work for the target disk on a thread of its own, so that a disk that hangs does not block the mover.
+struct TargetTask<T>(mpsc::Receiver<T>);
+
+impl<T: Send + 'static> TargetTask<T> {
+    fn spawn(path: &Path, work: impl FnOnce() -> T + Send + 'static) -> Result<Self, Error> {
+        let (sender, receiver) = mpsc::channel();
+        let thread = thread::Builder::new().name("mover-sync".to_owned());
+        let spawned = thread.spawn(move || drop(sender.send(work())));
+        spawned.map_err(|error| Error::io(path, error))?;
+        Ok(Self(receiver))
+    }
+
+    fn result_within(&self, timeout: Duration) -> Option<T> {
+        self.0.recv_timeout(timeout).ok()
+    }
+
+    /// Takes the target offline if it does not respond.
+    fn join(self, target: &LogDirectory) -> Result<T, Error> {
+        self.result_within(TARGET_WAIT_MAX).ok_or_else(|| {
+            let reason = "its disk has not responded during the move of a log";
+            target.state().go_offline(reason.to_owned())
+        })
+    }
+}
+
+/// The result of a [`LogCopy`]'s method, and the copy after it.
+type CopyStep = (Result<bool, Error>, LogCopy);
 
 impl FutureLog {
     /// Whether the partition's name leaves room for the suffix of a future log's folder.
@@ -107,22 +145,22 @@ impl FutureLog {
         }
     }
 
-    /// Copies on another thread, so that a target that hangs goes offline instead of blocking the source.
-    fn copy_with_timeout(
-        &mut self,
+    fn spawn_copy(
+        &self,
         work: impl FnOnce(&mut LogCopy) -> Result<bool, Error> + Send + 'static,
-    ) -> Result<bool, Error> {
-        let (sender, receiver) = mpsc::channel();
+    ) -> Result<TargetTask<CopyStep>, Error> {
         let mut copy = self.copy.clone();
-        let thread = thread::Builder::new().name("mover-sync".to_owned());
-        let spawned = thread.spawn(move || drop(sender.send((work(&mut copy), copy))));
-        spawned.map_err(|error| Error::io(self.copy.path(), error))?;
-        let Ok((result, copy)) = receiver.recv_timeout(TARGET_WAIT_MAX) else {
-            let reason = "its disk has not responded during the move of a log";
-            return Err(self.target.state().go_offline(reason.to_owned()));
-        };
+        TargetTask::spawn(self.copy.path(), move || (work(&mut copy), copy))
+    }
+
+    fn apply(&mut self, (result, copy): CopyStep) -> Result<bool, Error> {
         self.copy = copy;
         result
+    }
+
+    /// The log's folder after the move.
+    fn final_path(&self) -> PathBuf {
+        self.target.path().join(self.topic_partition.to_string())
     }
 }
 
@@ -181,6 +219,7 @@ impl LogDirs {
             target: Arc::clone(target),
             cleaning_pause: Arc::default(),
             is_committed: false,
+            locked_wait: FIRST_LOCKED_WAIT,
         })
     }
 
@@ -202,14 +241,15 @@ impl LogDirs {
         self.sync_names(&future.target)?;
         let offsets = source.state().lock(&log)?.relocation_offsets();
         self.write_target_checkpoints(future, &offsets)?;
-        let _housekeeping = source.state().lock(&source.housekeeping)?;
+        let housekeeping = source.state().lock(&source.housekeeping)?;
         let reader = source.state().lock(&log)?.reader();
-        let has_caught_up = future.copy_with_timeout(move |copy| {
+        let catch_up = future.spawn_copy(move |copy| {
             let has_caught_up = copy.advance(&reader, CATCH_UP_BYTES_MAX)?;
             copy.sync().map(|()| has_caught_up)
         })?;
+        let has_caught_up = future.apply(catch_up.join(&future.target)?)?;
         // The log must not be deleted meanwhile.
-        let _reopening = source.state().lock(&source.reopening)?;
+        let reopening = source.state().lock(&source.reopening)?;
         let mut log = source.state().lock(&log)?;
         log.prepare_move()?;
         if !has_caught_up || !log.can_relocate(&offsets) || !self.is_current(future) {
@@ -217,14 +257,21 @@ impl LogDirs {
         }
         log.write_caches_for_move()?;
         let (reader, dir, epochs) = (log.reader(), log.dir().to_owned(), log.epochs().to_vec());
-        if !future.copy_with_timeout(move |copy| {
-            copy.complete(&reader, &dir, &epochs, LOCKED_BYTES_MAX)
-        })? {
+        let completion = future
+            .spawn_copy(move |copy| copy.complete(&reader, &dir, &epochs, LOCKED_BYTES_MAX))?;
+        let Some(step) = completion.result_within(future.locked_wait) else {
+            drop((log, reopening, housekeeping));
+            future.locked_wait = TARGET_WAIT_MAX.min(future.locked_wait * 2);
+            future.apply(completion.join(&future.target)?)?;
+            future.copy.discard_auxiliary_files();
+            return Ok(false);
+        };
+        if !future.apply(step)? {
             return Ok(false);
         }
         log.release_folder();
-        self.exchange_folders(future)?;
-        self.switch_directory(future, &mut log);
+        let copy = self.exchange_folders(future, &mut log)?;
+        self.switch_directory(future, &mut log, copy);
         Ok(true)
     }
 
@@ -244,20 +291,6 @@ impl LogDirs {
     fn is_current(&self, future: &FutureLog) -> bool {
         self.log(&future.topic_partition)
             .is_some_and(|log| Arc::ptr_eq(&log, &future.log))
-    }
-
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the mover has its own thread, and the rename cannot be left undecided"
-    )]
-    fn sync_rename(&self, dir: &LogDirectory) -> Result<(), Error> {
-        for _ in 0..SYNC_RETRIES_MAX {
-            match self.sync_names(dir) {
-                Err(error) if error.is_short_of_resources() => thread::sleep(SYNC_RETRY_PAUSE),
-                result => return result,
-            }
-        }
-        self.sync_names(dir)
     }
 
     fn write_target_checkpoints(
@@ -290,36 +323,59 @@ impl LogDirs {
         Ok(())
     }
 
-    /// Steps 4 and 5. If it is unknown which name survives a power loss, the directory goes offline, and the next start
-    /// decides.
-    fn exchange_folders(&self, future: &mut FutureLog) -> Result<(), Error> {
-        let (source, target, name) = (&future.source, &future.target, &future.topic_partition);
+    /// Steps 4 and 5. After an error the log stays in the source. Otherwise it belongs to the target, and the result is
+    /// that of opening it there. If it is unknown which name survives a power loss, the directory goes offline, and the
+    /// next start decides.
+    fn exchange_folders(
+        &self,
+        future: &mut FutureLog,
+        log: &mut MutexGuard<'_, Log>,
+    ) -> Result<Result<Log, Error>, Error> {
+        let (source, name, disk) = (&future.source, &future.topic_partition, &*self.deps.disk);
         let current = source.path().join(name.to_string());
         let moved = source
             .path()
-            .join(move_name(name, target.directory_id(), MOVED_SUFFIX));
+            .join(move_name(name, future.target.directory_id(), MOVED_SUFFIX));
         let source_failed = |error: Error| source.state().go_offline(error.to_string());
         self.rename_folder(source, &current, &moved)?;
         future.is_committed = true;
-        self.sync_rename(source).map_err(source_failed)?;
-        if let Err(error) = self.rename_folder(
-            target,
-            future.copy.path(),
-            &target.path().join(name.to_string()),
-        ) {
+        sync_rename(disk, source).map_err(source_failed)?;
+
+        let (deps, target) = (self.deps.clone(), Arc::clone(&future.target));
+        let (from, options) = (
+            future.copy.path().to_owned(),
+            log.copy_open_options(&future.final_path()),
+        );
+        let task = TargetTask::spawn(future.copy.path(), move || {
+            let state = target.state();
+            let renamed = deps.disk.rename(&from, &options.dir);
+            renamed.map_err(|error| state.on_error(Error::io(&from, error)))?;
+            if let Err(error) = sync_rename(&*deps.disk, &target) {
+                state.go_offline(error.to_string());
+            }
+            let opened = state
+                .check()
+                .and_then(|()| Log::open_in(options, deps, state.clone()));
+            Ok(opened.map(|(log, _)| log))
+        });
+        let renamed = task.and_then(|task| {
+            let timeout = future.locked_wait.max(COMMITTED_LOCKED_WAIT);
+            task.result_within(timeout).unwrap_or_else(|| {
+                // A rename that hangs may still take effect, so step 4 cannot be undone.
+                let joined = MutexGuard::unlocked(log, || task.join(&future.target));
+                joined.unwrap_or_else(|offline| Ok(Err(offline)))
+            })
+        });
+        if renamed.is_err() {
             self.rename_folder(source, &moved, &current)
-                .and_then(|()| self.sync_rename(source))
+                .and_then(|()| sync_rename(disk, source))
                 .map_err(source_failed)?;
             future.is_committed = false;
-            return Err(error);
         }
-        if let Err(error) = self.sync_rename(target) {
-            target.state().go_offline(error.to_string());
-        }
-        Ok(())
+        renamed
     }
 
-    fn switch_directory(&self, future: &FutureLog, log: &mut Log) {
+    fn switch_directory(&self, future: &FutureLog, log: &mut Log, copy: Result<Log, Error>) {
         let (source, target, name) = (&future.source, &future.target, &future.topic_partition);
         {
             // `confirm_directory` must see both changes or neither.
@@ -340,7 +396,7 @@ impl LogDirs {
         }
         source.log_count.fetch_sub(1, Ordering::Relaxed);
         target.log_count.fetch_add(1, Ordering::Relaxed);
-        log.relocate(&target.path().join(name.to_string()), target.state());
+        log.relocate(&future.final_path(), target.state(), copy);
     }
 
     pub(super) fn rename_folder(
@@ -354,4 +410,22 @@ impl LogDirs {
         dir.note_if_stray(&to.file_name().unwrap_or_default().to_string_lossy());
         Ok(())
     }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the mover has its own threads, and the rename cannot be left undecided"
+)]
+fn sync_rename(disk: &dyn Disk, dir: &LogDirectory) -> Result<(), Error> {
+    let sync = || {
+        let synced = disk.sync_dir(dir.path());
+        synced.map_err(|error| dir.state().on_error(Error::io(dir.path(), error)))
+    };
+    for _ in 0..SYNC_RETRIES_MAX {
+        match sync() {
+            Err(error) if error.is_short_of_resources() => thread::sleep(SYNC_RETRY_PAUSE),
+            result => return result,
+        }
+    }
+    sync()
 }

@@ -193,6 +193,13 @@ impl LogCopy {
         Ok(true)
     }
 
+    /// Has the indexes and snapshots copied again, because [`complete`](Self::complete) has outlasted the log's lock.
+    pub(crate) fn discard_auxiliary_files(&mut self) {
+        for copy in self.segments.values_mut() {
+            copy.auxiliary_sizes = None;
+        }
+    }
+
     fn auxiliary_size(&self, base: Offset, kind: LogFileKind) -> Option<u64> {
         self.segments
             .get(&base)?

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 
 use types::Offset;
 
-use super::Log;
+use super::{Log, LogOpenOptions};
 use crate::Error;
 use crate::dir_state::DirState;
 
@@ -79,23 +79,30 @@ impl Log {
             self.stay_offline("its move to another directory was interrupted".to_owned());
     }
 
-    /// Continues in the folder `dir`. If that cannot be opened, the log is offline, and housekeeping retries.
-    pub(crate) fn relocate(&mut self, dir: &Path, dir_state: &DirState) {
+    /// The options that open the log's complete and durable copy in `dir`.
+    pub(crate) fn copy_open_options(&self, dir: &Path) -> LogOpenOptions {
+        LogOpenOptions {
+            dir: dir.to_owned(),
+            recovery_point: self.log_end_offset,
+            ..self.open_options()
+        }
+    }
+
+    /// Continues as `copy`, the log in the folder `dir`. If that was not opened, the log is offline, and housekeeping
+    /// retries.
+    pub(crate) fn relocate(&mut self, dir: &Path, dir_state: &DirState, copy: Result<Self, Error>) {
         self.dir = dir.into();
         self.dir_state = dir_state.clone();
         self.recovery_point = self.log_end_offset;
         self.lowered = None;
         self.is_noted = false;
-        if let Err(error) = self.reopen_copy() {
+        if let Err(error) = copy.and_then(|copy| self.replace_with_copy(copy)) {
             let error = dir_state.on_error(error);
             let _offline = self.go_offline(format!("it cannot be opened after its move: {error}"));
         }
     }
 
-    fn reopen_copy(&mut self) -> Result<(), Error> {
-        self.dir_state.check()?;
-        let options = self.begin_reopening().expect("the folder was released");
-        let (reopened, _) = Self::open_in(options, self.deps.clone(), self.dir_state.clone())?;
+    fn replace_with_copy(&mut self, reopened: Self) -> Result<(), Error> {
         if reopened.log_end_offset != self.log_end_offset {
             return Err(Error::Invalid("the log end offset has changed".to_owned()));
         }

@@ -64,7 +64,11 @@ impl Log {
         self.segments
             .iter()
             .for_each(|segment| segment.mark_changed());
-        Some(LogOpenOptions {
+        Some(self.open_options())
+    }
+
+    pub(super) fn open_options(&self) -> LogOpenOptions {
+        LogOpenOptions {
             dir: self.dir.to_path_buf(),
             topic_partition: self.topic_partition.clone(),
             topic_id: self.topic_id,
@@ -72,7 +76,7 @@ impl Log {
             recovery_point: self.recovery_point,
             log_start_offset: self.log_start_offset,
             shutdown: LastShutdown::Killed,
-        })
+        }
     }
 
     /// Replaces this log by the reopened one. Refused if the end offset differs, because replication relies on records

@@ -516,3 +516,43 @@ fn a_lack_of_descriptors_during_a_move_takes_no_directory_offline() {
         }
     }
 }
+
+/// Runs `action` in the first sync of a directory for which the mover has locked the log, after `skipped` such syncs.
+fn in_locked_sync(
+    disk: &FaultDisk,
+    log: SharedLog,
+    skipped: usize,
+    action: impl FnOnce(&SharedLog) + Send + 'static,
+) {
+    let same_disk = disk.clone();
+    disk.meanwhile(DiskOperation::SyncDir, move || {
+        let is_of_target = std::thread::current().name() == Some("mover-sync");
+        match (is_of_target, skipped) {
+            (true, 0) => action(&log),
+            _ => in_locked_sync(&same_disk, log, skipped - usize::from(is_of_target), action),
+        }
+    });
+}
+
+#[test]
+fn a_target_that_hangs_at_the_end_of_a_move_does_not_keep_the_log_locked() {
+    for is_committed in [false, true] {
+        let (bench, dirs, log) = filled();
+        let (sender, was_offline) = std::sync::mpsc::channel();
+        in_locked_sync(&bench.disk, log, usize::from(is_committed), move |log| {
+            let locked = log.try_lock_for(std::time::Duration::from_secs(30));
+            let is_offline = locked.map(|log| log.is_offline());
+            if is_offline == Some(false) {
+                append_keyed(log, 1);
+            }
+            sender.send(is_offline).unwrap();
+        });
+        move_to(&dirs, TARGET).unwrap();
+        assert_eq!(was_offline.try_recv(), Ok(Some(is_committed)));
+        let expected = contents(&dirs);
+        assert_eq!(expected.offsets.1, if is_committed { 12 } else { 13 });
+        drop(dirs);
+        bench.disk.crash(None);
+        assert_recovers(&bench, &expected);
+    }
+}
