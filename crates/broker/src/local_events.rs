@@ -282,7 +282,7 @@ pub(crate) fn subject_changed(change: &SubjectChange, by: Option<Author>) -> Eve
     }
 }
 
-/// A user has aborted the open transaction of a transactional ID through its coordinator.
+/// An admin client or a new producer has aborted the open transaction of a transactional ID. Both send the same request.
 pub(crate) fn transaction_aborted(transactional_id: &str, by: Author) -> Event {
     let id = bounded_name(transactional_id);
     let about = EventSubject::Other("transactional-id", &id);

@@ -105,7 +105,7 @@ codes! {
     TopicCreated "topicCreated" Info true "A topic was created.";
     TopicDeleted "topicDeleted" Info true "A topic was deleted.";
     TopicRestored "topicRestored" Info true "A deleted topic was restored from the bucket.";
-    TransactionAborted "transactionAborted" Info true "An open transaction was aborted in the console, and its producer was fenced.";
+    TransactionAborted "transactionAborted" Info true "An open transaction was aborted, and its producer was fenced.";
     TxnMarkerWritten "txnMarkerWritten" Info true "A client wrote a transaction marker, usually to abort a hanging transaction.";
     UserChanged "userChanged" Info true "A user's SCRAM credential was changed.";
     UserCreated "userCreated" Info true "A SCRAM credential was created for a user.";

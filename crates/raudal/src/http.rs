@@ -323,12 +323,6 @@ impl web::NodeProcess for Shown {
         Box::pin(async move { asking.await.ok() })
     }
 
-    fn record_transaction_abort(&self, user: &Principal, host: IpAddr, id: &str) {
-        if let Some(broker_liveness) = self.signs() {
-            broker_liveness.record_transaction_abort(user, host, id);
-        }
-    }
-
     fn is_logged_out(&self, session: &SignOnSession) -> Option<bool> {
         let image = self.signs()?.image();
         Some(image.logouts().contains(&logout(session)))

@@ -47,9 +47,6 @@ pub trait NodeProcess: Debug + Send + Sync + 'static {
         call: RegistryRequest,
     ) -> BoxFuture<'static, Option<Bytes>>;
 
-    /// Records in the event history that a user has aborted the open transaction of a transactional ID.
-    fn record_transaction_abort(&self, user: &Principal, host: IpAddr, id: &str);
-
     /// Whether the cluster has recorded the logout of a single sign-on session; `None` until the broker is ready.
     fn is_logged_out(&self, session: &SignOnSession) -> Option<bool>;
 

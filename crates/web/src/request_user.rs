@@ -111,12 +111,6 @@ impl RequestUser {
         reply.ok_or_else(|| ApiError::starting(node.readiness()))
     }
 
-    /// Records in the event history that this user has aborted the open transaction of a transactional ID.
-    pub(crate) fn record_transaction_abort(&self, id: &str) {
-        let node = self.app.node();
-        node.record_transaction_abort(&self.principal(), self.peer.address, id);
-    }
-
     pub(crate) fn principal(&self) -> Principal {
         self.session.principal.clone()
     }

@@ -15,6 +15,7 @@ use types::{ErrorCode, ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
 use super::RequestContext;
 use super::transaction::{are_served, authorize_transactional_id, to_wire};
+use crate::local_events;
 
 /// Since which version a producer knows `PRODUCER_FENCED`.
 const FIRST_VERSION_WITH_FENCED: i16 = 4;
@@ -50,8 +51,20 @@ fn transactional(
     };
     let asked = ctx.state.transactions.handle(id, init);
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
+    let (state, id, host) = (
+        Arc::clone(ctx.state),
+        id.to_owned(),
+        ctx.connection.peer.ip(),
+    );
+    let by = local_events::author(ctx.principal().as_str(), host, Some(ctx.client_id()));
     ctx.respond_later(async move {
-        match asked.await {
+        let response = asked.await;
+        if matches!(response, TransactionResponse::AfterAbort(_)) {
+            state
+                .events
+                .record(local_events::transaction_aborted(&id, by));
+        }
+        match response.for_client() {
             TransactionResponse::Producer(producer) => granted(producer),
             TransactionResponse::Refused(code) => InitProducerIdResponse {
                 error_code: to_wire(code, knows_fenced),

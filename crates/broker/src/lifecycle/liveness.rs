@@ -13,7 +13,6 @@ use types::BrokerEpoch;
 use super::heartbeat::BrokerLifecycleState;
 use crate::access::ClientIdentity;
 use crate::access::dynamic_security;
-use crate::local_events;
 use crate::schema_registry;
 use crate::stage::BrokerStage;
 use crate::state::BrokerState;
@@ -99,13 +98,6 @@ impl BrokerLiveness {
         call: RegistryRequest,
     ) -> Bytes {
         schema_registry::for_user(&self.state, ClientIdentity::new(principal, host), call).await
-    }
-
-    /// Records the event `transactionAborted`. The caller has aborted the transaction for this user.
-    pub fn record_transaction_abort(&self, principal: &Principal, host: IpAddr, id: &str) {
-        let by = local_events::author(principal.as_str(), host, None);
-        let event = local_events::transaction_aborted(id, by);
-        self.state.events.record(event);
     }
 
     /// Waits until the loop has turned that tells the controllers of this broker. It waits for no disk, and for no

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::request::TransactionRequest;
+use super::request::{TransactionRequest, TransactionResponse};
 use super::state::TransactionalId;
 use crate::runtime::RequestId;
 
@@ -27,6 +27,19 @@ pub(super) struct UndecidedRequest {
     pub(super) request: TransactionRequest,
     /// The monotonic time after which it is not parked again.
     pub(super) until: Duration,
+    /// Whether it has aborted the open transaction of another producer.
+    pub(super) has_aborted: bool,
+}
+
+impl UndecidedRequest {
+    /// Wraps the response in [`TransactionResponse::AfterAbort`] if that applies.
+    pub(super) fn annotate(&self, response: TransactionResponse) -> TransactionResponse {
+        if self.has_aborted {
+            TransactionResponse::AfterAbort(Box::new(response))
+        } else {
+            response
+        }
+    }
 }
 
 /// The parked requests of each id, in the order of their arrival.

@@ -57,4 +57,17 @@ pub enum TransactionResponse {
     Described(Box<TransactionMetadata>),
     /// The error, with the code of the request's newest version.
     Refused(ErrorCode),
+    /// The response to a new producer's [`TransactionRequest::Init`] that has aborted its predecessor's open transaction.
+    AfterAbort(Box<Self>),
+}
+
+impl TransactionResponse {
+    /// The response for the client, without [`Self::AfterAbort`].
+    #[must_use]
+    pub fn for_client(self) -> Self {
+        match self {
+            Self::AfterAbort(response) => *response,
+            response => response,
+        }
+    }
 }

@@ -168,6 +168,7 @@ impl CoordinatorShard for TransactionShard {
             request_id,
             request,
             until: step.now.monotonic + PARK_MAX,
+            has_aborted: false,
         };
         self.run(step, |shard, step| shard.decide(step, undecided))
     }
@@ -309,7 +310,7 @@ impl TransactionShard {
         )
     }
 
-    fn decide(&mut self, step: &mut TransactionStep<'_>, undecided: UndecidedRequest) {
+    fn decide(&mut self, step: &mut TransactionStep<'_>, mut undecided: UndecidedRequest) {
         let UndecidedRequest { id, request, .. } = &undecided;
         let known = self.table.get(id);
         let is_describe = *request == TransactionRequest::Describe;
@@ -337,9 +338,12 @@ impl TransactionShard {
             }
             TransactionDecision::AbortFirst(aborted) => {
                 self.change(step, id, Some(aborted));
+                undecided.has_aborted =
+                    matches!(request, TransactionRequest::Init { current: None, .. });
                 return self.park_until_complete(step, undecided);
             }
         };
+        let response = undecided.annotate(response);
         self.responses
             .push((undecided.id, undecided.request_id, response));
     }
@@ -380,7 +384,8 @@ impl TransactionShard {
         if now < request.until && self.parked.has_room(&request.id) {
             return self.parked.push(request, retry_at.max(now + RETRY_MIN));
         }
-        step.respond_now(request.request_id, TransactionResponse::Refused(code));
+        let response = request.annotate(TransactionResponse::Refused(code));
+        step.respond_now(request.request_id, response);
     }
 
     fn retry(

@@ -234,7 +234,7 @@ impl Scene {
         let moved = || TransactionResponse::Refused(ErrorCode::NotCoordinator);
         let responses = self.owner.responses.drain(..);
         responses
-            .map(|(_, response)| response.unwrap_or_else(moved))
+            .map(|(_, response)| response.map_or_else(moved, TransactionResponse::for_client))
             .collect()
     }
 

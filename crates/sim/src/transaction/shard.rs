@@ -111,7 +111,8 @@ impl SimulatedShard for TransactionShard {
         client: SimTxnCaller,
         response: Option<TransactionResponse>,
     ) {
-        let response = response.unwrap_or(TransactionResponse::Refused(ErrorCode::NotCoordinator));
+        let not_coordinator = TransactionResponse::Refused(ErrorCode::NotCoordinator);
+        let response = response.map_or(not_coordinator, TransactionResponse::for_client);
         world.reply(id, client, SimTxnResponse::Coordinated(response));
     }
 }

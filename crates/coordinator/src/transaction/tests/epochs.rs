@@ -178,3 +178,32 @@ fn a_timeout_out_of_range_is_refused() {
         );
     }
 }
+
+#[test]
+fn init_reports_only_the_abort_of_another_producers_transaction() {
+    let after_abort = |response| TransactionResponse::AfterAbort(Box::new(response));
+    let concurrent = TransactionResponse::Refused(ErrorCode::ConcurrentTransactions);
+    for (current, are_markers_late, expected) in [
+        (None, false, after_abort(is(1, 2))),
+        (None, true, after_abort(concurrent)),
+        (Some(producer(1, 0)), false, is(1, 1)),
+    ] {
+        let mut scene = Scene::open(2);
+        scene.ask(init(current));
+        if are_markers_late {
+            scene.commit_all();
+            scene.pass(1000);
+        }
+        scene.settle();
+        assert_eq!(
+            std::mem::take(&mut scene.owner.responses),
+            [(0, Some(expected))]
+        );
+        scene.ask(init(None));
+        scene.settle();
+        assert!(matches!(
+            scene.owner.responses[..],
+            [(0, Some(TransactionResponse::Producer(_)))]
+        ));
+    }
+}

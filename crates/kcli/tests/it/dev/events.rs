@@ -1,11 +1,12 @@
 //! What is expected of `events`, `history` and `describe --at`.
 
 use std::fs;
-use std::io::{BufRead as _, BufReader};
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::{Value, json};
+use testkit::{TIMEOUT, eventually, ok_if};
 
 use crate::cluster::Cluster;
 
@@ -108,6 +109,28 @@ pub(crate) fn history(binary: &Path) {
         log.contains("brokerRegistered") && !log.contains("a-password-of-ana"),
         "{log}"
     );
+    records_an_aborted_transaction(&cluster);
+}
+
+fn records_an_aborted_transaction(cluster: &Cluster) {
+    let admin = |line: &str| cluster.kcli(&format!("{ADMIN} {line}")).ok();
+    admin("topic create ledger -p 1 -r 1");
+    let mut producer = cluster.command(&format!("{ADMIN} produce ledger --transactional-id pay"));
+    let mut producer = producer.stdin(Stdio::piped()).spawn().expect("kcli runs");
+    let input = producer.stdin.as_mut().expect("piped");
+    input.write_all(b"open\n").expect("it reads");
+    eventually(TIMEOUT, || {
+        let open = admin("txn list --state ongoing -o name").stdout;
+        ok_if(open == "pay\n", open)
+    });
+    admin("txn abort pay -y");
+    assert!(!producer.wait().expect("it ends").success());
+    let history = eventually(TIMEOUT, || {
+        let history = admin("history transactional-id -o json").json();
+        ok_if(history != json!([]), history)
+    });
+    assert_eq!(codes(&history), ["transactionAborted"]);
+    assert_eq!(history[0]["by"]["principal"], "User:admin");
 }
 
 /// After a drill that has killed this broker and started it again.

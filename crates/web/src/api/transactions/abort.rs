@@ -51,8 +51,6 @@ pub(super) async fn abort_transaction(
         Ok(Ok(()))
     };
     carry_out(&user, abort).await??;
-    // The coordinator cannot record the event, because a producer that restarts sends it the same request.
-    user.record_transaction_abort(id);
     Ok(StatusCode::NO_CONTENT)
 }
 
