@@ -110,9 +110,26 @@ pub fn shown<'a>(key: &ConfigKey, value: &'a str) -> &'a str {
     }
 }
 
-/// The known key that is most similar to an unknown name, if any is similar enough.
+/// The known key that an unknown name probably means: its synonym if it is a key of another scope, such as `retention.ms`
+/// for `log.retention.hours` on a topic, or else the most similar key, if any is similar enough.
 #[must_use]
 pub fn nearest(scope: ConfigKeyScope, name: &str) -> Option<&'static str> {
+    synonym_in(scope, name).or_else(|| most_similar(scope, name))
+}
+
+fn synonym_in(scope: ConfigKeyScope, name: &str) -> Option<&'static str> {
+    let key = if scope == ConfigKeyScope::Broker {
+        let inheriting = table::key(ConfigKeyScope::Topic, name)
+            .or_else(|| table::key(ConfigKeyScope::Group, name))?;
+        table::key(scope, inheriting.synonym_names().first()?)
+    } else {
+        let mut keys = table::keys(scope).iter();
+        keys.find(|key| key.synonym_names().contains(&name))
+    };
+    key.map(ConfigKey::name)
+}
+
+fn most_similar(scope: ConfigKeyScope, name: &str) -> Option<&'static str> {
     const ALIKE: f64 = 0.85;
     let mut best: Option<(f64, &'static str)> = None;
     let length = name.chars().count();
