@@ -463,7 +463,7 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
     }
 
     /// Whether the client has to pause. A frame that is charged to the listener's budget is still read, because
-    /// other clients would wait for them as long as the pause lasts.
+    /// other clients would wait for that memory as long as the pause lasts.
     const fn is_ignored(&self) -> bool {
         self.paused.is_some() && !self.charges.is_admitted()
     }
