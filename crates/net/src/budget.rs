@@ -41,9 +41,9 @@ impl MemoryBudget {
         self.limit_bytes
     }
 
-    /// Whether a connection waits for this budget.
+    /// Whether the budget is used up, and a connection waits for it.
     pub(crate) fn is_contended(&self) -> bool {
-        self.waiting_count.load(Ordering::Relaxed) > 0
+        self.waiting_count.load(Ordering::Relaxed) > 0 && self.used_bytes() >= self.limit_bytes
     }
 
     /// Charges a frame to the budget. Refuses if the budget is used up.
@@ -149,7 +149,9 @@ mod tests {
         });
         tokio::task::yield_now().await;
         assert!(!waiter.is_finished());
+        assert!(budget.is_contended());
         budget.release(10);
+        assert!(!budget.is_contended(), "although the waiter has not run");
         waiter.await.expect("the waiter ends");
         assert_eq!(budget.waiting_count.load(Ordering::SeqCst), 0);
     }

@@ -606,7 +606,8 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
 
     fn stall_timeout(&self) -> Duration {
         let limits = &self.shared.limits;
-        if self.charges.is_blocking_others() {
+        // While unsent responses keep the server from reading, the upload's silence is not the client's.
+        if self.charges.is_blocking_others() && self.may_dispatch() {
             limits.contended_stall.min(limits.stall)
         } else {
             limits.stall.min(limits.idle)
