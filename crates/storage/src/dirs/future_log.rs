@@ -38,11 +38,13 @@ use crate::{Error, Log};
 const CATCH_UP_BYTES_MAX: u64 = 256 << 20;
 /// The limit for what is copied while appends wait.
 const LOCKED_BYTES_MAX: u64 = 16 << 20;
-/// A target disk that does not respond for this long goes offline. The source's watchdog takes longer.
+/// A target disk that does not respond for this long goes offline.
 const TARGET_WAIT_MAX: Duration = Duration::from_secs(45);
 /// How long the log stays locked for the first attempt of step 3. Each late attempt doubles it, so a slow disk succeeds.
 const FIRST_LOCKED_WAIT: Duration = Duration::from_millis(250);
-/// The same for step 5, which cannot be abandoned. After this time the log is offline until the target responds.
+/// With this limit, all waits of one attempt end before the source's watchdog fires.
+const LOCKED_WAIT_MAX: Duration = Duration::from_secs(16);
+/// How long the log stays locked for step 5, which cannot be abandoned. After this time the log is offline until the target responds.
 const COMMITTED_LOCKED_WAIT: Duration = Duration::from_secs(2);
 /// How often, and at which interval, the sync of a rename is retried while descriptors or memory are lacking.
 const SYNC_RETRIES_MAX: usize = 200;
@@ -261,7 +263,7 @@ impl LogDirs {
             .spawn_copy(move |copy| copy.complete(&reader, &dir, &epochs, LOCKED_BYTES_MAX))?;
         let Some(step) = completion.result_within(future.locked_wait) else {
             drop((log, reopening, housekeeping));
-            future.locked_wait = TARGET_WAIT_MAX.min(future.locked_wait * 2);
+            future.locked_wait = LOCKED_WAIT_MAX.min(future.locked_wait * 2);
             future.apply(completion.join(&future.target)?)?;
             future.copy.discard_auxiliary_files();
             return Ok(false);
@@ -359,12 +361,12 @@ impl LogDirs {
             Ok(opened.map(|(log, _)| log))
         });
         let renamed = task.and_then(|task| {
-            let timeout = future.locked_wait.max(COMMITTED_LOCKED_WAIT);
-            task.result_within(timeout).unwrap_or_else(|| {
-                // A rename that hangs may still take effect, so step 4 cannot be undone.
-                let joined = MutexGuard::unlocked(log, || task.join(&future.target));
-                joined.unwrap_or_else(|offline| Ok(Err(offline)))
-            })
+            task.result_within(COMMITTED_LOCKED_WAIT)
+                .unwrap_or_else(|| {
+                    // A rename that hangs may still take effect, so step 4 cannot be undone.
+                    let joined = MutexGuard::unlocked(log, || task.join(&future.target));
+                    joined.unwrap_or_else(|offline| Ok(Err(offline)))
+                })
         });
         if renamed.is_err() {
             self.rename_folder(source, &moved, &current)

@@ -102,7 +102,9 @@ impl Log {
         }
     }
 
-    fn replace_with_copy(&mut self, reopened: Self) -> Result<(), Error> {
+    fn replace_with_copy(&mut self, mut reopened: Self) -> Result<(), Error> {
+        // The target's housekeeping ignores a note that it receives before the log belongs to it.
+        reopened.is_noted = false;
         if reopened.log_end_offset != self.log_end_offset {
             return Err(Error::Invalid("the log end offset has changed".to_owned()));
         }
