@@ -384,7 +384,16 @@ impl TransactionShard {
         if now < request.until && self.parked.has_room(&request.id) {
             return self.parked.push(request, retry_at.max(now + RETRY_MIN));
         }
-        let response = request.annotate(TransactionResponse::Refused(code));
+        let mut response = TransactionResponse::Refused(code);
+        // An abort that is not committed yet may still be lost.
+        let mut uncommitted = self
+            .prepared
+            .iter()
+            .map(|(_, id)| id)
+            .chain(&self.newly_prepared);
+        if request.has_aborted && !uncommitted.any(|id| *id == request.id) {
+            response = request.annotate(response);
+        }
         step.respond_now(request.request_id, response);
     }
 

@@ -207,3 +207,12 @@ fn init_reports_only_the_abort_of_another_producers_transaction() {
         ));
     }
 }
+
+#[test]
+fn init_does_not_report_an_abort_that_is_not_committed() {
+    let mut scene = Scene::open(2);
+    scene.ask(init(None));
+    scene.pass(1000);
+    let concurrent = TransactionResponse::Refused(ErrorCode::ConcurrentTransactions);
+    assert_eq!(scene.owner.responses, [(0, Some(concurrent))]);
+}
