@@ -126,6 +126,11 @@ impl PartitionLookup {
     }
 }
 
+fn is_in_future(timestamp_ms: i64) -> bool {
+    const CLOCK_SKEW_MS: i64 = 1000;
+    timestamp_ms > SystemClock::new().wall_ms() + CLOCK_SKEW_MS
+}
+
 impl fmt::Debug for OffsetLookups {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_map().entries(&self.lookups).finish()
@@ -343,6 +348,10 @@ impl OffsetLookups {
                 Err(error) => Err(error.clone()),
             };
             match found {
+                // A record that is dated in the future may be old, and all records after it would be repeated.
+                Ok(found) if lookup.asks_for_new && is_in_future(found.timestamp_ms) => {
+                    lookup.on_found(-1)
+                }
                 Ok(found) => lookup.on_found(found.offset),
                 Err(error) => {
                     tracing::debug!(partition = %key, leader, %error, "offset lookup failed; retrying");

@@ -52,7 +52,8 @@ impl RecordSide {
     }
 
     /// Whether the bytes could also be those of Kafka's `LongSerializer`, which begin with a zero for most numbers.
-    pub(super) fn may_be_long(self, record: &ConsumerRecord) -> bool {
+    #[must_use]
+    pub fn may_be_long(self, record: &ConsumerRecord) -> bool {
         self.header(record).is_none() && self.bytes(record).is_some_and(|bytes| bytes.len() == 8)
     }
 

@@ -194,7 +194,7 @@ impl Member<'_> {
             }
             let consumer = &self.consumer;
             let unanswered = consumer.assignment().iter().filter(|partition| {
-                consumer.position(partition).is_some()
+                (consumer.is_settled() || consumer.position(partition).is_some())
                     && consumer.high_watermark(partition).is_none()
             });
             if records.is_empty() && self.watchdog.is_expired(unanswered) {

@@ -96,7 +96,9 @@ impl RecordSelector {
             }
         }
         let mut raw_sides = self.raw_sides.iter().copied();
-        if let Some(side) = raw_sides.find(|side| side.plausible_schema_id(record).is_some()) {
+        if let Some(side) = raw_sides
+            .find(|side| side.plausible_schema_id(record).is_some() && !side.may_be_long(record))
+        {
             self.raw_sides.clear();
             note(&format!(
                 "note: the {side}s have schema IDs; `kcli consume --decode schemas` decodes them"

@@ -54,7 +54,7 @@ impl<'a> ReadWatchdog<'a> {
         Self {
             context,
             idle_max: consume.idle_max(context),
-            is_bounded: has_end || consume.max_messages.is_some(),
+            is_bounded: has_end,
             begun: Instant::now(),
             idle_since: None,
             outages: PartitionOutages::new(context.settings.client.api_timeout),
@@ -124,7 +124,7 @@ impl<'a> ReadWatchdog<'a> {
                 (None, Some(max)) => max.max(JOIN_WITHIN),
                 (_, None) => return false,
             };
-            return self.begun.elapsed() >= limit;
+            return lasting.map_or(self.begun, |(since, _)| since).elapsed() >= limit;
         };
         let is_over = match self.idle_max {
             Some(max) => idle >= max,
