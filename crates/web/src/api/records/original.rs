@@ -102,6 +102,18 @@ impl OriginalRecord {
         }
         if self.parts.contains(&CopiedRecordPart::Headers) {
             new.headers = self.record.headers;
+            return Ok(());
+        }
+        // An encoded side has its schema ID where the original has it.
+        for (side, _) in &self.schemas {
+            let name = side.header_name();
+            let mut stored = self.record.headers.iter();
+            let stored = stored.rfind(|header| &*header.key == name);
+            let current = new.headers.iter().rfind(|header| &*header.key == name);
+            if current.map(|header| &header.value) != stored.map(|header| &header.value) {
+                new.headers.retain(|header| &*header.key != name);
+                new.headers.extend(stored.cloned());
+            }
         }
         Ok(())
     }
