@@ -17,6 +17,8 @@ use crate::connection::BrokerConnection;
 
 /// The most connections for one broker and purpose without pipelining. Further requests wait for the first idle one.
 const CONNECTIONS_MAX: usize = 32;
+/// The most idle ones among them. The next request closes the others.
+const IDLE_CONNECTIONS_MAX: usize = 4;
 /// How long a request waits for an idle connection before it opens another. Most responses arrive sooner than a login
 /// would complete, so a healthy cluster needs few connections.
 const OPEN_AFTER: Duration = Duration::from_millis(25);
@@ -89,6 +91,12 @@ impl ConnectionPool {
             // A broker that has lost its lease closes each older connection at its next request, which would cost a retry each.
             slots.retain(|slot| !slot.is_idle());
         }
+        let mut idle_count = 0;
+        slots.retain(|slot| {
+            let is_idle = slot.is_idle();
+            idle_count += usize::from(is_idle);
+            !is_idle || idle_count <= IDLE_CONNECTIONS_MAX
+        });
         let usable = slots
             .iter()
             .find(|slot| !self.is_exclusive || slot.is_idle());
