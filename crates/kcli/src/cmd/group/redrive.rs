@@ -157,6 +157,7 @@ pub(crate) async fn run(command: GroupRedriveArgs, context: &CommandContext) -> 
             context.confirm(&question).await?;
         }
     }
+    context.defer_interrupts()?;
     conclude(Box::pin(redrive.run()).await?, "redriven", context)
 }
 
