@@ -50,7 +50,8 @@ const MEND_MS = 5000;
 
 function isLacking({ data, error }: { data: unknown; error: ApiError | null }): boolean {
   if (error) return error.status === 0 || error.status >= 500;
-  return omissions(data).unreachable.length > 0;
+  const { unreachable, errors } = omissions(data);
+  return unreachable.length + errors.length > 0;
 }
 
 /** What a response says that it lacks: the brokers that did not respond, and other reasons. */

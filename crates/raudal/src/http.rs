@@ -303,6 +303,20 @@ impl web::NodeProcess for Shown {
         Some(self.signs()?.image().offset())
     }
 
+    fn offline_replicas(&self, topic: &str) -> Vec<i32> {
+        let Some(image) = self.signs().map(|signs| signs.image()) else {
+            return Vec::new();
+        };
+        let partitions = image
+            .topic(topic)
+            .into_iter()
+            .flat_map(|topic| topic.partitions());
+        let offline = partitions.filter(|(_, partition)| !partition.is_online());
+        offline
+            .flat_map(|(_, partition)| partition.replicas.iter().map(|node| node.0))
+            .collect()
+    }
+
     fn cluster_id(&self) -> Option<String> {
         self.signs()?.image().cluster_id().map(str::to_owned)
     }

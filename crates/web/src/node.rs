@@ -35,6 +35,9 @@ pub trait NodeProcess: Debug + Send + Sync + 'static {
     /// A number that changes whenever the cluster metadata changes.
     fn metadata_offset(&self) -> Option<i64>;
 
+    /// The replicas of a topic's offline partitions. Only the node knows them if the user may not describe the topic.
+    fn offline_replicas(&self, topic: &str) -> Vec<i32>;
+
     /// The cluster id; `None` until the broker is ready.
     fn cluster_id(&self) -> Option<String>;
 

@@ -1,5 +1,6 @@
 //! Extracts the authenticated user of a request.
 
+use std::collections::BTreeSet;
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
@@ -97,6 +98,14 @@ impl RequestUser {
             .rights()?
             .authorizer()
             .authorize(Operation::Read, ResourceKind::Group, group))
+    }
+
+    /// The brokers with offline partitions of `__consumer_offsets` or `__transaction_state`, each with a reason. Brokers
+    /// omit the groups or transactions of such partitions from their lists without an error.
+    pub(crate) fn lost_coordinators(&self, state_topic: &str) -> Vec<(i32, String)> {
+        let replicas = BTreeSet::from_iter(self.app.node().offline_replicas(state_topic));
+        let reason = || format!("its partitions of {state_topic} are offline");
+        replicas.into_iter().map(|node| (node, reason())).collect()
     }
 
     pub(crate) fn has_registry(&self) -> bool {

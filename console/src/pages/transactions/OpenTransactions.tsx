@@ -74,10 +74,12 @@ export function OpenTransactions({ matches }: { matches: (names: string[]) => bo
               rowKey={row => row.transactionalId}
               initialSort="-age"
               empty={
-                total > 0 ? <Empty title={t.noMatch} /> : <Empty title={t.noneOpen}>{t.noneOpenHint}</Empty>
+                total ? <Empty title={t.noMatch} /> : <Empty title={t.noneOpen}>{t.noneOpenHint}</Empty>
               }
             />
-            {total > transactions.length && <p className="soft small">{t.cut(transactions.length, total)}</p>}
+            {total !== null && total > transactions.length && (
+              <p className="soft small">{t.cut(transactions.length, total)}</p>
+            )}
           </>
         )}
       </Answer>

@@ -25,6 +25,8 @@ pub struct ResetPlan {
     pub before: BTreeMap<TopicPartition, Offset>,
     /// The partitions that have a new offset, in order.
     pub changes: Vec<OffsetChange>,
+    /// The log end offsets that were read.
+    pub ends: BTreeMap<TopicPartition, Offset>,
     /// The partitions that cannot be reset.
     pub errors: BTreeMap<TopicPartition, PartitionResetError>,
 }
@@ -77,6 +79,14 @@ pub async fn plan_reset(
         partitions: partitions.unwrap_or_else(|| source.keys().cloned().collect()),
         errors: BTreeMap::new(),
     };
+    if matches!(target, ResetTarget::Group(_) | ResetTarget::File(..)) {
+        // These are skipped, so it does not matter whether they are available.
+        let skipped = planner
+            .partitions
+            .extract_if(.., |key| !source.contains_key(key));
+        let skipped = skipped.map(|key| (key.clone(), PartitionResetError::NothingToCopy(key)));
+        planner.errors.extend(skipped);
+    }
     let starts = planner.offsets(OffsetSpec::Earliest).await?;
     let ends = planner.offsets(OffsetSpec::Latest).await?;
     if let ResetTarget::Time(ms) = target {
@@ -105,6 +115,7 @@ pub async fn plan_reset(
     Ok(ResetPlan {
         before,
         changes,
+        ends,
         errors,
     })
 }

@@ -92,7 +92,7 @@ fn is_consumer_group(group: &ListedGroup) -> bool {
 
 async fn find(cluster: &RestCluster, id: &str) -> Result<(ListedGroup, GroupLag)> {
     let survey = ClusterSurvey::of_cluster(cluster.user.admin()).await?;
-    let (listed, group_lag) = Box::pin(find_group(&survey, id)).await?;
+    let (listed, group_lag) = Box::pin(find_group(&cluster.user, &survey, id)).await?;
     if !is_consumer_group(&listed) {
         return Err(RestError::new(
             404,
@@ -233,7 +233,8 @@ fn lag_json(cluster: &RestCluster, group: &str, lag: &CommittedLag<'_>) -> Value
 async fn list_consumer_groups(cluster: RestCluster) -> Result<Json<Value>> {
     let survey = ClusterSurvey::of_cluster(cluster.user.admin()).await?;
     let mut listed = survey.groups().await;
-    if let Some((node_id, reason)) = survey.unreached().first() {
+    let lost = cluster.user.lost_coordinators(types::OFFSETS_TOPIC);
+    if let Some((node_id, reason)) = [survey.unreached(), lost].concat().first() {
         let message = format!("The groups of broker {node_id} cannot be listed: {reason}");
         return Err(RestError::new(50003, message));
     }

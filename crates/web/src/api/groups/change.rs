@@ -90,7 +90,7 @@ pub(super) async fn reset_offsets(
 ) -> Result<Json<ResetOffsetsResponse>> {
     // Finding the group first rejects a user who may not describe it before the body is parsed.
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
-    let (_, group_lag) = Box::pin(find::group_lag(&survey, &name)).await?;
+    let (_, group_lag) = Box::pin(find::group_lag(&user, &survey, &name)).await?;
     let (reset, _reservation) =
         read_json::<ResetOffsetsRequest>(&user, request, BODY_BYTES_MAX).await?;
     let target = target(&reset.to, app.clock().wall_ms())?;
@@ -99,7 +99,7 @@ pub(super) async fn reset_offsets(
         return Err(is_active(&name));
     }
     if let ResetTarget::Group(other) = &target {
-        find::listed(&survey, other).await?;
+        find::listed(&user, &survey, other).await?;
     }
     let kind = GroupOffsetKind::of_type(&group_lag.group.group_type);
     let selected = reset
@@ -137,7 +137,7 @@ pub(super) async fn reset_offsets(
         partition: key.partition,
         before: plan.before.get(&key).copied(),
         after: change.as_ref().ok().map(|it| it.after),
-        log_end: change.as_ref().ok().map(|change| change.log.1),
+        log_end: plan.ends.get(&key).copied(),
         error: change.err(),
     });
     Ok(Json(ResetOffsetsResponse {
@@ -156,7 +156,12 @@ pub(super) async fn delete_group(
     user: RequestUser,
     GroupName(name): GroupName,
 ) -> Result<StatusCode> {
-    find::listed(&ClusterSurvey::of_cluster(user.admin()).await?, &name).await?;
+    find::listed(
+        &user,
+        &ClusterSurvey::of_cluster(user.admin()).await?,
+        &name,
+    )
+    .await?;
     let name = name.as_str();
     carry_out(&user, |admin| async move {
         only(admin.delete_groups(&[name]).await?)

@@ -48,7 +48,12 @@ pub(super) async fn delete_topic_offsets(
     GroupName(name): GroupName,
     Query(DeleteOffsetsParams { topic }): Query<DeleteOffsetsParams>,
 ) -> Result<Json<DeletedOffsets>> {
-    let group = find::listed(&ClusterSurvey::of_cluster(user.admin()).await?, &name).await?;
+    let group = find::listed(
+        &user,
+        &ClusterSurvey::of_cluster(user.admin()).await?,
+        &name,
+    )
+    .await?;
     let (kind, name) = (GroupOffsetKind::of_type(&group.group_type), name.as_str());
     let offsets = Box::pin(kind.deletable(user.admin(), name));
     let mut offsets = within(CHANGE_WITHIN, "fetch the group's offsets", offsets).await?;

@@ -132,7 +132,7 @@ pub(super) async fn group(
     GroupName(name): GroupName,
 ) -> Result<Json<GroupDetail>> {
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
-    let (listed, group_lag) = Box::pin(find::group_lag(&survey, &name)).await?;
+    let (listed, group_lag) = Box::pin(find::group_lag(&user, &survey, &name)).await?;
     let unread = oldest_unread(&survey, &group_lag).await;
     let now_ms = app.clock().wall_ms();
     let partitions = group_lag.partitions.iter().map(|progress| {

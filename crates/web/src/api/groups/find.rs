@@ -6,21 +6,27 @@ use axum::http::StatusCode;
 use client::admin::ListedGroup;
 use inspect::groups::GroupLag;
 use inspect::survey::ClusterSurvey;
-use types::ErrorCode;
+use types::{ErrorCode, OFFSETS_TOPIC};
 
-use crate::{ApiError, Result};
+use crate::{ApiError, RequestUser, Result};
 
 const ERRORS_MAX: usize = 20;
 
 /// Finds a group in the brokers' lists, which also tell its coordinator. Unlike `FindCoordinator`, that never creates
 /// `__consumer_offsets`.
-pub(super) async fn listed(survey: &ClusterSurvey, name: &str) -> Result<ListedGroup> {
+pub(super) async fn listed(
+    user: &RequestUser,
+    survey: &ClusterSurvey,
+    name: &str,
+) -> Result<ListedGroup> {
     let mut all = survey.groups().await.into_iter();
     if let Some(group) = all.find(|group| group.group_id == name) {
         return Ok(group);
     }
-    let unreached = survey.unreached().into_iter();
+    let mut unreached = BTreeMap::from_iter(user.lost_coordinators(OFFSETS_TOPIC));
+    unreached.extend(survey.unreached());
     let brokers: Vec<_> = unreached
+        .into_iter()
         .map(|(node, why)| format!("broker {node}: {why}"))
         .collect();
     if brokers.is_empty() {
@@ -51,10 +57,11 @@ fn missing(name: &str) -> ApiError {
 }
 
 pub(crate) async fn group_lag(
+    user: &RequestUser,
     survey: &ClusterSurvey,
     name: &str,
 ) -> Result<(ListedGroup, GroupLag)> {
-    let group = listed(survey, name).await?;
+    let group = listed(user, survey, name).await?;
     let found = survey
         .group_lags(std::slice::from_ref(&group))
         .await

@@ -105,7 +105,7 @@ pub(super) async fn groups(
             facts: GroupFacts::new(group, group_lag.as_ref()),
         }
     });
-    let lost = UnreachedBroker::lost_coordinators(&user, OFFSETS_TOPIC).await?;
+    let lost = user.lost_coordinators(OFFSETS_TOPIC);
     Ok(Json(GroupListView {
         groups: groups.collect(),
         total,

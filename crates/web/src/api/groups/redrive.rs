@@ -110,7 +110,12 @@ pub(super) async fn redrive_dead_letters(
     request: Request,
 ) -> Result<Json<RedriveResponse>> {
     // Finding the group first rejects a user who may not describe it before the body is parsed.
-    let group = find::listed(&ClusterSurvey::of_cluster(user.admin()).await?, &name).await?;
+    let group = find::listed(
+        &user,
+        &ClusterSurvey::of_cluster(user.admin()).await?,
+        &name,
+    )
+    .await?;
     let (RedriveRequest { limit, dry_run }, _) = read_json(&user, request, BODY_BYTES_MAX).await?;
     if group.group_type != GroupType::Share {
         return Err(ApiError::conflict(format!(

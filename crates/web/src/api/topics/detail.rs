@@ -137,7 +137,7 @@ pub(super) async fn topic(
     .await;
     let states = Box::pin(ReplicaStates::of(&user, &survey)).await?;
     let (topic, regular) = (states.current(&topic), states.regular(&topic));
-    let lost = UnreachedBroker::lost_coordinators(&user, OFFSETS_TOPIC).await?;
+    let lost = user.lost_coordinators(OFFSETS_TOPIC);
     let described = described.and_then(only).map(|it| it.partitions);
     let mut eligible = described.unwrap_or_default().into_iter().map(|it| it.elr);
     let remote = remote.as_ref();

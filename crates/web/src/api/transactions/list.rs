@@ -24,8 +24,9 @@ const NAMED_MAX: usize = 20;
 pub(super) struct TransactionListView {
     /// At most 1,000, the oldest first.
     transactions: Vec<TransactionView>,
-    /// The number of open transactions, including those that are not listed.
-    total: usize,
+    /// The number of open transactions, including those that are not listed; `null` if no coordinator has responded.
+    #[schema(required)]
+    total: Option<usize>,
     /// Why some transactional IDs could not be listed or described; at most 20.
     errors: Vec<String>,
     unreachable: Vec<UnreachedBroker>,
@@ -105,7 +106,7 @@ pub(super) async fn open_transactions(user: RequestUser) -> Result<Json<Transact
             let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
             return Ok(Json(TransactionListView {
                 transactions: Vec::new(),
-                total: 0,
+                total: None,
                 errors: vec![error.to_string()],
                 unreachable: UnreachedBroker::of(&snapshot),
             }));
@@ -139,8 +140,8 @@ pub(super) async fn open_transactions(user: RequestUser) -> Result<Json<Transact
     }
     errors.truncate(NAMED_MAX);
     open.sort_by_key(|transaction| transaction.start_time_ms);
-    let total = open.len();
-    let lost = UnreachedBroker::lost_coordinators(&user, TRANSACTIONS_TOPIC).await?;
+    let total = Some(open.len());
+    let lost = user.lost_coordinators(TRANSACTIONS_TOPIC);
     let rights = user.rights()?;
     let views = open.into_iter().take(LISTED_MAX).map(|transaction| {
         let named = transaction.partitions.iter().take(NAMED_MAX);
