@@ -95,11 +95,11 @@ impl CopyStartAttempt {
         let stored = self
             .flow_state
             .track(partition, |copy_state| copy_state.position.clone());
+        let stored_fence = stored.as_ref().and_then(|position| position.fence_epoch);
         let stored = stored.filter(|position| position.offset >= 0);
         let is_takeover = stored
             .as_ref()
             .is_some_and(|position| position.target_end.is_none());
-        let stored_fence = stored.as_ref().and_then(|position| position.fence_epoch);
         let is_recreated = stored.as_ref().is_some_and(|position| {
             is_same_topic(&source.topic, position.source_id.as_ref()) == Some(false)
         });
