@@ -2,45 +2,69 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{FailoverRequest, GroupMove, TranslatedGroups};
-use crate::settings::NameFilter;
+use types::Offset;
+
+use super::{GroupMove, TranslatedGroups};
+use crate::formats::CopyPosition;
+use crate::settings::{FlowConfig, NameFilter};
 use crate::{AliasedCluster, Error, Result, group_configs, journal};
 
 /// What the last checkpoints say.
 pub(super) async fn read(
-    order: &FailoverRequest<'_>,
+    flow: &FlowConfig,
     choice: &NameFilter,
     target: &AliasedCluster,
 ) -> Result<TranslatedGroups> {
-    let flow = order.flow;
     let (source_alias, rules) = (&flow.source.alias, &flow.rules);
     let mut all = journal::checkpoints(target, source_alias, rules).await?;
     all.retain(|(checkpoint, _)| choice.has_group(&checkpoint.group));
     let positions = journal::positions(target, source_alias, rules).await?;
     let existing = target.all_topics().await?;
     let mut by_group: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    let (mut lowered, mut unverified) = (BTreeSet::new(), BTreeSet::new());
     for (mut checkpoint, at_ms) in all {
         // MirrorMaker 2 and older mirrors name no topic ID. The position has one until a mirror notices the new topic.
-        let has_id = checkpoint.target_id.is_some();
-        if !has_id {
+        if checkpoint.target_id.is_none() {
             let original = rules
                 .naming
                 .original_partition(source_alias, &checkpoint.partition);
             let position = original.and_then(|original| positions.get(&original));
             checkpoint.target_id = position.and_then(|stored| stored.target_id.clone());
+            let offsets = &mut checkpoint.offsets;
+            match position.and_then(|stored| highest_safe_offset(stored, offsets.upstream)) {
+                Some(safe) if offsets.downstream <= safe => {}
+                Some(safe) => {
+                    offsets.downstream = safe;
+                    lowered.insert(checkpoint.partition.topic.to_string());
+                }
+                None => drop(unverified.insert(checkpoint.partition.topic.to_string())),
+            }
         }
         let of_group = by_group.entry(checkpoint.group.clone()).or_default();
-        of_group.push((checkpoint, at_ms, has_id));
+        of_group.push((checkpoint, at_ms));
     }
     let (mut moves, mut configs) = (BTreeMap::new(), group_configs::stored(flow, target).await?);
     let mut warnings = Vec::new();
+    if !lowered.is_empty() {
+        warnings.push(format!(
+            "the checkpoints for {} have no topic ID, so they were lowered to offsets that cannot skip records; groups may reread some",
+            Vec::from_iter(lowered).join(", ")
+        ));
+    }
+    if !unverified.is_empty() {
+        warnings.push(format!(
+            "the checkpoints for {} have no topic ID; if such a topic was recreated in {} since then, reset its groups, or they skip records",
+            Vec::from_iter(unverified).join(", "),
+            target.alias
+        ));
+    }
     for (name, mut checkpoints) in by_group {
         // The group may have been deleted, and recreated with another type.
-        let newest = checkpoints.iter().max_by_key(|(_, at_ms, _)| *at_ms);
-        let is_share = newest.is_some_and(|(checkpoint, ..)| checkpoint.is_share);
-        checkpoints.retain(|(checkpoint, ..)| checkpoint.is_share == is_share);
-        let (mut moving, mut unverified) = (GroupMove::default(), BTreeSet::new());
-        for (mut checkpoint, at_ms, has_id) in checkpoints {
+        let newest = checkpoints.iter().max_by_key(|(_, at_ms)| *at_ms);
+        let is_share = newest.is_some_and(|(checkpoint, _)| checkpoint.is_share);
+        checkpoints.retain(|(checkpoint, _)| checkpoint.is_share == is_share);
+        let mut moving = GroupMove::default();
+        for (mut checkpoint, at_ms) in checkpoints {
             let copy = &checkpoint.partition;
             if !existing.topics.contains_key(&copy.topic) {
                 let warning = format!("group {name} gets no offset for {copy}, which was deleted");
@@ -56,22 +80,9 @@ pub(super) async fn read(
                     checkpoint.offsets.downstream = 0;
                 }
             }
-            if !has_id && checkpoint.offsets.downstream > 0 {
-                unverified.insert(copy.topic.to_string());
-            }
             moving.checkpoints.push((checkpoint, Some(at_ms)));
         }
         if moving.checkpoints.is_empty() {
-            continue;
-        }
-        if !unverified.is_empty() && !order.trusts_checkpoints {
-            let message = format!(
-                "its checkpoints for {} have no topic ID, so it would skip records if such a topic was recreated in {} \
-                 since they were written; if none was, add --trust-checkpoints, or else set the offsets with `kcli group reset`",
-                Vec::from_iter(unverified).join(", "),
-                target.alias
-            );
-            moves.insert(name, Err(Error::State(message)));
             continue;
         }
         if is_share && !configs.contains_key(&name) {
@@ -87,4 +98,12 @@ pub(super) async fn read(
         moves,
         configs,
     })
+}
+
+/// An offset of the current copy that is not beyond the copy of `upstream`, because the source's offsets from there to the
+/// position have at most one record each. `None` if the position does not tell.
+fn highest_safe_offset(position: &CopyPosition, upstream: Offset) -> Option<Offset> {
+    let unread_max = position.offset.saturating_add(1).saturating_sub(upstream);
+    let end = position.target_end.filter(|_| unread_max >= 0)?;
+    Some(end.saturating_sub(unread_max).max(0))
 }

@@ -28,8 +28,6 @@ pub struct FailoverRequest<'a> {
     pub back: Option<&'a FlowConfig>,
     /// The groups; `None` for all that the flow chooses.
     pub groups: Option<NameFilter>,
-    /// Whether checkpoints without a topic ID are used. They may be those of a former remote topic with the same name.
-    pub trusts_checkpoints: bool,
     /// Whether nothing is committed.
     pub is_dry_run: bool,
 }
@@ -108,7 +106,7 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
         Ok((translated, None)) => (translated, None),
         // The groups of an offline coordinator are not listed, so they move by their checkpoints.
         Ok((translated, coordinator_error)) => {
-            let mut all = from_checkpoints::read(order, choice, &target).await?;
+            let mut all = from_checkpoints::read(flow, choice, &target).await?;
             all.pair = translated.pair;
             all.warnings.extend(translated.warnings);
             all.moves.extend(translated.moves);
@@ -116,7 +114,7 @@ pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
             (all, coordinator_error)
         }
         Err(error) if is_down(&error, &flow.source.alias) => (
-            from_checkpoints::read(order, choice, &target).await?,
+            from_checkpoints::read(flow, choice, &target).await?,
             Some(error),
         ),
         Err(error) => return Err(error),

@@ -27,10 +27,6 @@ pub(crate) struct MirrorFailoverArgs {
     /// Fail over every group that the flow selects
     #[arg(long, conflicts_with = "group")]
     all_groups: bool,
-    /// If the source is down, also use the checkpoints of MirrorMaker 2 and of mirrors before 0.5.0. They have no topic
-    /// ID, so groups skip records if a remote topic was recreated after its checkpoint
-    #[arg(long)]
-    trust_checkpoints: bool,
 }
 
 /// Commits the offsets, and shows them.
@@ -42,7 +38,6 @@ pub(super) async fn run(arguments: &MirrorFailoverArgs, context: &CommandContext
         flow,
         back,
         groups: named.transpose().map_err(CommandFailure::usage)?,
-        trusts_checkpoints: arguments.trust_checkpoints,
         is_dry_run: context.is_dry_run,
     };
     let outcome = fail_over(&order).await?;

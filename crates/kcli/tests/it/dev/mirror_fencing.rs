@@ -1,4 +1,4 @@
-//! What a mirror does with the leftovers of its predecessors: late batches, and checkpoints without a topic ID.
+//! What a mirror does with the late batches of its predecessors.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use protocol::records::{BatchBuilder, Compression};
 use tokio::runtime::Runtime;
 use types::{ErrorCode, Offset, ProducerIdAndEpoch};
 
-use super::migrate::{BackgroundKcli, await_values, offset, write};
+use super::migrate::{BackgroundKcli, await_values, write};
 use super::mirror::{start, wait_for, write_file};
 use crate::cluster::Cluster;
 
@@ -16,25 +16,23 @@ use crate::cluster::Cluster;
 const TIME: &str = "2100-01-01T00:00:00Z";
 const TIME_MS: i64 = 4_102_444_800_000;
 
-/// Appends a batch with one record to partition 0, optionally as this producer with this sequence.
+/// Appends a batch with one record to `A.t-0`, as this producer with this sequence.
 fn append(
     cluster: &Cluster,
-    topic: &str,
-    producer: Option<(ProducerIdAndEpoch, i32)>,
-    (key, value): (Option<&[u8]>, &[u8]),
+    producer: ProducerIdAndEpoch,
+    sequence: i32,
+    value: &str,
 ) -> client::Result<Offset> {
     let mut builder = BatchBuilder::new(Compression::None);
-    if let Some((producer, sequence)) = producer {
-        builder.set_producer(producer.id, producer.epoch, sequence);
-    }
+    builder.set_producer(producer.id, producer.epoch, sequence);
     builder
-        .append(TIME_MS, key, Some(value), &[])
+        .append(TIME_MS, None, Some(value.as_bytes()), &[])
         .expect("fits");
     let config = Config::new(vec![Address::new("127.0.0.1", cluster.base_port())]);
     Runtime::new().expect("a runtime").block_on(async {
         let client = Client::connect(config).await?;
         let batch = SealedBatch {
-            topic: client.topic(topic).await?,
+            topic: client.topic("A.t").await?,
             partition: 0,
             records: builder.build().expect("a batch").bytes.into(),
         };
@@ -76,8 +74,7 @@ pub(crate) fn late_batches_are_fenced_after_the_source_has_deleted_their_records
     let producers = target.kcli("txn producers A.t -o json").ok().json();
     let id = producers[0]["producerId"].as_i64().expect("a producer ID");
     let append_late = |epoch, sequence, value: &str| {
-        let producer = Some((ProducerIdAndEpoch::new(id, epoch), sequence));
-        append(&target, "A.t", producer, (None, value.as_bytes()))
+        append(&target, ProducerIdAndEpoch::new(id, epoch), sequence, value)
     };
 
     // `b` and `c` are in flight with the sequences 1 and 2. Only the position tells the third mirror of the deletion.
@@ -100,24 +97,4 @@ pub(crate) fn late_batches_are_fenced_after_the_source_has_deleted_their_records
     await_values(&target, "A.t", "a d e f g h");
     let rejected = append_late(1, 4, "h").expect_err("`h` is copied");
     assert_eq!(rejected.code(), Some(ErrorCode::InvalidProducerEpoch));
-}
-
-pub(crate) fn checkpoints_without_a_topic_id_need_the_operators_trust(binary: &Path) {
-    let (source, target) = start_clusters(binary);
-    source.kcli("dev kill 1").ok();
-    target
-        .kcli("topic create A.t A.checkpoints.internal -p 1")
-        .ok();
-    write(&target, "A.t", "a b c");
-    // MirrorMaker 2's checkpoint of group `g` in `A.t-0`: version 0, the offsets 7 and 2, and no metadata.
-    let key = b"\0\x01g\0\x03A.t\0\0\0\0";
-    let value = b"\0\0\0\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x02\0\0";
-    append(&target, "A.checkpoints.internal", None, (Some(key), value)).expect("appended");
-
-    let failover = "mirror failover mm2 --group g --timeout 3s";
-    let refusal = target.kcli(failover).exits(1).stderr;
-    assert!(refusal.contains("add --trust-checkpoints"), "{refusal}");
-    assert_eq!(offset(&target, "g"), None);
-    target.kcli(&format!("{failover} --trust-checkpoints")).ok();
-    assert_eq!(offset(&target, "g"), Some(2));
 }

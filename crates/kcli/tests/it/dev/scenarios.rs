@@ -241,10 +241,6 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         super::mirror_fencing::late_batches_are_fenced_after_the_source_has_deleted_their_records,
     ),
     (
-        "a_mirror_uses_checkpoints_without_a_topic_id_only_if_the_operator_trusts_them",
-        super::mirror_fencing::checkpoints_without_a_topic_id_need_the_operators_trust,
-    ),
-    (
         "a_promotion_keeps_all_offsets_and_a_reversal_reports_what_was_left",
         mirror_promotion::a_promotion_keeps_all_offsets_and_a_reversal_reports_what_was_left,
     ),

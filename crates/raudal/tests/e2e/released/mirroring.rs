@@ -84,7 +84,6 @@ async fn a_group_fails_over_to_the_checkpoint_of_version_0_4_0() {
         flow: &flow,
         back: None,
         groups: None,
-        trusts_checkpoints: true,
         is_dry_run: false,
     };
     let outcome = Box::pin(fail_over(&request)).await.expect("an outcome");

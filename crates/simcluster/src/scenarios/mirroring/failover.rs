@@ -300,10 +300,9 @@ async fn mirror_applies_no_checkpoint_of_a_former_copy() -> Result<()> {
     let record = (1, str::from_utf8(&key)?, str::from_utf8(&value)?);
     target.append(topic, None, &[record]).await?;
     let outcome = clusters.fail_over_without_source().await?;
-    let errors = outcome.groups.into_values().filter_map(Result::err);
-    let errors = Vec::from_iter(errors.map(|error| error.to_string()));
-    check_reports(&errors, "for A.t have no topic ID");
-    check_equal(clusters.offset_in_copy().await?, 0);
+    check_reports(&outcome.warnings, "for A.t have no topic ID");
+    // The group was at 10, and the new copy begins with record 8.
+    check_equal(clusters.offset_in_copy().await?, 2);
     Ok(())
 }
 

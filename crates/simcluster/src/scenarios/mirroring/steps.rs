@@ -139,7 +139,6 @@ impl MirrorFixture {
             flow: &self.flow,
             back: None,
             groups: None,
-            trusts_checkpoints: false,
             is_dry_run: false,
         }
     }
