@@ -69,6 +69,9 @@ pub(crate) async fn run(abort: TxnAbortArgs, context: &CommandContext) -> Result
         return fence(&admin, &abort.ids, context).await;
     }
     let mut found = search(&admin, abort.partition.as_slice(), context).await?;
+    let unknown = found
+        .unknown_summary()
+        .filter(|_| abort.start_offset.is_none());
     match abort.start_offset {
         None => found.all.retain(PartitionProducer::is_hanging),
         Some(offset) => {
@@ -84,6 +87,7 @@ pub(crate) async fn run(abort: TxnAbortArgs, context: &CommandContext) -> Result
     let unseen = found.failed.into_iter();
     let unseen = unseen
         .map(|error| ItemResult::failed("-", error.into()))
+        .chain(unknown.map(|text| ItemResult::failed("-", CommandFailure::failed(text))))
         .collect();
     write_markers(&admin, &abort, found.all, unseen, context).await
 }

@@ -47,7 +47,7 @@ fn assert_unknown(cluster: &Cluster, user: &str, reason: &str) {
     assert_eq!(search.exits(1).stdout, "");
     assert_eq!(verdict(cluster, user), "unclaimed");
     let abort = cluster.kcli(&format!("{user} txn abort --hanging -p t --dry-run"));
-    assert!(!abort.stdout.contains("would be aborted"), "{abort:?}");
+    assert!(!abort.exits(1).stdout.contains("would be aborted"));
 }
 
 pub(crate) fn unseen_coordinator(binary: &Path) {
