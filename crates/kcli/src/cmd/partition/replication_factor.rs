@@ -75,6 +75,7 @@ pub(crate) async fn run(set: SetReplicationFactorArgs, context: &CommandContext)
         replaces_moves: false,
         pins: false,
     };
+    context.defer_interrupts()?;
     let items = moves::carry_out(context, &admin, changes, options).await?;
     items::finish(context, "PARTITION", &items)
 }

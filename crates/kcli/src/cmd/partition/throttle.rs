@@ -133,6 +133,10 @@ impl ReassignmentThrottle {
 
     /// Removes the throttles, and restores former ones. Returns those that could not be restored, and why.
     pub(super) async fn clear(&self, admin: &Admin) -> Vec<(String, CommandFailure)> {
+        // The command that has cancelled the move deletes the rates, so the former ones are restored after that.
+        if self.was_cancelled && self.brokers.values().flatten().any(Option::is_some) {
+            tokio::time::sleep(SHOWN_WITHIN).await;
+        }
         let mut left = Vec::new();
         for (topic, replicas) in &self.topics {
             if let Err(error) = clear_topic(admin, topic, replicas).await {

@@ -106,6 +106,8 @@ pub(crate) async fn run(mut produce: ProduceArgs, context: &CommandContext) -> R
         is_dry_run: context.is_dry_run,
         next: None,
     };
+    // Accepted records are delivered, or reported as failed.
+    context.defer_interrupts()?;
     let chunks = input::start(input, reading, Arc::clone(&events));
     let (sent, next) = sending.run(chunks, &mut deliveries).await;
     producer.flush().await;
