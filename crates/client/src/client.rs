@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use net::login::log_in;
 use parking_lot::{Mutex, RwLock};
-use protocol::Str;
+use protocol::{ApiKey, Str};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
@@ -26,11 +26,14 @@ use crate::connection_pool::{ConnectionPool, PoolKey};
 use crate::coordinator::CoordinatorKeyType;
 use crate::login::LoginCredential;
 use crate::metadata::{Broker, Cluster, NewLeaderHint, Topic};
+use crate::outages::BrokerOutages;
 use crate::security::ConnectionSecurity;
 use crate::{Address, Attempt, Config, Error, Result, Security};
 
 /// The next bootstrap address is dialled, too, if the one before has not answered for this long.
 const NEXT_DIAL_AFTER: Duration = Duration::from_millis(300);
+/// How long the broker that is to forward a request to the controller may take to accept a connection.
+const FORWARDER_WITHIN: Duration = Duration::from_secs(1);
 
 /// A connection to a broker that has carried no request yet. What was written is on its way without a flush.
 pub trait Secured: AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send + Sync + 'static {}
@@ -44,6 +47,8 @@ impl<T: AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send + Sync + 'static> Sec
 #[derive(Debug, Clone)]
 pub struct Client {
     inner: Arc<Inner>,
+    /// Set by [`Client::with_partial_results`].
+    pub(crate) outages: Option<Arc<BrokerOutages>>,
 }
 
 #[derive(Debug)]
@@ -245,6 +250,7 @@ impl Client {
                 refreshing: Semaphore::new(1),
                 doubts,
             }),
+            outages: None,
         }
     }
 
@@ -385,8 +391,8 @@ impl Client {
         self.broker_on(ConnectionPurpose::Data, node_id).await
     }
 
-    /// As [`Client::broker`], with a connection for this purpose.
-    pub(crate) async fn broker_on(
+    /// As [`Client::broker_on`], whatever is known of the broker's outage.
+    pub(crate) async fn connect_to_broker(
         &self,
         purpose: ConnectionPurpose,
         node_id: i32,
@@ -509,13 +515,35 @@ impl Client {
         let Some(broker) = cluster.brokers.get(&cluster.controller_id) else {
             return self.any_broker().await;
         };
-        if self.is_in_doubt(&broker.address) {
+        // Before KRaft only this broker can serve the request, so it must have all the time that it needs to connect.
+        let is_kraft = self.bootstrap().version(ApiKey::DescribeQuorum).is_ok();
+        let is_forwarded = is_kraft && !self.is_to_controllers();
+        // Without pipelining, a waiting request delays no other, so it can go to a broker that is known to respond.
+        if self.is_in_doubt(&broker.address) || (is_forwarded && !self.is_pipelining()) {
             return self.any_broker().await;
         }
-        match self.broker(broker.id).await {
-            Ok(connection) => Ok(connection),
-            Err(error) => self.any_broker().await.map_err(|_other| error),
+        let limit = if is_forwarded {
+            FORWARDER_WITHIN
+        } else {
+            Duration::MAX
+        };
+        match timeout(limit, self.broker(broker.id)).await {
+            Ok(Ok(connection)) => Ok(connection),
+            Ok(Err(error)) => self.any_broker().await.map_err(|_other| error),
+            Err(_elapsed) => {
+                self.doubt(&broker.address, BrokerSuspicion::Silent);
+                self.any_broker().await
+            }
         }
+    }
+
+    /// The live brokers, beginning with the bootstrap server, which is known to respond.
+    #[must_use]
+    pub fn brokers_by_preference(&self) -> Vec<i32> {
+        let (cluster, bootstrap) = (self.cluster(), self.bootstrap_address());
+        let mut brokers: Vec<_> = cluster.brokers.values().collect();
+        brokers.sort_by_key(|broker| broker.address != bootstrap);
+        brokers.into_iter().map(|broker| broker.id).collect()
     }
 }
 

@@ -274,6 +274,13 @@ impl Error {
         }
     }
 
+    /// Whether a broker, a leader or a coordinator was unavailable, as opposed to a rejection of the request.
+    #[must_use]
+    pub fn is_unavailable(&self) -> bool {
+        let is_unknown_topic = self.code() == Some(ErrorCode::UnknownTopicOrPartition);
+        (self.is_retriable() || matches!(self, Self::TimedOut { .. })) && !is_unknown_topic
+    }
+
     /// Whether the same request may succeed if it is repeated after a refresh of the metadata.
     #[must_use]
     pub fn is_retriable(&self) -> bool {

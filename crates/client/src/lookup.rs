@@ -31,6 +31,10 @@ const CREATION_GRACE: std::time::Duration = std::time::Duration::from_secs(5);
 /// a response may be large and the connection slow.
 const NEXT_AFTER: ExponentialBackoff = ExponentialBackoff::from_millis(500, 2000);
 
+/// How often a request is repeated if even a new connection is closed. A broker that has just lost the controllers closes
+/// connections twice a second, for 2.5 s.
+const RECONNECTS_MAX: u32 = 4;
+
 /// A response: the cluster's metadata, and the topics with an error code.
 #[derive(Debug)]
 pub(crate) struct MetadataLookupResult {
@@ -224,6 +228,7 @@ impl Client {
     ) -> Result<MetadataLookupResult> {
         let mut asked = FuturesUnordered::new();
         let mut response_timeout = NEXT_AFTER.delay(0);
+        let mut reconnects = 0;
         loop {
             let mut unreachable = None;
             // After the last candidate there is one more pause for brokers that have not answered yet.
@@ -249,7 +254,10 @@ impl Client {
             }
             // All requests have failed.
             if let Some(error) = unreachable.filter(|_| asked.is_empty()) {
-                return Err(error);
+                if !matches!(error, Error::Disconnected { .. }) || reconnects == RECONNECTS_MAX {
+                    return Err(error);
+                }
+                reconnects += 1;
             }
         }
     }

@@ -198,17 +198,20 @@ pub(crate) struct RequestRetry<'a> {
     client: &'a Client,
     what: String,
     pub(crate) deadline: Instant,
+    /// No retry begins after this time. It is the deadline, unless the client accepts partial results.
+    retry_deadline: Instant,
     backoff: JitteredBackoff,
     last: Option<Error>,
 }
 
 impl<'a> RequestRetry<'a> {
     pub(crate) fn new(client: &'a Client, what: &str) -> Self {
-        let config = client.config();
+        let (config, now) = (client.config(), Instant::now());
         Self {
             client,
             what: what.to_owned(),
-            deadline: Instant::now() + config.api_timeout,
+            deadline: now + config.api_timeout,
+            retry_deadline: now + client.retry_timeout(),
             backoff: JitteredBackoff::new(config.retry_backoff, config.retry_backoff_max),
             last: None,
         }
@@ -219,7 +222,7 @@ impl<'a> RequestRetry<'a> {
     /// # Errors
     /// The error itself if a retry would not help; a timeout if no time is left.
     pub(crate) async fn on_error(&mut self, error: Error) -> Result<()> {
-        if !error.is_retriable() {
+        if !error.is_retriable() || self.client.has_given_up(&error) {
             return Err(error);
         }
         let pause = self.backoff.next_pause();
@@ -234,18 +237,34 @@ impl<'a> RequestRetry<'a> {
     fn pause(&mut self, error: Error, pause: Duration) -> Result<Sleep> {
         tracing::debug!(what = self.what, %error, "request failed; retrying");
         self.last = Some(error);
-        if Instant::now() + pause >= self.deadline {
-            return Err(self.timed_out());
+        if Instant::now() + pause >= self.retry_deadline {
+            return Err(self.timed_out_after(self.client.retry_timeout()));
         }
         Ok(tokio::time::sleep(pause))
     }
 
     /// The error for a call that has run out of time.
     pub(crate) fn timed_out(&mut self) -> Error {
+        self.timed_out_after(self.client.config().api_timeout)
+    }
+
+    fn timed_out_after(&mut self, after: Duration) -> Error {
         Error::TimedOut {
             what: self.what.clone(),
-            after: self.client.config().api_timeout,
+            after,
             last: self.last.take().map(Arc::new),
         }
+    }
+}
+
+/// The error for one item of a call that has ended with `end`. A timeout names the item's own last error.
+pub(crate) fn error_of_item(end: &Error, last: Option<Error>) -> Error {
+    match (end, last) {
+        (Error::TimedOut { what, after, .. }, Some(last)) => Error::TimedOut {
+            what: what.clone(),
+            after: *after,
+            last: Some(Arc::new(last)),
+        },
+        (_, last) => last.unwrap_or_else(|| end.clone()),
     }
 }

@@ -1,5 +1,6 @@
 //! Requests to the controller's balancer, which any live broker forwards.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use balance::queries::{BalanceStatus, BalanceStatusQuery, HealRequest, UnpinRequest};
@@ -8,13 +9,15 @@ use client::admin::AskError;
 use client::{Admin, Error};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout_at};
 use types::ErrorCode;
 
 use crate::RAUDAL_VERSION;
 
 /// The first level of `raudal.version` that has the balancer.
 const BALANCER_LEVEL: i16 = 11;
+/// What a timeout calls a request to the balancer.
+pub const REQUEST_NAME: &str = "a request to the active controller";
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
 /// Whether the cluster has a balancer. Apache Kafka has none, nor has Raudal below level 11 of `raudal.version`.
@@ -69,17 +72,23 @@ async fn request<R: DeserializeOwned>(
     let mut attempt = 0;
     loop {
         let cluster = admin.describe_cluster().await?;
-        let live = cluster
-            .brokers
-            .iter()
-            .filter(|described| described.is_fenced != Some(true));
-        let live: Vec<_> = live.map(|described| described.broker.id).collect();
-        let id = live
-            .get(attempt % live.len().max(1))
-            .unwrap_or(&cluster.controller_id);
-        match admin.ask(*id, subject, body).await {
-            Err(AskError::Failed(error)) if is_transient(&error) && Instant::now() < deadline => {}
-            result => return result,
+        let mut live = cluster.brokers;
+        live.retain(|described| described.is_fenced != Some(true));
+        let bootstrap = admin.client().bootstrap_address();
+        live.sort_by_key(|described| described.broker.address != bootstrap);
+        let described = live.get(attempt % live.len().max(1));
+        let id = described.map_or(cluster.controller_id, |described| described.broker.id);
+        let last = match timeout_at(deadline, admin.ask(id, subject, body)).await {
+            Ok(Err(AskError::Failed(error))) if is_transient(&error) => Some(error),
+            Ok(result) => return result,
+            Err(_elapsed) => None,
+        };
+        if Instant::now() >= deadline {
+            return Err(AskError::Failed(Error::TimedOut {
+                what: REQUEST_NAME.to_owned(),
+                after: admin.client().config().api_timeout,
+                last: last.map(Arc::new),
+            }));
         }
         attempt += 1;
         sleep(RETRY_BACKOFF).await;

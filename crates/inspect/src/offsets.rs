@@ -53,7 +53,7 @@ pub fn known(offsets: &OffsetLookupResults, partition: &TopicPartition) -> Optio
 /// not exist are left out.
 ///
 /// # Errors
-/// No leader answered within `default.api.timeout.ms`.
+/// No broker sent metadata within `default.api.timeout.ms`, or a leader rejected the request as a whole.
 pub async fn offsets_at(
     admin: &Admin,
     partitions: &BTreeSet<TopicPartition>,
@@ -64,7 +64,13 @@ pub async fn offsets_at(
     let led = led.into_values().flatten();
     let asked: Vec<_> = led.map(|key| (key, place)).collect();
     let found = admin.list_offsets(&asked, IsolationLevel::ReadUncommitted);
-    offsets.extend(only_offsets(found.await?));
+    match found.await {
+        Ok(found) => offsets.extend(only_offsets(found)),
+        Err(error @ Error::TimedOut { .. }) => {
+            offsets.extend(asked.into_iter().map(|(key, _)| (key, Err(error.clone()))));
+        }
+        Err(error) => return Err(error),
+    }
     Ok(offsets)
 }
 

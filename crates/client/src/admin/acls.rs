@@ -58,7 +58,7 @@ impl Admin {
                 "describe ACLs".to_owned()
             })
         };
-        let response = self.order(request, check).await?.response;
+        let response = self.query(request, check).await?;
         check(&response)?;
         let mut listing = AclListing::default();
         for resource in &response.resources {

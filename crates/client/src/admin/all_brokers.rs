@@ -3,18 +3,20 @@
 use futures_util::future::join_all;
 
 use super::Admin;
+use crate::coordinator::CoordinatorKeyType;
 use crate::{Error, Result};
 
 /// How often all brokers are asked if one of them leaves the cluster in the meantime.
 const ROUNDS_MAX: u32 = 3;
 
 impl Admin {
-    /// What all brokers list, and the brokers that did not answer. An item that moves may be in it twice.
+    /// What all brokers list, and the brokers whose items are missing. An item that moves may be in it twice.
     ///
     /// # Errors
     /// No broker answered.
     pub(super) async fn list_of_all_brokers<T, F: Future<Output = Result<Vec<T>>>>(
         &self,
+        key_type: CoordinatorKeyType,
         list: impl Fn(i32) -> F,
     ) -> Result<(Vec<T>, Vec<(i32, Error)>)> {
         let mut rounds_left = ROUNDS_MAX;
@@ -33,8 +35,16 @@ impl Admin {
                 }
             }
             // The items of a broker that has left are now at other brokers, which may have answered before.
-            let is_gone = |(_, error): &(i32, Error)| matches!(error, Error::UnknownBroker { .. });
+            let cluster = self.client.cluster();
+            let is_gone = |(node_id, _): &(i32, Error)| !cluster.brokers.contains_key(node_id);
             if rounds_left == 0 || !failed.iter().any(is_gone) {
+                if let Some(topic) = self.coordinator_topic(key_type).await {
+                    for (node_id, error) in topic.offline() {
+                        if failed.iter().all(|(known, _)| *known != node_id) {
+                            failed.push((node_id, error));
+                        }
+                    }
+                }
                 return Ok((items, failed));
             }
         }

@@ -10,6 +10,7 @@ mod by_coordinator;
 mod configs;
 mod elections;
 mod groups;
+mod offline_coordinators;
 mod offsets;
 mod producers;
 mod quorum;
@@ -109,6 +110,17 @@ impl Admin {
             .connection(RequestTarget::node_or_any(node_id))
             .await?;
         connection.request_bytes(request, version).await
+    }
+
+    /// Sends a request that any broker answers from its own metadata. `check` returns an error if a retry may help.
+    async fn query<R: Request>(
+        &self,
+        request: R,
+        check: impl Fn(&R::Response) -> Result<()>,
+    ) -> Result<R::Response> {
+        let make = |_version| request.clone();
+        let (_version, response) = self.client.request(RequestTarget::Any, make, check).await?;
+        Ok(response)
     }
 
     fn timeout_ms(&self) -> i32 {

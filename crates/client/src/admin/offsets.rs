@@ -1,6 +1,6 @@
 //! Looks up offsets, and deletes records below an offset.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -15,7 +15,8 @@ use tokio::time::{Instant, timeout_at};
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
 
 use super::Admin;
-use crate::request::RequestRetry;
+use super::offline_coordinators::outage;
+use crate::request::{RequestRetry, error_of_item};
 use crate::{Error, IsolationLevel, Result};
 
 /// How much earlier a leader gives up waiting for other replicas than this client for its response, so that the response
@@ -69,10 +70,11 @@ pub struct FoundOffset {
     pub leader_epoch: i32,
 }
 
+type ByLeader<I> = BTreeMap<i32, Vec<(TopicPartition, I)>>;
 type ByPartition<T> = BTreeMap<TopicPartition, Result<T>>;
 
 impl Admin {
-    /// Looks up offsets, with a result for each partition.
+    /// Looks up offsets, with a result for each partition. An offline partition does not fail the others.
     ///
     /// # Errors
     /// A topic is unknown, or no answer came within `default.api.timeout.ms`.
@@ -181,41 +183,62 @@ impl Admin {
         let mut done: ByPartition<T> = BTreeMap::new();
         let mut open: Vec<(TopicPartition, I)> = asked.to_vec();
         let mut retry = RequestRetry::new(&self.client, what);
+        let is_partial = self.client.accepts_partial_results();
         loop {
-            let mut failed = None;
-            let mut results = Vec::new();
-            match self.group_by_leader(&open).await {
-                Err(error) => failed = Some(error),
-                Ok(groups) => {
-                    // All leaders at once, because one that waits for a replica must not use up the time of the others.
-                    let asked = groups.into_iter().map(|(leader, items)| {
-                        let request = make(&items, retry.deadline);
-                        self.request_from_leader(leader, request, retry.deadline)
-                    });
-                    for answer in join_all(asked).await {
-                        match answer {
-                            Ok(response) => results.extend(read(&response)),
-                            Err(error) => failed = Some(error),
+            let (mut errors, mut failed) = (BTreeMap::new(), None);
+            let (groups, leaderless) = self.group_by_leader(&open).await.unwrap_or_else(|error| {
+                failed = Some(error);
+                Default::default()
+            });
+            for (partition, error) in leaderless {
+                if is_partial {
+                    done.insert(partition, Err(error));
+                } else {
+                    errors.insert(partition, error);
+                }
+            }
+            // All leaders at once, because one that waits for a replica must not use up the time of the others.
+            let mut requests = Vec::new();
+            for (leader, items) in &groups {
+                let request = make(items, retry.deadline);
+                requests.push(self.request_from_leader(*leader, request, retry.deadline));
+            }
+            let responses = join_all(requests).await;
+            for (items, response) in groups.into_values().zip(responses) {
+                let partitions = items.into_iter().map(|(partition, _)| partition);
+                match response {
+                    Ok(response) => {
+                        for (partition, result) in read(&response) {
+                            match result {
+                                Err(error) if may_mend(&error, retry.deadline) => {
+                                    errors.insert(partition, error);
+                                }
+                                result => drop(done.insert(partition, result)),
+                            }
                         }
+                    }
+                    Err(error) if self.client.has_given_up(&error) => {
+                        done.extend(partitions.map(|partition| (partition, Err(error.clone()))));
+                    }
+                    Err(error) => {
+                        errors.extend(partitions.map(|partition| (partition, error.clone())));
                     }
                 }
             }
-            for (partition, result) in results {
-                match result {
-                    Err(error) if may_mend(&error, retry.deadline) => failed = Some(error),
-                    result => drop(done.insert(partition, result)),
-                }
-            }
-            let Some(error) = failed else { return Ok(done) };
+            let Some(error) = failed.or_else(|| errors.values().next().cloned()) else {
+                return Ok(done);
+            };
             open.retain(|(partition, _)| !done.contains_key(partition));
             open.iter()
                 .for_each(|(p, _)| self.client.forget_topic(&p.topic));
             match retry.on_error(error).await {
                 Ok(()) => {}
-                Err(error) if done.is_empty() => return Err(error),
-                Err(error) => {
-                    // Time is over. Results so far are kept; the other partitions get the last error.
-                    done.extend(open.into_iter().map(|(p, _)| (p, Err(error.clone()))));
+                Err(end) if done.is_empty() => return Err(end),
+                Err(end) => {
+                    for (partition, _) in open {
+                        let error = error_of_item(&end, errors.remove(&partition));
+                        done.insert(partition, Err(error));
+                    }
                     return Ok(done);
                 }
             }
@@ -242,11 +265,12 @@ impl Admin {
         }
     }
 
+    /// The items of each leader, and an error for each partition without one.
     async fn group_by_leader<I: Copy>(
         &self,
         asked: &[(TopicPartition, I)],
-    ) -> Result<HashMap<i32, Vec<(TopicPartition, I)>>> {
-        let mut groups: HashMap<i32, Vec<_>> = HashMap::new();
+    ) -> Result<(ByLeader<I>, Vec<(TopicPartition, Error)>)> {
+        let (mut groups, mut leaderless) = (ByLeader::new(), Vec::new());
         for (key, item) in asked {
             let topic = self.client.topic(&key.topic).await?;
             let partition = topic.partition(key.partition);
@@ -257,14 +281,17 @@ impl Admin {
             })?;
             if !partition.has_leader() {
                 let code = ErrorCode::LeaderNotAvailable.to_wire();
-                return Err(Error::refused(code, None, format!("partition {key}")));
+                let message = format!("it {}", outage(partition));
+                let error = Error::refused(code, Some(&message), format!("partition {key}"));
+                leaderless.push((key.clone(), error));
+                continue;
             }
             groups
                 .entry(partition.leader)
                 .or_default()
                 .push((key.clone(), *item));
         }
-        Ok(groups)
+        Ok((groups, leaderless))
     }
 }
 

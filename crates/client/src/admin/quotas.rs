@@ -90,7 +90,7 @@ impl Admin {
                 "describe quotas".to_owned()
             })
         };
-        let response = self.order(request, check).await?.response;
+        let response = self.query(request, check).await?;
         check(&response)?;
         let mut listing = QuotaListing::default();
         for entry in response.entries.iter().flatten() {

@@ -129,7 +129,7 @@ impl Admin {
                 "describe delegation tokens".to_owned()
             })
         };
-        let response = self.order(request, check).await?.response;
+        let response = self.query(request, check).await?;
         check(&response)?;
         let mut tokens: Vec<_> = response.tokens.into_iter().map(described).collect();
         tokens.sort_by(|a, b| (a.issued_ms, &a.id).cmp(&(b.issued_ms, &b.id)));

@@ -84,7 +84,9 @@ impl Admin {
         filter: &TransactionFilter,
     ) -> Result<TransactionListing> {
         let list = |node_id| self.list_transactions_of(node_id, filter);
-        let (mut transactions, failed) = self.list_of_all_brokers(list).await?;
+        let (mut transactions, failed) = self
+            .list_of_all_brokers(CoordinatorKeyType::Transaction, list)
+            .await?;
         transactions.sort_by(|a, b| a.transactional_id.cmp(&b.transactional_id));
         transactions.dedup_by(|a, b| a.transactional_id == b.transactional_id);
         Ok(TransactionListing {

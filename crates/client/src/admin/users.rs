@@ -47,7 +47,7 @@ impl Admin {
                 "describe users".to_owned()
             })
         };
-        let response = self.order(request, check).await?.response;
+        let response = self.query(request, check).await?;
         check(&response)?;
         let described = response.results.iter().map(|result| {
             let message = text(result.error_message.as_ref());

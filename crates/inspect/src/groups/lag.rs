@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{CommittedOffset, GroupDescription, GroupType, MemberTasks, ShareOffset};
-use client::{Admin, OffsetSpec, Result};
+use client::{Admin, Error, OffsetSpec, Result};
 use types::{Offset, TopicPartition};
 
 use super::describe::{AnyGroupDescription, ByGroup, describe, take};
@@ -36,6 +36,8 @@ pub struct PartitionProgress {
     /// The end offset of the log (exclusive), as a consumer sees it. `None` if the partition has no leader, or the
     /// topic is deleted.
     pub log_end: Option<Offset>,
+    /// Why the leader has not reported the end offset.
+    pub log_end_error: Option<Error>,
     /// Whether the log has no records: none was ever written, or all have expired.
     is_empty: bool,
     /// Whether the partition was deleted, so that there is nothing left to read.
@@ -152,6 +154,19 @@ pub async fn group_lags_in(
 ) -> Result<Vec<(String, Result<GroupLag>)>> {
     let groups: Vec<&str> = names.iter().map(String::as_str).collect();
     let described = Box::pin(describe(admin, &groups)).await?;
+    let mut lags = Box::pin(lags_of_described(admin, described, scope)).await?;
+    let in_order = names
+        .iter()
+        .map(|name| (name.clone(), take(&mut lags, name)));
+    Ok(in_order.collect())
+}
+
+/// As [`group_lags_in`], for groups that have been described.
+pub async fn lags_of_described(
+    admin: &Admin,
+    described: BTreeMap<String, Result<AnyGroupDescription>>,
+    scope: Option<&TopicScope>,
+) -> Result<BTreeMap<String, Result<GroupLag>>> {
     let (share_groups, others) = share_groups_and_others(&described);
     let requested = scope.and_then(|scope| scope.requested(others.len()));
     let committed = match others.as_slice() {
@@ -162,7 +177,7 @@ pub async fn group_lags_in(
         [] => ByGroup::new(),
         share_groups => admin.share_offsets(share_groups).await?,
     };
-    let mut stored = StoredProgress::of_all(described, committed, shared, scope);
+    let stored = StoredProgress::of_all(described, committed, shared, scope);
     let (read, unpositioned) = StoredProgress::partitions_of_all(&stored);
     let ends = offsets_at(admin, &read, OffsetSpec::Latest).await?;
     // The start offsets are requested after the end offsets, so that records which expire in between do not count as
@@ -171,10 +186,9 @@ pub async fn group_lags_in(
         true => OffsetLookupResults::new(),
         false => offsets_at(admin, &unpositioned, OffsetSpec::Earliest).await?,
     };
-    let results = names.iter().map(|name| {
-        let lag = take(&mut stored, name).map(|stored| stored.into_lag(&ends, &starts));
-        (name.clone(), lag)
-    });
+    let results = stored
+        .into_iter()
+        .map(|(name, stored)| (name, stored.map(|stored| stored.into_lag(&ends, &starts))));
     Ok(results.collect())
 }
 
@@ -291,6 +305,7 @@ impl StoredProgress {
                 committed: self.committed.remove(&partition),
                 share: is_share.then(|| self.shared.remove(&partition).unwrap_or_default()),
                 log_end: end,
+                log_end_error: ends.get(&partition).and_then(|end| end.clone().err()),
                 is_empty: start.zip(end).is_some_and(|(start, end)| start >= end),
                 is_gone: !ends.contains_key(&partition),
                 readers: readers.remove(&partition).unwrap_or_default(),
@@ -348,6 +363,7 @@ mod tests {
             }),
             share: None,
             log_end,
+            log_end_error: None,
             is_empty: false,
             is_gone: false,
             readers: Vec::new(),

@@ -18,7 +18,8 @@ pub use describe::{AnyGroupDescription, describe, describe_one};
 pub use history::CommitHistory;
 pub use inflight::{InFlightRange, InFlightRecords};
 pub use lag::{
-    GroupLag, OffsetsByPartition, PartitionProgress, TotalLag, committed, group_lags, group_lags_in,
+    GroupLag, OffsetsByPartition, PartitionProgress, TotalLag, committed, group_lags,
+    group_lags_in, lags_of_described,
 };
 pub use positions::{GroupOffsetKind, is_due_to_members};
 pub use reset::{OffsetChange, OffsetLookup, PartitionResetError, ResetPlan, plan_reset};

@@ -62,7 +62,10 @@ pub(super) fn filter(topic: &str) -> GroupFilter {
 
 /// Whether a request without the filter may succeed. Kafka has the types filter from version 3.8 on.
 const fn may_lack_filter(error: &Error) -> bool {
-    !matches!(error, Error::TimedOut { .. })
+    !matches!(
+        error,
+        Error::TimedOut { .. } | Error::BrokerUnreachable { .. }
+    )
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse};
 
 use super::super::Admin;
 use super::GroupType;
+use crate::coordinator::CoordinatorKeyType;
 use crate::request::RequestTarget;
 use crate::{Error, Result};
 
@@ -39,7 +40,8 @@ pub struct ListedGroup {
 pub struct GroupListing {
     /// The groups by id.
     pub groups: Vec<ListedGroup>,
-    /// Brokers that did not answer. Their groups are missing in `groups`.
+    /// Brokers that did not answer. Their groups are missing in `groups`. A client that accepts
+    /// [partial results](crate::Client::with_partial_results) adds the brokers of coordinators that have no successor.
     pub failed: Vec<(i32, Error)>,
 }
 
@@ -50,7 +52,9 @@ impl Admin {
     /// No broker answered, each within `default.api.timeout.ms`, or a broker is too old for the filter.
     pub async fn list_groups(&self, filter: &GroupFilter) -> Result<GroupListing> {
         let list = |node_id| self.list_groups_of(node_id, filter);
-        let (groups, failed) = self.list_of_all_brokers(list).await?;
+        let (groups, failed) = self
+            .list_of_all_brokers(CoordinatorKeyType::Group, list)
+            .await?;
         let by_name = groups.into_iter().map(|it| (it.group_id.clone(), it));
         let groups = BTreeMap::from_iter(by_name).into_values().collect();
         Ok(GroupListing { groups, failed })
