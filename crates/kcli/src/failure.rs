@@ -15,6 +15,11 @@ pub(crate) type Result<T = (), E = CommandFailure> = std::result::Result<T, E>;
 
 const NO_MAJORITY: &str = "a majority of the controllers may be down: see `kcli cluster health`";
 
+const NO_COORDINATOR: &str = "the coordinator is down, or waits for a replica or a controller that is down: see \
+                              `kcli cluster health`";
+
+const MORE_TIME: &str = "allow more time with --timeout";
+
 const UNACKNOWLEDGED: &str =
     "a replica that must acknowledge the record may be down: see `kcli cluster health`";
 
@@ -75,6 +80,16 @@ impl CommandFailure {
     pub(crate) fn at(self, place: &impl fmt::Display) -> Self {
         let message = format!("{place}: {}", self.message);
         Self { message, ..self }
+    }
+
+    /// The failure for one of several items. Its message names the item, even if the error concerns a whole broker.
+    pub(crate) fn of_item(item: &impl fmt::Display, error: Error) -> Self {
+        let failure = Self::from(error);
+        if failure.message.contains(&item.to_string()) {
+            failure
+        } else {
+            failure.at(item)
+        }
     }
 
     /// Adds a hint, if there is one.
@@ -195,18 +210,43 @@ const OF_THE_CONTROLLER: &[&str] = &[
     "RenewDelegationToken",
     "UnregisterBroker",
     "UpdateFeatures",
+    inspect::balancer::REQUEST_NAME,
 ];
 
 /// Whether a broker was connected but never answered a request that it forwards to the controllers.
 fn may_lack_controllers(error: &Error) -> bool {
     match error {
-        Error::TimedOut {
-            what, last: None, ..
-        } => OF_THE_CONTROLLER.iter().any(|api| what.starts_with(api)),
-        Error::TimedOut {
-            last: Some(last), ..
-        } => may_lack_controllers(last),
+        Error::TimedOut { what, last, .. } => {
+            let is_unanswered = |last: &Error| match last {
+                Error::TimedOut { last: None, .. } | Error::Disconnected { .. } => true,
+                _ => last.code() == Some(ErrorCode::RequestTimedOut),
+            };
+            let is_forwarded = OF_THE_CONTROLLER.iter().any(|api| what.starts_with(api));
+            let last = last.as_deref();
+            (is_forwarded && last.is_none_or(is_unanswered))
+                || last.is_some_and(may_lack_controllers)
+        }
         _ => false,
+    }
+}
+
+/// Requests that a group or transaction coordinator may hold back until its partition is replicated.
+const OF_A_COORDINATOR: &[&str] = &[
+    "ConsumerGroupDescribe",
+    "DescribeGroups",
+    "ShareGroupDescribe",
+    "StreamsGroupDescribe",
+    "OffsetFetch",
+    "DescribeTransactions",
+    "ListTransactions",
+];
+
+/// Whether an error shows that a part of the cluster is down, so that a longer timeout would not help.
+fn is_outage(error: &Error) -> bool {
+    match error {
+        Error::BrokerUnreachable { .. } => true,
+        Error::TimedOut { last, .. } => last.as_deref().is_some_and(is_outage),
+        _ => error.code() == Some(ErrorCode::LeaderNotAvailable),
     }
 }
 
@@ -242,7 +282,7 @@ fn exit_of_code(code: Option<ErrorCode>) -> ExitReason {
             | E::UnsupportedSaslMechanism
             | E::IllegalSaslState,
         ) => ExitReason::Denied,
-        Some(E::RequestTimedOut) => ExitReason::Unreachable,
+        Some(E::RequestTimedOut | E::CoordinatorNotAvailable) => ExitReason::Unreachable,
         _ => ExitReason::Failed,
     }
 }
@@ -273,7 +313,7 @@ fn hints_of(error: &Error) -> Vec<String> {
             } else {
                 "is unreachable from this machine"
             };
-            vec![
+            let mut hints = vec![
                 format!(
                     "bootstrap server {bootstrap} responded, but broker {node_id} advertises {}, \
                      which {trouble}",
@@ -281,19 +321,27 @@ fn hints_of(error: &Error) -> Vec<String> {
                 ),
                 "see `kcli debug listeners`, and set advertised.listeners on that broker"
                     .to_owned(),
-            ]
+            ];
+            if !attempt.is_name_unknown {
+                hints.insert(0, format!("broker {node_id} may be down: see `kcli cluster health`"));
+            }
+            hints
         }
-        Error::TimedOut { last, .. } => {
+        Error::TimedOut { what, last, .. } => {
             let mut hints = last.as_deref().map(hints_of).unwrap_or_default();
             if may_lack_controllers(error) && !hints.iter().any(|hint| hint == NO_MAJORITY) {
                 hints.insert(0, NO_MAJORITY.to_owned());
             }
-            if matches!(error, Error::TimedOut { what, .. } if what.starts_with("produce to ")) {
+            if what.starts_with("produce to ") {
                 hints.push(UNACKNOWLEDGED.to_owned());
             }
-            let more = "allow more time with --timeout".to_owned();
-            if !hints.contains(&more) {
-                hints.push(more);
+            hints.retain(|hint| hint != MORE_TIME);
+            if hints.is_empty() && OF_A_COORDINATOR.iter().any(|api| what.starts_with(api)) {
+                hints.push(NO_COORDINATOR.to_owned());
+            }
+            let names_outage = |hint: &String| hint == NO_MAJORITY || hint == NO_COORDINATOR;
+            if !is_outage(error) && !hints.iter().any(names_outage) {
+                hints.push(MORE_TIME.to_owned());
             }
             hints
         }
@@ -344,6 +392,8 @@ fn hint_of_code(code: Option<ErrorCode>) -> Option<String> {
     use ErrorCode as E;
     let hint = match code? {
         E::UnknownTopicOrPartition => "see `kcli topic list`",
+        E::LeaderNotAvailable => "the partition is offline: see `kcli cluster health`",
+        E::CoordinatorNotAvailable | E::CoordinatorLoadInProgress => NO_COORDINATOR,
         E::TopicAlreadyExists => "to accept an existing topic, add --if-not-exists",
         E::NotEnoughReplicas | E::NotEnoughReplicasAfterAppend => {
             "fewer replicas are in sync than min.insync.replicas requires: see `kcli topic \
@@ -442,8 +492,7 @@ mod tests {
         let silent = timed_out("CreateTopics to h:1", 5000, None);
         let failure = CommandFailure::from(timed_out("CreateTopics", 30_000, Some(silent)));
         assert_eq!(failure.message, "CreateTopics: timed out after 30000 ms");
-        assert_eq!(failure.hints.len(), 2, "{:?}", failure.hints);
-        assert_eq!(failure.hints[0], NO_MAJORITY);
+        assert_eq!(failure.hints, [NO_MAJORITY]);
         let produced = CommandFailure::from(timed_out("Produce to h:1", 5000, None));
         assert_eq!(produced.hints, ["allow more time with --timeout"]);
         let refused = Error::refused(41, None, "create topic a".into());

@@ -33,6 +33,7 @@ mod notation;
 mod numbers;
 mod offset_spec;
 mod output;
+mod partial;
 mod password;
 mod profiles;
 mod progress;

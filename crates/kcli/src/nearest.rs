@@ -69,6 +69,17 @@ pub(crate) fn with_key_hints<'k>(
     failure
 }
 
+/// The remark for a filter that has left a list empty, which is not an error. `what` is a sentence such as `no topic
+/// matches`.
+pub(crate) fn no_match<'a>(
+    what: &str,
+    typed: &str,
+    known: impl IntoIterator<Item = &'a str>,
+) -> String {
+    let hint = did_you_mean(typed, known).map(|hint| format!("\n  hint: {hint}"));
+    format!("warning: {what} {typed}{}", hint.unwrap_or_default())
+}
+
 /// The known name that differs from this one by a single typing mistake or by upper and lower case. It is stricter
 /// than [`nearest`], so that users' own names are not taken for mistakes.
 pub(crate) fn mistyped<'a>(typed: &str, known: &[&'a str]) -> Option<&'a str> {

@@ -11,8 +11,10 @@ use types::TopicPartition;
 use super::cluster::CompatConnectionArgs;
 use super::topic_filter::TopicRegexFilter;
 use super::{message, options};
+use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
+use crate::partial;
 
 /// Show an offset of each partition, by default the latest.
 #[derive(Debug, Parser)]
@@ -62,7 +64,11 @@ pub(super) fn run(words: &[OsString]) -> Result {
         }
         // In the order of Kafka's tool: 10 stands before 2.
         let mut lines = BTreeMap::new();
-        for (partition, found) in look_up(admin, asked, lookup).await? {
+        let found = look_up(&partial::reader(admin), asked, lookup).await?;
+        let is_complete = !found
+            .values()
+            .any(|found| found.as_ref().is_err_and(client::Error::is_unavailable));
+        for (partition, found) in found {
             match found {
                 Ok(found) if found.offset >= 0 => {
                     let line = format!(
@@ -80,7 +86,12 @@ pub(super) fn run(words: &[OsString]) -> Result {
                 }
             }
         }
-        print_text(&lines.into_values().collect::<String>())
+        print_text(&lines.into_values().collect::<String>())?;
+        if is_complete {
+            Ok(())
+        } else {
+            Err(CommandFailure::reported(ExitReason::Failed))
+        }
     })
 }
 

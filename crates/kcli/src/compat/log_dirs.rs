@@ -5,6 +5,7 @@ use std::ffi::OsString;
 
 use clap::Parser;
 use client::admin::LogDir;
+use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use super::cluster::CompatConnectionArgs;
@@ -12,6 +13,7 @@ use super::options;
 use crate::cmd::partition::throttle;
 use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
+use crate::partial::{self, MissingBrokerData};
 
 /// The class that Kafka's tool prints for an offline directory.
 const STORAGE_EXCEPTION: &str = "org.apache.kafka.common.errors.KafkaStorageException";
@@ -51,17 +53,26 @@ pub(super) fn run(words: &[OsString]) -> Result {
         }
         let ids = if named.is_empty() { &live } else { &named };
         print_text("Querying brokers for log directories information\n")?;
-        let mut brokers = Vec::new();
-        for id in ids {
-            let dirs = admin.describe_log_dirs(*id).await?;
-            let dirs: Vec<_> = dirs.iter().map(|dir| dir_json(dir, &topics)).collect();
-            brokers.push(json!({ "broker": id, "logDirs": dirs }));
+        let reader = partial::reader(admin);
+        let responses = join_all(ids.iter().map(|id| reader.describe_log_dirs(*id))).await;
+        let (mut brokers, mut received, mut missing) = (Vec::new(), BTreeSet::new(), Vec::new());
+        for (&id, response) in ids.iter().zip(responses) {
+            match response {
+                Ok(dirs) => {
+                    let dirs: Vec<_> = dirs.iter().map(|dir| dir_json(dir, &topics)).collect();
+                    brokers.push(json!({ "broker": id, "logDirs": dirs }));
+                    received.insert(id);
+                }
+                Err(error @ client::Error::Refused(_)) => return Err(error.into()),
+                Err(error) => missing.push(MissingBrokerData::new("log directories", id, &error)),
+            }
         }
         print_text(&format!(
             "Received log directory information from brokers {}\n{}\n",
-            listed(ids),
+            listed(&received),
             json!({ "brokers": brokers, "version": 1 })
-        ))
+        ))?;
+        partial::finish(missing)
     })
 }
 

@@ -20,6 +20,7 @@ use super::options;
 use crate::enum_names::known_state;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text, printable};
+use crate::partial::{self, MissingBrokerData};
 
 const STATES: &[&str] = &["Stable", "Dead", "Empty"];
 
@@ -117,15 +118,18 @@ impl Options {
         if self.action.list {
             return list(self.shown.state.as_deref(), admin).await;
         }
-        let mut groups = self.group.clone();
+        let (mut groups, mut missing) = (self.group.clone(), Vec::new());
         if self.all_groups {
-            let listed = share_groups(admin, Vec::new()).await?;
+            let listed;
+            (listed, missing) = share_groups(admin, Vec::new()).await?;
             groups.extend(listed.into_iter().map(|group| group.group_id));
         }
         let names: Vec<&str> = groups.iter().map(String::as_str).collect();
         if self.action.describe {
-            return self.shown.describe(&names, admin).await;
+            self.shown.describe(&names, admin).await?;
+            return partial::finish(missing);
         }
+        partial::finish(missing)?;
         if self.action.delete {
             return delete(&names, admin).await;
         }
@@ -144,21 +148,30 @@ impl Options {
     }
 }
 
-async fn share_groups(admin: &Admin, states: Vec<String>) -> Result<Vec<ListedGroup>> {
-    let types = vec![GroupType::Share];
-    let listing = admin.list_groups(&GroupFilter { states, types }).await;
-    let listing = listing.map_err(refused)?;
-    match listing.failed.into_iter().next() {
-        Some((_, error)) => Err(refused(error)),
-        None => Ok(listing.groups),
-    }
+/// The share groups, and the brokers whose groups are missing.
+async fn share_groups(
+    admin: &Admin,
+    states: Vec<String>,
+) -> Result<(Vec<ListedGroup>, Vec<MissingBrokerData>)> {
+    let filter = GroupFilter {
+        states,
+        types: vec![GroupType::Share],
+    };
+    let listing = partial::reader(admin)
+        .list_groups(&filter)
+        .await
+        .map_err(refused)?;
+    Ok((
+        listing.groups,
+        MissingBrokerData::all("groups", &listing.failed),
+    ))
 }
 
 async fn list(states: Option<&str>, admin: &Admin) -> Result {
     let wanted = states.unwrap_or_default().split(',').map(str::trim);
     let wanted = wanted.filter(|state| !state.is_empty());
     let wanted = wanted.map(|state| known_state(STATES, state).map_err(CommandFailure::usage));
-    let groups = share_groups(admin, wanted.collect::<Result<_>>()?).await?;
+    let (groups, missing) = share_groups(admin, wanted.collect::<Result<_>>()?).await?;
     let lines = if states.is_some() {
         let mut rows = vec![row(["GROUP", "STATE"])];
         rows.extend(groups.iter().map(|it| row([&it.group_id, &it.state])));
@@ -172,7 +185,8 @@ async fn list(states: Option<&str>, admin: &Admin) -> Result {
             .into_iter()
             .map(|line| line + "\n")
             .collect::<String>(),
-    )
+    )?;
+    partial::finish(missing)
 }
 
 /// The title and the least width of a column, and whether it needs `--verbose`.
@@ -299,7 +313,8 @@ impl ShareGroupDisplayArgs {
 
 /// Deletes the groups that are share groups. `DeleteGroups` itself would delete a group of any type.
 async fn delete(names: &[&str], admin: &Admin) -> Result {
-    let listed = share_groups(admin, Vec::new()).await?;
+    let (listed, missing) = share_groups(admin, Vec::new()).await?;
+    partial::finish(missing)?;
     let is_share = |name: &&str| listed.iter().any(|group| group.group_id == *name);
     let (deletable, others): (Vec<&str>, Vec<&str>) = names.iter().copied().partition(is_share);
     let mut results = BTreeMap::new();

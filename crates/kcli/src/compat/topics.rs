@@ -11,6 +11,7 @@ use client::admin::{
     ResourceKind, TopicDetail,
 };
 use client::metadata::Topic;
+use inspect::survey::{ANSWER_WITHIN, within};
 use types::{ErrorCode, TopicPartition, Uuid};
 
 use super::cluster::CompatConnectionArgs;
@@ -20,6 +21,7 @@ use super::{node, options};
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
+use crate::partial;
 use crate::topics::{key_value, wait_until};
 
 /// Create, list, describe, alter and delete topics.
@@ -278,7 +280,14 @@ impl Options {
             return Ok(());
         }
         let live: BTreeSet<i32> = admin.client().cluster().brokers.keys().copied().collect();
-        let moves = admin.list_reassignments(None).await.unwrap_or_default();
+        // Without a quorum the request waits, so it gets a connection of its own.
+        let reader = partial::reader(admin);
+        let moves = within(
+            ANSWER_WITHIN,
+            "list reassignments",
+            reader.list_reassignments(None),
+        );
+        let moves = moves.await.unwrap_or_default();
         let brokers = admin.describe_cluster().await.map_err(refused)?.brokers;
         let mut text = String::new();
         for (name, topic) in admin.describe_topics(&names).await.map_err(refused)? {

@@ -13,6 +13,7 @@ use super::cluster::CompatConnectionArgs;
 use super::{columns, options};
 use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
+use crate::partial::{self, MissingBrokerData};
 use crate::topics;
 
 /// Inspect transactions and producers, and abort hanging transactions.
@@ -142,10 +143,7 @@ async fn list(admin: &Admin, options: List) -> Result {
         .and_then(|ms| u64::try_from(ms).ok());
     filter.older_than = ms.map(Duration::from_millis);
     filter.pattern = options.transactional_id_pattern;
-    let mut listing = admin.list_transactions(&filter).await?;
-    if let Some((_, error)) = listing.failed.pop() {
-        return Err(error.into());
-    }
+    let listing = partial::reader(admin).list_transactions(&filter).await?;
     let rows = listing.transactions.into_iter().map(|it| {
         let (coordinator, producer) = (it.coordinator.to_string(), it.producer_id.0.to_string());
         vec![it.transactional_id, coordinator, producer, it.state]
@@ -153,7 +151,8 @@ async fn list(admin: &Admin, options: List) -> Result {
     print(
         "TransactionalId Coordinator ProducerId TransactionState",
         rows,
-    )
+    )?;
+    partial::finish(MissingBrokerData::all("transactions", &listing.failed))
 }
 
 async fn describe(admin: &Admin, id: &str) -> Result {

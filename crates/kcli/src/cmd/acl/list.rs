@@ -2,6 +2,7 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
+use client::Admin;
 use client::admin::AclFilter;
 use security::Principal;
 use security::acl::ResourceKind;
@@ -10,6 +11,7 @@ use super::{parse, rows, warnings};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::Result;
+use crate::nearest::no_match;
 use crate::output::note;
 
 const EXAMPLES: &str = "\
@@ -49,8 +51,29 @@ pub(crate) async fn run(list: AclListArgs, context: &CommandContext) -> Result {
     };
     let listing = admin.describe_acls(&filter).await?;
     context.output.print(&rows::rows().report(&listing.acls))?;
+    if listing.acls.is_empty() && listing.unknown_count == 0 {
+        remark_on_filter(&admin, &filter, context).await?;
+    }
     tell_unknown(listing.unknown_count);
     warnings::warn_of_ignored_groups(&admin, &listing.acls).await;
+    Ok(())
+}
+
+/// Suggests similar names for a user or a resource that no ACL names.
+async fn remark_on_filter(admin: &Admin, filter: &AclFilter, context: &CommandContext) -> Result {
+    if filter.principal.is_none() && filter.name.is_none() {
+        return Ok(());
+    }
+    let all = admin.describe_acls(&AclFilter::default()).await?.acls;
+    if let Some(user) = &filter.principal
+        && all.iter().all(|acl| acl.principal != *user)
+    {
+        let known = all.iter().map(|acl| acl.principal.name());
+        context.remark(&no_match("no ACL names the principal", user.name(), known));
+    } else if let Some(name) = &filter.name {
+        let known = all.iter().map(|acl| &*acl.name);
+        context.remark(&no_match("no listed ACL applies to", name, known));
+    }
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use inspect::reassignments::plan::LocalPlan;
 
 use super::summary;
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::failure::Result;
 use crate::output::{CommandReport, ReportPage, RowFields, fact};
 
@@ -17,7 +18,10 @@ pub(super) async fn run(context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let has_balancer = inspect::balancer::is_supported(&admin).await?;
     let (status, planner) = if has_balancer {
-        (inspect::balancer::status(&admin).await?, "controller")
+        (
+            controllers::wait_for(&admin, Box::pin(inspect::balancer::status(&admin))).await?,
+            "controller",
+        )
     } else {
         (plan_locally(&admin).await?, "kcli")
     };

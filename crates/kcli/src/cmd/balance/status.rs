@@ -5,6 +5,7 @@ use inspect::quantity::size;
 
 use super::summary::{self, bytes};
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::failure::Result;
 use crate::output::{
     ColorTone, CommandReport, ReportPage, RowFields, TableCell, TableColumn, TextTable, fact,
@@ -21,7 +22,7 @@ const BAR_CELLS: usize = 20;
 pub(super) async fn run(context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     super::require(&admin).await?;
-    let status = inspect::balancer::status(&admin).await?;
+    let status = controllers::wait_for(&admin, Box::pin(inspect::balancer::status(&admin))).await?;
     let (limit, rate) = (status.disk_percent, status.bytes_per_second);
     let (json, facts) = summary::fields(&status)
         .with(

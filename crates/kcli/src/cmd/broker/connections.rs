@@ -7,9 +7,9 @@ use inspect::connections::{ClusterConnections, MeasuredConnection};
 use inspect::{quantity, time_spec};
 
 use crate::context::CommandContext;
-use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{FieldValue, RowFields, TableCell, fact, note};
+use crate::partial::{self, MissingBrokerData};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -35,29 +35,20 @@ pub(crate) async fn run(command: &BrokerConnectionsArgs, context: &CommandContex
     if command.interval < INTERVAL_MIN {
         return Err(CommandFailure::usage("--interval must be at least 100ms"));
     }
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let time = quantity::duration(command.interval);
     context.remark(&format!("measuring the traffic for {time}"));
     let measured = ClusterConnections::measure(&admin, command.interval).await?;
     let report = rows().report(&measured.connections);
-    context.output.print(&report)?;
+    let missing = MissingBrokerData::unheard("the connections", &measured.unheard);
+    partial::print(report, &missing, context)?;
     let (listed, total) = (measured.connections.len(), measured.total);
     if listed < total {
         note(&format!(
             "warning: only {listed} of {total} connections are listed; brokers omit those with the fewest bytes"
         ));
     }
-    for broker in &measured.unheard {
-        note(&format!(
-            "error: the connections of broker {} are missing: {}",
-            broker.node, broker.why
-        ));
-    }
-    if measured.unheard.is_empty() {
-        Ok(())
-    } else {
-        Err(CommandFailure::reported(ExitReason::Failed))
-    }
+    partial::finish(missing)
 }
 
 fn rows<'a>() -> RowFields<'a, MeasuredConnection> {

@@ -3,8 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use client::Admin;
 use client::admin::{ClusterDescription, DescribedBroker};
 use client::metadata::Cluster;
+use futures_util::future::{join, join_all};
+use inspect::QueryFailure;
 use inspect::brokers::{draining, leads, replicas};
 use inspect::controllers::ControllerAvailability;
 use serde_json::Value;
@@ -12,23 +15,21 @@ use serde_json::Value;
 use crate::context::CommandContext;
 use crate::controllers;
 use crate::failure::Result;
-use crate::output::{ColorTone, RowFields, TableCell, TableColumn, TextTable, fact};
+use crate::output::{ColorTone, RowFields, TableCell, TableColumn, TextTable, fact, note};
+use crate::partial;
 
 /// Lists brokers.
 pub(crate) async fn run(context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let description = admin.describe_cluster().await?;
     let topics = admin.client().all_topics().await?;
-    let drains = draining(&admin, &description).await;
-    let (topics, silent) = match ControllerAvailability::ask(&admin).await {
-        ControllerAvailability::Decide(_) | ControllerAvailability::Unknown => (topics, Vec::new()),
-        ControllerAvailability::Silent(silent) => {
-            controllers::tell(&silent);
-            (Arc::new(silent.corrected(&topics)), silent.brokers)
-        }
+    let status = Box::pin(BrokerStatus::query(&admin, &description));
+    let (broker_status, availability) = join(status, controllers::availability(&admin)).await;
+    let topics = match availability {
+        ControllerAvailability::Silent(silent) => Arc::new(silent.corrected(&topics)),
+        ControllerAvailability::Decide(_) | ControllerAvailability::Unknown => topics,
     };
-    let broker_status = &BrokerStatus { drains, silent };
-    let report = rows(&topics, broker_status).report(&description.brokers);
+    let report = rows(&topics, &broker_status).report(&description.brokers);
     context.output.print(&report)
 }
 
@@ -36,9 +37,31 @@ pub(crate) async fn run(context: &CommandContext) -> Result {
 #[derive(Debug)]
 pub(crate) struct BrokerStatus {
     /// Whether each broker drains. Brokers that do not answer are missing.
-    pub(crate) drains: BTreeMap<i32, bool>,
-    /// Brokers that do not answer while the controllers, which would fence them, do not answer either.
-    pub(crate) silent: Vec<i32>,
+    drains: BTreeMap<i32, bool>,
+    /// Brokers that do not respond, but are not fenced.
+    silent: Vec<i32>,
+}
+
+impl BrokerStatus {
+    /// Queries the brokers that are not fenced, and warns of each one that does not respond.
+    pub(crate) async fn query(admin: &Admin, description: &ClusterDescription) -> Self {
+        let unfenced = description
+            .brokers
+            .iter()
+            .filter(|described| described.is_fenced != Some(true));
+        let probes = unfenced.map(|described| async move {
+            let id = described.broker.id;
+            let failure = QueryFailure::from(admin.api_versions(Some(id)).await.err()?);
+            failure.is_silent.then_some((id, failure.why))
+        });
+        let (drains, probed) = join(draining(admin, description), join_all(probes)).await;
+        let mut silent = Vec::new();
+        for (id, why) in probed.into_iter().flatten() {
+            note(&format!("warning: {why}"));
+            silent.push(id);
+        }
+        Self { drains, silent }
+    }
 }
 
 /// The broker's state as the controller sees it.

@@ -17,6 +17,7 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::{
     ColorTone, CommandReport, FieldValue, RowFields, TableCell, TableColumn, TextTable, fact, note,
 };
+use crate::partial;
 
 /// How long a fenced broker, which is usually down, may take to respond.
 const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,7 +35,7 @@ pub(crate) struct BrokerLogDirsArgs {
 
 /// Shows them.
 pub(crate) async fn run(command: BrokerLogDirsArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let fenced = of_fenced_brokers(&admin, &command.ids).await;
     let mut ids = command.ids.clone();
     if ids.is_empty() {
@@ -44,16 +45,21 @@ pub(crate) async fn run(command: BrokerLogDirsArgs, context: &CommandContext) ->
         ids.dedup();
     }
     let (mut all, mut failures) = (Vec::new(), Vec::new());
-    for id in ids {
-        if let Some(dirs) = fenced.get(&id) {
-            all.push((id, dirs.clone()));
-            continue;
-        }
-        match admin.describe_log_dirs(id).await {
+    let live = ids.iter().filter(|id| !fenced.contains_key(id));
+    let requests = live.map(|&id| {
+        let admin = &admin;
+        async move { (id, admin.describe_log_dirs(id).await) }
+    });
+    for (id, response) in join_all(requests).await {
+        match response {
             Ok(dirs) => all.push((id, dirs)),
-            Err(error) => failures.push((id, CommandFailure::from(error))),
+            Err(error) => {
+                failures.push((id, CommandFailure::of_item(&format!("broker {id}"), error)));
+            }
         }
     }
+    all.extend(fenced);
+    all.sort_by_key(|(id, _)| *id);
     if let ([(_, failure)], true) = (failures.as_slice(), all.is_empty()) {
         return Err(failure.clone());
     }
@@ -69,13 +75,9 @@ pub(crate) async fn run(command: BrokerLogDirsArgs, context: &CommandContext) ->
     let mut json = json(&all, with_replicas);
     json.extend(failed);
     context.output.print(&CommandReport::new(&json, table))?;
-    failures
-        .iter()
-        .for_each(|(_, failure)| note(&format!("error: {failure}")));
-    match failures.is_empty() {
-        true => Ok(()),
-        false => Err(CommandFailure::reported(ExitReason::Failed)),
-    }
+    // Released versions exit with 1 even if all brokers have denied the request.
+    partial::finish(failures.into_iter().map(|(_, failure)| failure))
+        .map_err(|_reported| CommandFailure::reported(ExitReason::Failed))
 }
 
 /// The directories of the fenced brokers that still respond, as one with a full disk does. Empty `ids` select all of them.
@@ -91,7 +93,13 @@ async fn of_fenced_brokers(admin: &Admin, ids: &[i32]) -> BTreeMap<i32, Vec<LogD
         }
         let direct = Admin::new(admin.client().with_broker(&described.broker));
         let dirs = tokio::time::timeout(FENCED_TIMEOUT, direct.describe_log_dirs(id)).await;
-        Some((id, dirs.ok()?.ok()?))
+        let dirs = dirs.ok().and_then(Result::ok);
+        if dirs.is_none() && ids.is_empty() {
+            note(&format!(
+                "warning: broker {id} is left out, because it is fenced"
+            ));
+        }
+        Some((id, dirs?))
     });
     join_all(requests).await.into_iter().flatten().collect()
 }

@@ -20,6 +20,7 @@ use crate::context::CommandContext;
 use crate::failure::Result;
 
 use find::BrokerIdArgs;
+pub(crate) use find::find;
 
 /// Verbs on brokers.
 #[derive(Debug, Subcommand)]

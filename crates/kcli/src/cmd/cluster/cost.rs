@@ -10,6 +10,7 @@ use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{CommandReport, ReportPage, TableCell, TableColumn, TextTable, note};
+use crate::partial;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -60,7 +61,7 @@ pub(crate) async fn run(command: &ClusterCostArgs, context: &CommandContext) -> 
         soft_delete_days: command.soft_delete_days,
     };
     prices.check().map_err(CommandFailure::usage)?;
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let (estimate, unheard) = CostEstimate::take(&admin, command.window, prices).await?;
     context
         .output

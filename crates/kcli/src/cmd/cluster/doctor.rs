@@ -8,6 +8,7 @@ use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact};
+use crate::partial;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -27,7 +28,7 @@ pub(crate) struct ClusterDoctorArgs {
 
 /// Runs all checks and prints their findings.
 pub(crate) async fn run(doctor: &ClusterDoctorArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let snapshot = ClusterSnapshot::take(&admin).await?;
     let findings = checks::all(&admin, &snapshot, context).await;
     let is_shown = |finding: &&DoctorFinding| doctor.all || finding.verdict != DoctorSeverity::Ok;

@@ -1,34 +1,25 @@
 //! `kcli cluster info`.
 
-use std::sync::Arc;
-
-use inspect::brokers::{ClusterCounts, draining};
-use inspect::controllers::ControllerAvailability;
+use futures_util::future::join;
+use inspect::brokers::ClusterCounts;
 
 use crate::cmd::broker::list;
 use crate::context::CommandContext;
-use crate::controllers;
+use crate::controllers::CorrectedTopics;
 use crate::failure::Result;
 use crate::output::{ColorTone, CommandReport, ObjectFields, ReportPage, fact};
+use crate::partial;
 
 /// Shows the cluster.
 pub(crate) async fn run(context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let description = admin.describe_cluster().await?;
-    let mut topics = admin.client().all_topics().await?;
-    let drains = draining(&admin, &description).await;
-    let (controller, silent) = match ControllerAvailability::ask(&admin).await {
-        ControllerAvailability::Decide(quorum) => (Some(quorum.leader_id), Vec::new()),
-        ControllerAvailability::Unknown => (None, Vec::new()),
-        ControllerAvailability::Silent(silent) => {
-            controllers::tell(&silent);
-            topics = Arc::new(silent.corrected(&topics));
-            (None, silent.brokers)
-        }
-    };
-    let counts =
-        ClusterCounts::new(&inspect::reassignments::regular_replicas(&admin, &topics).await);
-    let broker_status = &list::BrokerStatus { drains, silent };
+    let shown = admin.client().all_topics().await?;
+    let status = Box::pin(list::BrokerStatus::query(&admin, &description));
+    let (broker_status, corrected) =
+        join(status, Box::pin(CorrectedTopics::of(&admin, shown))).await;
+    let (topics, controller) = (corrected.cluster, corrected.controller);
+    let (counts, broker_status) = (ClusterCounts::new(&corrected.regular), &broker_status);
     let brokers = list::json(&description, &topics, broker_status);
     let worry = |n: usize, tone| fact(n).toned(if n == 0 { ColorTone::Plain } else { tone });
     let topics_text = format!("{} and {} internal", counts.topics, counts.internal_topics);

@@ -15,7 +15,9 @@ use types::TimestampMs;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
+use crate::nearest::no_match;
 use crate::output::{OutputFormat, OutputOptions, check_reader};
+use crate::partial;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -114,10 +116,10 @@ pub(crate) async fn run(events: EventsArgs, context: &CommandContext) -> Result 
     let query = events
         .span
         .question(events.about, events.kind.into_iter())?;
-    let admin = context.admin().await?;
     if events.follow {
-        return follow(admin, query, context).await;
+        return follow(context.admin().await?, query, context).await;
     }
+    let admin = partial::admin(context).await?;
     let found = find(&admin, &query, context).await?;
     let rows = newest_rows(found, &query, context);
     context.output.print(&rows::events().report(&rows))
@@ -132,7 +134,7 @@ pub(crate) async fn history(history: HistoryArgs, context: &CommandContext) -> R
     let query = history
         .span
         .question(Some(history.resource.clone()), changes)?;
-    let found = find(&context.admin().await?, &query, context).await?;
+    let found = find(&partial::admin(context).await?, &query, context).await?;
     if found.events.is_empty() {
         context.remark(&format!("no changes found for {}", history.resource));
     }
@@ -159,6 +161,19 @@ async fn find(
     }
     let found = timeline::find(admin, &query).await?;
     tell_unheard(&found.unheard, &[], context);
+    // A topic that does not exist may have been deleted, so its name is not an error.
+    if let Some(name) = query
+        .about
+        .as_deref()
+        .and_then(|about| about.strip_prefix("topic/"))
+        && found.events.is_empty()
+        && !name.is_empty()
+        && let Ok(cluster) = admin.client().all_topics().await
+        && !cluster.topics.contains_key(name)
+    {
+        let known = cluster.topics.keys().map(AsRef::as_ref);
+        context.remark(&no_match("there is no topic", name, known));
+    }
     Ok(found)
 }
 

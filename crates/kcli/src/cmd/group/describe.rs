@@ -1,19 +1,26 @@
 //! `kcli group describe`.
 
-use std::io::IsTerminal as _;
+use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use client::Admin;
-use inspect::groups::{BlockedShareGroup, GroupLag, group_lags};
+use inspect::groups::{
+    AnyGroupDescription, BlockedShareGroup, GroupLag, describe, lags_of_described,
+};
 use serde_json::{Value, json};
 
 use super::list::{named, state_cell};
 use super::names::{self, GroupIdArgs};
 use super::{lag, members};
 use crate::context::CommandContext;
+use crate::controllers;
+use crate::exit::ExitReason;
 use crate::failure::Result;
-use crate::output::{ColorTone, ObjectFields, ReportPage, TableCell, fact, note, write_stdout};
+use crate::output::{
+    ColorTone, CommandReport, ObjectFields, ReportPage, TableCell, closed_pipe, fact, note,
+};
+use crate::partial;
 use crate::time_spec;
 
 const EXAMPLES: &str = "\
@@ -68,44 +75,75 @@ enum Part {
 }
 
 /// Describes them, once or again and again.
-pub(crate) async fn run(describe: GroupDescribeArgs, context: &CommandContext) -> Result {
-    describe.groups.check()?;
-    let admin = context.admin().await?;
-    let Some(every) = describe.watch else {
-        return describe.once(&admin, context).await;
+pub(crate) async fn run(args: GroupDescribeArgs, context: &CommandContext) -> Result {
+    args.groups.check()?;
+    let admin = partial::admin(context).await?;
+    let Some(every) = args.watch else {
+        return args.once(&admin, context).await;
     };
     loop {
         if std::io::stdout().is_terminal() && !context.output.format.is_json() {
-            write_stdout(CLEAR)?;
+            std::io::stdout()
+                .write_all(CLEAR)
+                .map_err(|error| closed_pipe(&error))?;
         }
-        describe.once(&admin, context).await?;
+        match args.once(&admin, context).await {
+            // A partial result has been printed, and the next one may be complete.
+            Err(failure) if failure.is_reported && failure.exit == ExitReason::Failed => {}
+            result => result?,
+        }
         tokio::time::sleep(every).await;
     }
 }
 
 impl GroupDescribeArgs {
     async fn once(&self, admin: &Admin, context: &CommandContext) -> Result {
-        let names = self.groups.names(admin).await?;
+        let (names, missing) = self.groups.available_names(admin).await?;
+        let ids: Vec<&str> = names.iter().map(String::as_str).collect();
+        let mut described = Box::pin(describe(admin, &ids)).await?;
+        let lags = Box::pin(lags_of_described(admin, described.clone(), None));
+        let mut lags = controllers::wait_for(admin, lags).await?;
         let (mut page, mut json, mut failures) = (ReportPage::default(), Vec::new(), Vec::new());
-        let mut blocked = None;
-        for (name, result) in group_lags(admin, &names).await? {
+        let (mut shown, mut blocked) = (Vec::new(), None);
+        for (name, result) in names.iter().filter_map(|name| lags.remove_entry(name)) {
             match result {
                 Ok(group_lag) => {
                     if group_lag.is_share() && blocked.is_none() {
                         blocked = Some(blocked_groups(admin).await);
                     }
                     let blocked = blocked.as_deref().unwrap_or_default();
-                    page = page.followed_by(self.page(&group_lag, blocked));
+                    page = page.followed_by(self.page(&group_lag, blocked, true));
                     json.push(to_json(&group_lag, blocked));
+                    shown.push(group_lag);
                 }
                 Err(error) => {
                     let failure = names::explain(admin, &name, error).await;
-                    json.push(json!({ "group": name, "error": failure.to_json() }));
+                    let mut object = json!({ "group": name });
+                    // A coordinator knows the members even while it cannot return the offsets.
+                    if let Some(Ok(AnyGroupDescription { group, tasks })) = described.remove(&name)
+                    {
+                        let partitions = Vec::new();
+                        let group_lag = GroupLag {
+                            group,
+                            tasks,
+                            partitions,
+                        };
+                        page = page.followed_by(self.page(&group_lag, &[], false));
+                        object = to_json(&group_lag, &[]);
+                        for unknown in ["partitions", "unknownPartitions", "blockedBy"] {
+                            object[unknown] = Value::Null;
+                        }
+                    } else if self.groups.is_single() {
+                        return Err(failure);
+                    }
+                    object["error"] = failure.to_json();
+                    json.push(object);
                     failures.push(failure);
                 }
             }
         }
-        lag::finish(&json, page, &failures, names.len(), context)
+        partial::print(CommandReport::of_rows(json, page), &missing, context)?;
+        lag::finish(&shown, missing, failures)
     }
 
     fn shows(&self, part: Part) -> bool {
@@ -121,7 +159,12 @@ impl GroupDescribeArgs {
         is_all || asked(part)
     }
 
-    fn page(&self, group_lag: &GroupLag, blocked: &[BlockedShareGroup]) -> ReportPage {
+    fn page(
+        &self,
+        group_lag: &GroupLag,
+        blocked: &[BlockedShareGroup],
+        has_offsets: bool,
+    ) -> ReportPage {
         let group = &group_lag.group;
         let mut page = ReportPage::default();
         if self.shows(Part::State) {
@@ -130,7 +173,8 @@ impl GroupDescribeArgs {
                 .title(title)
                 .facts(facts(group_lag, blocked).into_parts().1);
         }
-        if self.shows(Part::Lag) && (!group_lag.partitions.is_empty() || !self.section.is_empty()) {
+        let is_empty_table_wanted = has_offsets && !self.section.is_empty();
+        if self.shows(Part::Lag) && (!group_lag.partitions.is_empty() || is_empty_table_wanted) {
             page = page.table(lag::table(group_lag));
         }
         if self.shows(Part::Members) && (!group.members.is_empty() || !self.section.is_empty()) {

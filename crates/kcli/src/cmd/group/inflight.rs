@@ -11,9 +11,9 @@ use inspect::quantity;
 use super::names;
 use crate::complete;
 use crate::context::CommandContext;
-use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{FieldValue, RowFields, TableCell, fact, note};
+use crate::partial::{self, MissingBrokerData};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -37,7 +37,7 @@ pub(crate) struct GroupInflightArgs {
 
 /// Queries all brokers, and prints the ranges.
 pub(crate) async fn run(command: GroupInflightArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     names::require_share_group(&admin, &command.group).await?;
     let found = match InFlightRecords::of_group(&admin, &command.group).await {
         Err(AskError::NotRaudal { .. }) => {
@@ -47,21 +47,12 @@ pub(crate) async fn run(command: GroupInflightArgs, context: &CommandContext) ->
         }
         found => found?,
     };
-    context.output.print(&rows().report(&found.ranges))?;
+    let missing = MissingBrokerData::unheard("the partitions", &found.unheard);
+    partial::print(rows().report(&found.ranges), &missing, context)?;
     if found.is_truncated {
         note("warning: the list is incomplete, because a broker has too many ranges in flight");
     }
-    for broker in &found.unheard {
-        note(&format!(
-            "error: the partitions of broker {} are missing: {}",
-            broker.node, broker.why
-        ));
-    }
-    if found.unheard.is_empty() {
-        Ok(())
-    } else {
-        Err(CommandFailure::reported(ExitReason::Failed))
-    }
+    partial::finish(missing)
 }
 
 fn rows<'a>() -> RowFields<'a, InFlightRange> {

@@ -1,5 +1,6 @@
 //! `kcli group lag`.
 
+use std::collections::BTreeMap;
 use std::slice;
 
 use clap::Args;
@@ -8,11 +9,12 @@ use serde_json::{Value, json};
 
 use super::names::{self, GroupIdArgs};
 use crate::context::CommandContext;
-use crate::exit::ExitReason;
+use crate::controllers;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{
     ColorTone, CommandReport, ReportPage, RowFields, TableCell, TableColumn, TextTable, fact, note,
 };
+use crate::partial::{self, MissingBrokerData};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -41,10 +43,11 @@ pub(crate) struct GroupLagArgs {
 /// Shows it.
 pub(crate) async fn run(lag: GroupLagArgs, context: &CommandContext) -> Result {
     lag.groups.check()?;
-    let admin = context.admin().await?;
-    let names = lag.groups.names(&admin).await?;
+    let admin = partial::admin(context).await?;
+    let (names, missing) = lag.groups.available_names(&admin).await?;
     let (mut json, mut failures, mut shown) = (Vec::new(), Vec::new(), Vec::new());
-    for (name, result) in group_lags(&admin, &names).await? {
+    let lags = Box::pin(group_lags(&admin, &names));
+    for (name, result) in controllers::wait_for(&admin, lags).await? {
         match result {
             Ok(group_lag) => {
                 json.push(to_json(&group_lag));
@@ -57,48 +60,53 @@ pub(crate) async fn run(lag: GroupLagArgs, context: &CommandContext) -> Result {
             }
         }
     }
-    finish(&json, page(&shown), &failures, names.len(), context)
+    if lag.groups.is_single() && shown.is_empty() {
+        return failures.pop().map_or(Ok(()), Err);
+    }
+    let is_complete = missing.is_empty() && failures.is_empty();
+    let report = CommandReport::of_rows(json, page(&shown, is_complete));
+    partial::print(report, &missing, context)?;
+    finish(&shown, missing, failures)
 }
 
-/// Prints the groups and the failures. If a single group was asked for, its failure is returned as it is.
+/// Reports the groups and the end offsets that are missing. A total lag is documented as a lower bound, so missing end
+/// offsets fail the command only if no end offset is known.
 pub(super) fn finish(
-    json: &[Value],
-    page: ReportPage,
-    failures: &[CommandFailure],
-    asked_count: usize,
-    context: &CommandContext,
+    shown: &[GroupLag],
+    missing: Vec<MissingBrokerData>,
+    mut failures: Vec<CommandFailure>,
 ) -> Result {
-    if let ([failure], 1) = (failures, asked_count) {
-        return Err(failure.clone());
-    }
-    context.output.print(&CommandReport::new(&json, page))?;
-    for failure in failures {
-        note(&format!("error: {failure}"));
-        failure
-            .hints
-            .iter()
-            .for_each(|hint| note(&format!("  hint: {hint}")));
-    }
-    match failures {
-        [] => Ok(()),
-        [first, rest @ ..] if rest.iter().all(|f| f.exit == first.exit) => {
-            Err(CommandFailure::reported(first.exit))
+    let partitions = || shown.iter().flat_map(|group_lag| &group_lag.partitions);
+    let has_end = partitions().any(|progress| progress.log_end.is_some());
+    let unknown: BTreeMap<_, _> = partitions()
+        .filter_map(|progress| Some((&progress.partition, progress.log_end_error.as_ref()?)))
+        .collect();
+    for (partition, error) in unknown {
+        let message = format!("the end offset of {partition} is unknown: {error}");
+        if has_end {
+            note(&format!("warning: {message}"));
+        } else {
+            failures.push(CommandFailure::failed(message));
         }
-        _ => Err(CommandFailure::reported(ExitReason::Failed)),
     }
+    partial::finish(
+        missing
+            .into_iter()
+            .map(CommandFailure::from)
+            .chain(failures),
+    )
 }
 
-fn page(group_lags: &[GroupLag]) -> ReportPage {
+/// The total is left out if groups are missing.
+fn page(group_lags: &[GroupLag], is_complete: bool) -> ReportPage {
     let all: Vec<_> = group_lags.iter().flat_map(partitions).collect();
     let page = ReportPage::default().table(rows(group_lags).table(&all));
-    match group_lags {
-        [] => page,
-        _ => {
-            let totals = group_lags.iter().map(GroupLag::total_lag);
-            let total = totals.fold(TotalLag::default(), TotalLag::plus);
-            page.facts(vec![("total lag", total_cell(total))])
-        }
+    if group_lags.is_empty() || !is_complete {
+        return page;
     }
+    let totals = group_lags.iter().map(GroupLag::total_lag);
+    let total = totals.fold(TotalLag::default(), TotalLag::plus);
+    page.facts(vec![("total lag", total_cell(total))])
 }
 
 /// A group and one of its partitions.

@@ -12,9 +12,9 @@ use types::ErrorCode;
 use super::lag::total_cell;
 use crate::context::CommandContext;
 use crate::enum_names::known_state;
-use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
-use crate::output::{ColorTone, RowFields, TableCell, fact, note};
+use crate::output::{ColorTone, RowFields, TableCell, fact};
+use crate::partial::{self, MissingBrokerData};
 
 /// States as Kafka writes them.
 const STATES: &[&str] = &[
@@ -49,17 +49,18 @@ enum GroupOrder {
 
 /// Lists them.
 pub(crate) async fn run(list: GroupListArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let filter = GroupFilter {
         states: list.state,
         types: list.group_type,
     };
     let mut listing = admin.list_groups(&filter).await?;
-    let mut errors: Vec<String> = (listing.failed.iter())
-        .map(|(node_id, error)| format!("groups of broker {node_id} are missing: {error}"))
-        .collect();
+    let missing = MissingBrokerData::all("groups", &listing.failed);
+    let mut failures = Vec::new();
     let lags = match list.sort {
-        Some(GroupOrder::Lag) => Some(lags(&admin, &listing.groups, &mut errors).await?),
+        Some(GroupOrder::Lag) => {
+            Some(Box::pin(lags(&admin, &listing.groups, &mut failures)).await?)
+        }
         None => None,
     };
     let mut rows = RowFields::new(|group: &ListedGroup| group.group_id.clone())
@@ -89,22 +90,20 @@ pub(crate) async fn run(list: GroupListArgs, context: &CommandContext) -> Result
                 fact(total(group).map(|total| total.unknown_count))
             });
     }
-    context.output.print(&rows.report(&listing.groups))?;
-    for error in &errors {
-        note(&format!("error: {error}"));
-    }
-    if errors.is_empty() {
-        Ok(())
-    } else {
-        Err(CommandFailure::reported(ExitReason::Failed))
-    }
+    partial::print(rows.report(&listing.groups), &missing, context)?;
+    partial::finish(
+        missing
+            .into_iter()
+            .map(CommandFailure::from)
+            .chain(failures),
+    )
 }
 
-/// The number of members and the total lag of each group that can be described. Adds to `errors` for the others.
+/// The number of members and the total lag of each group that can be described. Adds to `failures` for the others.
 async fn lags(
     admin: &Admin,
     groups: &[ListedGroup],
-    errors: &mut Vec<String>,
+    failures: &mut Vec<CommandFailure>,
 ) -> Result<HashMap<String, (usize, TotalLag)>> {
     let names: Vec<String> = groups.iter().map(|group| group.group_id.clone()).collect();
     let mut lags = HashMap::new();
@@ -115,7 +114,9 @@ async fn lags(
             }
             // The group was deleted after it was listed, or is of an unknown type.
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
-            Err(error) => errors.push(format!("the lag of group {name} is unknown: {error}")),
+            Err(error) => failures.push(CommandFailure::failed(format!(
+                "the lag of group {name} is unknown: {error}"
+            ))),
         }
     }
     Ok(lags)

@@ -8,8 +8,10 @@ use inspect::groups::describe_one;
 use types::ErrorCode;
 
 use crate::complete;
+use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
+use crate::partial::{self, MissingBrokerData};
 
 /// The groups of a command.
 #[derive(Debug, Args)]
@@ -36,14 +38,31 @@ impl GroupIdArgs {
     }
 
     /// The names without duplicates, in the order given. With `--all`, all groups of the cluster.
+    ///
+    /// # Errors
+    /// With `--all`, the groups of a broker are missing.
     pub(super) async fn names(&self, admin: &Admin) -> Result<Vec<String>> {
+        // Only this client notices the groups whose coordinator has no successor.
+        let (names, missing) = self.available_names(&partial::reader(admin)).await?;
+        match missing.into_iter().next() {
+            Some(missing) => Err(CommandFailure {
+                exit: ExitReason::Unreachable,
+                ..missing.into()
+            }),
+            None => Ok(names),
+        }
+    }
+
+    /// As [`GroupIdArgs::names`], with the brokers whose groups are missing.
+    pub(super) async fn available_names(
+        &self,
+        admin: &Admin,
+    ) -> Result<(Vec<String>, Vec<MissingBrokerData>)> {
         if self.all {
             let listing = admin.list_groups(&GroupFilter::default()).await?;
-            if let Some((_, error)) = listing.failed.into_iter().next() {
-                return Err(error.into());
-            }
-            let groups = listing.groups.into_iter();
-            return Ok(groups.map(|group| group.group_id).collect());
+            let names = listing.groups.into_iter().map(|group| group.group_id);
+            let missing = MissingBrokerData::all("groups", &listing.failed);
+            return Ok((names.collect(), missing));
         }
         let mut names: Vec<String> = Vec::new();
         for name in self.groups.iter().chain(&self.kafkas) {
@@ -51,7 +70,12 @@ impl GroupIdArgs {
                 names.push(name.clone());
             }
         }
-        Ok(names)
+        Ok((names, Vec::new()))
+    }
+
+    /// Whether exactly one group is named.
+    pub(super) fn is_single(&self) -> bool {
+        !self.all && self.groups.len() + self.kafkas.len() == 1
     }
 }
 
@@ -84,7 +108,10 @@ pub(super) fn not_a_share_group(name: &str, group_type: &GroupType) -> CommandFa
 /// An error about a group as a failure. If the group is unknown, with the nearest names as a hint.
 pub(super) async fn explain(admin: &Admin, name: &str, error: Error) -> CommandFailure {
     let code = error.code();
-    let mut failure = CommandFailure::from(error);
+    let mut failure = match error {
+        Error::Refused(_) => CommandFailure::from(error),
+        _ => CommandFailure::from(error).at(&format!("the coordinator of group {name}")),
+    };
     match code {
         Some(ErrorCode::GroupIdNotFound) => {
             if let Ok(listing) = admin.list_groups(&GroupFilter::default()).await {

@@ -175,6 +175,7 @@ async fn plan(
         &manifest.scope,
         defaults,
         is_listed,
+        true,
     )
     .await?;
     Ok(ManifestPlan::new(manifest, &cluster, prune))

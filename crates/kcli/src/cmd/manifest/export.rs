@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::{Args, ValueEnum as _};
 use inspect::access::hidden_topics;
 use inspect::access::quotas::format_limit;
+use inspect::controllers::ControllerAvailability;
 use inspect::topic_config_sources::TopicConfigSources;
 use security::acl::{ANY, Acl, CLUSTER, PatternKind, Permission, ResourceKind};
 use security::quota::{Clients, Kind, Limit};
@@ -16,9 +17,11 @@ use super::state::{
     ClusterResources, ConfigOverrides, ExistingTopic, ManifestSection, is_internal,
 };
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::enum_names::word;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{OutputFormat, note, write_stdout, yaml};
+use crate::partial;
 use crate::quantity;
 
 const EXAMPLES: &str = "\
@@ -68,13 +71,19 @@ pub(crate) async fn export(args: ManifestExportArgs, context: &CommandContext) -
         }
         sections.retain(|section| *section != ManifestSection::BrokerConfigs);
     }
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
+    let has_controllers = !sections.contains(&ManifestSection::Topics)
+        || !matches!(
+            controllers::availability(&admin).await,
+            ControllerAvailability::Silent(_)
+        );
     let cluster = ClusterResources::read(
         &admin,
         &sections,
         &scope,
         TopicConfigSources::default(),
         |_name| true,
+        has_controllers,
     )
     .await?;
     let omission = omission(&admin, &cluster, &sections, &scope).await?;
@@ -88,7 +97,13 @@ pub(crate) async fn export(args: ManifestExportArgs, context: &CommandContext) -
         OutputFormat::Jsonl => format!("{document}\n"),
         _ => yaml::text(&document),
     };
-    write_stdout(text.as_bytes())
+    write_stdout(text.as_bytes())?;
+    partial::finish((!has_controllers).then(|| {
+        CommandFailure::failed(
+            "reassignments are unknown without the controllers, so a topic that is being reassigned has too many \
+             replicas in the export",
+        )
+    }))
 }
 
 /// Why the export may lack resources that `--prune` would delete.

@@ -82,13 +82,15 @@ pub(super) struct ClusterResources {
 }
 
 impl ClusterResources {
-    /// Reads these sections within `scope`, and the configs of the topics for which `needs_configs` holds.
+    /// Reads these sections within `scope`, and the configs of the topics for which `needs_configs` holds. Without
+    /// `has_controllers`, ongoing reassignments are not requested.
     pub(super) async fn read(
         admin: &Admin,
         sections: &[ManifestSection],
         scope: &ManifestScope,
         defaults: TopicConfigSources,
         needs_configs: impl Fn(&str) -> bool,
+        has_controllers: bool,
     ) -> Result<Self> {
         let mut resources = Self {
             defaults,
@@ -102,8 +104,14 @@ impl ClusterResources {
                         ConfigOverrides::new(entries, ConfigSource::DynamicDefaultBroker);
                 }
                 ManifestSection::Topics => {
-                    resources.topics =
-                        topics(admin, scope, &resources.defaults, &needs_configs).await?;
+                    resources.topics = topics(
+                        admin,
+                        scope,
+                        &resources.defaults,
+                        &needs_configs,
+                        has_controllers,
+                    )
+                    .await?;
                 }
                 ManifestSection::Acls => resources.read_acls(admin).await?,
                 ManifestSection::Quotas => resources.read_quotas(admin).await?,
@@ -173,9 +181,14 @@ async fn topics(
     scope: &ManifestScope,
     defaults: &TopicConfigSources,
     needs_configs: impl Fn(&str) -> bool,
+    has_controllers: bool,
 ) -> Result<BTreeMap<String, ExistingTopic>> {
     let cluster = admin.client().all_topics().await?;
-    let targets = reassignment_targets(admin).await?;
+    let targets = if has_controllers {
+        reassignment_targets(admin).await?
+    } else {
+        HashMap::new()
+    };
     let mut topics = BTreeMap::new();
     for (name, topic) in &cluster.topics {
         if topic.is_internal || is_internal(name) || !scope.contains(name) {

@@ -11,10 +11,11 @@ use types::TopicPartition;
 use super::names;
 use crate::complete;
 use crate::context::CommandContext;
-use crate::controllers;
+use crate::controllers::CorrectedTopics;
 use crate::failure::Result;
 use crate::notation::PartitionSelector;
 use crate::output::{RowFields, TableCell, TableColumn, fact};
+use crate::partial;
 use crate::replicas::{self, leader, offline};
 
 pub(super) const EXAMPLES: &str = "\
@@ -46,13 +47,20 @@ pub(crate) struct PartitionListArgs {
 
 /// Lists them.
 pub(crate) async fn run(list: PartitionListArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let (cluster, wanted) = names::resolve(&admin, &list.names).await?;
+    for id in [list.leader, list.broker].into_iter().flatten() {
+        // A broker that has been unregistered may still have replicas.
+        if inspect::brokers::replicas(&cluster, id) == 0 {
+            crate::cmd::broker::find(&admin, id).await?;
+        }
+    }
     let mut topics: Vec<String> = wanted.iter().map(|p| p.topic.to_string()).collect();
     topics.dedup();
     let min_isrs = min_isr::of_topics(&admin, &topics).await;
-    let cluster = controllers::as_they_are(&admin, cluster).await;
-    let regular = inspect::reassignments::regular_replicas(&admin, &cluster).await;
+    let CorrectedTopics {
+        cluster, regular, ..
+    } = CorrectedTopics::of(&admin, cluster).await;
     let mut shown = Vec::new();
     for name in &wanted {
         let topic = cluster.topics.get(&name.topic);

@@ -5,6 +5,7 @@ use inspect::reassignments::{ReassignmentProgress, in_progress};
 
 use super::list::text;
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::failure::Result;
 use crate::output::{RowFields, TableCell, TableColumn, fact};
 
@@ -15,7 +16,7 @@ pub(crate) struct PartitionStatusArgs {}
 /// Shows them.
 pub(crate) async fn run(_status: PartitionStatusArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let moving = in_progress(&admin).await?;
+    let moving = controllers::wait_for(&admin, Box::pin(in_progress(&admin))).await?;
     if moving.is_empty() {
         context.remark("no reassignment is in progress");
     }

@@ -9,8 +9,10 @@ pub(crate) mod voter_observation;
 mod voters;
 
 use clap::Subcommand;
+use client::admin::QuorumDescription;
 
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::failure::Result;
 
 /// Verbs on the metadata quorum.
@@ -39,4 +41,9 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::AddVoter(add) => add_voter::add(add, context).await,
         Command::RemoveVoter(remove) => remove_voter::remove(remove, context).await,
     }
+}
+
+async fn describe(context: &CommandContext) -> Result<QuorumDescription> {
+    let admin = context.admin().await?;
+    Ok(controllers::wait_for(&admin, admin.describe_quorum()).await?)
 }

@@ -9,7 +9,7 @@ use crate::time_spec;
 
 /// Shows each replica of the metadata log.
 pub(crate) async fn run(context: &CommandContext) -> Result {
-    let quorum = context.admin().await?.describe_quorum().await?;
+    let quorum = super::describe(context).await?;
     let end = inspect::reasons::log_end(&quorum);
     let lag = |replica: &QuorumReplica| (end - replica.log_end_offset).max(0);
     let ago = |at: i64| match at {

@@ -9,7 +9,7 @@ use crate::output::{ColorTone, CommandReport, ObjectFields, ReportPage, TableCel
 
 /// Shows the quorum.
 pub(crate) async fn run(context: &CommandContext) -> Result {
-    let quorum = context.admin().await?.describe_quorum().await?;
+    let quorum = super::describe(context).await?;
     let ids = |replicas: &[QuorumReplica]| replicas.iter().map(|r| r.node_id).collect::<Vec<_>>();
     let (voters, observers) = (ids(&quorum.voters), ids(&quorum.observers));
     let (lag, lag_ms) = reasons::slowest(&quorum, context.now_ms());

@@ -10,7 +10,7 @@ use crate::time_spec;
 
 /// Lists voters.
 pub(super) async fn list(context: &CommandContext) -> Result {
-    let quorum = context.admin().await?.describe_quorum().await?;
+    let quorum = super::describe(context).await?;
     let end = end_of(&quorum);
     let ago = |at: i64| match at {
         ..=0 => TableCell::from("-"),

@@ -10,6 +10,7 @@ use super::rows;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::Result;
+use crate::nearest::no_match;
 use crate::output::note;
 
 const EXAMPLES: &str = "\
@@ -40,6 +41,13 @@ pub(crate) async fn run(list: QuotaListArgs, context: &CommandContext) -> Result
     let rows = rows::rows(|quota| quota);
     let quotas = by_entity(&listing.quotas);
     context.output.print(&rows.report(&quotas))?;
+    if let Some(name) = list.name.as_ref().filter(|_| quotas.is_empty()) {
+        let all = by_entity(&admin.describe_quotas(&QuotaFilter::default()).await?.quotas);
+        let entities = all.iter().map(|quota| &quota.clients);
+        let parts = entities.flat_map(|entity| [&entity.user, &entity.client_id, &entity.ip]);
+        let known = parts.filter_map(|whom| whom.as_ref()?.name());
+        context.remark(&no_match("no listed quota is for", name, known));
+    }
     tell_unknown(listing.unknown_count);
     Ok(())
 }

@@ -7,11 +7,14 @@ use serde_json::{Value, json};
 use types::ErrorCode;
 
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
 
 const SUBJECT: &str = "registry";
+const TIMEOUT_HINT: &str = "changes and compatibility checks need the controllers and the replicas of _schemas: see \
+                            `kcli cluster health`";
 const NO_SUBJECT: u16 = 40401;
 
 /// A client of the schema registry on one broker.
@@ -31,7 +34,7 @@ impl SchemaRegistryClient {
     /// Finds a broker that answers for it.
     pub(super) async fn find(context: &CommandContext) -> Result<Self> {
         let (admin, mut failure) = (context.admin().await?, None);
-        for node in admin.client().cluster().brokers.keys().copied() {
+        for node in admin.client().brokers_by_preference() {
             match admin
                 .ask::<Reply>(node, SUBJECT, &json!({ "method": "GET" }))
                 .await
@@ -110,6 +113,15 @@ impl SchemaRegistryClient {
             .collect();
         let call =
             json!({ "method": method, "path": path, "query": query, "body": body.to_string() });
-        Ok(self.admin.ask(self.node, SUBJECT, &call).await?)
+        let reply = Box::pin(self.admin.ask(self.node, SUBJECT, &call));
+        let reply = controllers::wait_for(&self.admin, reply).await;
+        reply.map_err(|error| {
+            let is_late = matches!(error, AskError::Failed(client::Error::TimedOut { .. }));
+            let mut failure = CommandFailure::from(error);
+            if is_late {
+                failure.hints = vec![TIMEOUT_HINT.to_owned()];
+            }
+            failure
+        })
     }
 }

@@ -21,15 +21,22 @@ pub(crate) async fn with_bucket(admin: &Admin) -> Result<(ClusterRemoteStatus, V
             .filter(|broker| broker.is_fenced == Some(true));
         return Ok((remote, fenced.map(|broker| broker.broker.id).collect()));
     }
-    Err(match remote.brokers.into_values().find_map(Result::err) {
-        None => CommandFailure::failed("the cluster has no bucket for tiered storage")
-            .hint("set raudal.remote.url on every node, or try `kcli dev start --tiered`"),
-        Some(AskError::NotRaudal { node_id, .. }) => CommandFailure::failed(format!(
-            "this command requires Raudal, and broker {node_id} is not a Raudal broker"
-        )),
-        Some(AskError::TooOld { node_id, .. }) => CommandFailure::failed(format!(
-            "broker {node_id} runs an older version of Raudal, which has no tiered storage"
-        )),
-        Some(error) => error.into(),
-    })
+    // All brokers need the same bucket, so one that is down does not change the diagnosis.
+    let has_response = remote.statuses().next().is_some();
+    let is_down =
+        |error: &AskError| matches!(error, AskError::Failed(cause) if cause.is_retriable());
+    let mut errors = remote.brokers.into_values().filter_map(Result::err);
+    Err(
+        match errors.find(|error| !has_response || !is_down(error)) {
+            None => CommandFailure::failed("the cluster has no bucket for tiered storage")
+                .hint("set raudal.remote.url on every node, or try `kcli dev start --tiered`"),
+            Some(AskError::NotRaudal { node_id, .. }) => CommandFailure::failed(format!(
+                "this command requires Raudal, and broker {node_id} is not a Raudal broker"
+            )),
+            Some(AskError::TooOld { node_id, .. }) => CommandFailure::failed(format!(
+                "broker {node_id} runs an older version of Raudal, which has no tiered storage"
+            )),
+            Some(error) => error.into(),
+        },
+    )
 }

@@ -17,6 +17,7 @@ use crate::output::{
     ColorTone, CommandReport, FieldValue, ObjectFields, ReportPage, RowFields, TableCell, fact,
     note,
 };
+use crate::partial;
 use crate::{complete, time_spec, topics};
 
 pub(super) const EXAMPLES: &str = "\
@@ -49,7 +50,7 @@ type Row<'a> = &'a [RemotePartitionStatus];
 
 /// Prints the cluster's summary and a table.
 pub(super) async fn run(args: &RemoteStatusArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let (remote, _) = brokers::with_bucket(&admin).await?;
     let mut problems: Vec<_> = remote
         .failing()

@@ -10,6 +10,7 @@ use client::admin::{
 };
 use inspect::PartitionHealth;
 use inspect::controllers::ControllerAvailability;
+use inspect::survey::{ANSWER_WITHIN, within};
 use serde_json::{Value, json};
 use types::TimestampMs;
 
@@ -21,8 +22,9 @@ use crate::controllers;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{
-    CommandReport, ObjectFields, ReportPage, RowFields, TableCell, TableColumn, fact, note,
+    CommandReport, ObjectFields, ReportPage, RowFields, TableCell, TableColumn, fact,
 };
+use crate::partial;
 use crate::replicas::{self, leader, offline};
 use crate::{complete, topics};
 
@@ -118,7 +120,7 @@ struct Described {
 
 /// Describes them.
 pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     if describe.topics.is_empty() {
         if !describe.filter.is_set() {
             return Err(CommandFailure::usage("no topic specified").hint("see `kcli topic list`"));
@@ -140,9 +142,11 @@ pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContex
     };
     let found = all.iter().filter_map(|(_, result)| result.as_ref().ok());
     let found: Vec<_> = found.map(|described| &described.topic).collect();
-    let group_lags = match has_groups {
-        true => Some(groups::of_topics(&admin, &found).await?),
-        false => None,
+    let mut missing_groups = Vec::new();
+    let group_lags = if has_groups {
+        Some(Box::pin(groups::of_topics(&admin, &found, &mut missing_groups)).await?)
+    } else {
+        None
     };
     for (name, result) in all {
         match result {
@@ -150,7 +154,7 @@ pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContex
                 described.readers = group_lags.as_ref().map(|all| groups::readers(&name, all));
                 if describe.has_something(&described) {
                     page = page.followed_by(describe.page(&described));
-                    json.push(to_json(&described, &describe.filter));
+                    json.push(to_json(&described, &describe.filter, &missing_groups));
                 }
             }
             Err(failure) => {
@@ -163,13 +167,9 @@ pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContex
         return Err(failure.clone());
     }
     context.output.print(&CommandReport::new(&json, page))?;
-    failures
-        .iter()
-        .for_each(|failure| note(&format!("error: {failure}")));
-    match failures.is_empty() {
-        true => Ok(()),
-        false => Err(CommandFailure::reported(ExitReason::Failed)),
-    }
+    failures.extend(missing_groups);
+    // Released versions exit with 1 even if all topics were denied.
+    partial::finish(failures).map_err(|_reported| CommandFailure::reported(ExitReason::Failed))
 }
 
 async fn as_they_are(admin: &Admin, names: &[String]) -> Result<Vec<(String, Result<Described>)>> {
@@ -207,16 +207,34 @@ async fn as_they_were(
     all
 }
 
-/// Corrects partitions if the controllers have no majority: brokers then still show leaders that have died.
+/// Adds the replicas that reassignments are adding. If the controllers have no majority, it corrects the partitions
+/// instead, because brokers then still show leaders that have died.
 async fn correct(admin: &Admin, all: impl Iterator<Item = &mut Described>) {
-    let mut all = all.peekable();
-    if all.peek().is_none() {
+    let mut all: Vec<_> = all.collect();
+    if all.is_empty() {
         return;
     }
-    if let ControllerAvailability::Silent(silent) = ControllerAvailability::ask(admin).await {
-        controllers::tell(&silent);
-        let partitions = all.flat_map(|described| &mut described.topic.partitions);
-        partitions.for_each(|partition| silent.correct(partition));
+    let mut partitions = all
+        .iter_mut()
+        .flat_map(|described| &mut described.topic.partitions);
+    if let ControllerAvailability::Silent(silent) = controllers::availability(admin).await {
+        return partitions.for_each(|partition| silent.correct(partition));
+    }
+    if partitions.all(|partition| partition.isr.len() >= partition.replicas.len()) {
+        return;
+    }
+    let moving = within(
+        ANSWER_WITHIN,
+        "list reassignments",
+        admin.list_reassignments(None),
+    );
+    let moving = moving.await.unwrap_or_default();
+    for described in all {
+        let own = moving
+            .iter()
+            .filter(|moved| *moved.partition.topic == described.topic.name);
+        let own = own.map(|moved| (moved.partition.partition, moved.adding.clone()));
+        described.adding = own.collect();
     }
 }
 
@@ -226,26 +244,15 @@ async fn described(admin: &Admin, topic: TopicDetail) -> Result<Described> {
         name: topic.name.clone(),
     };
     // Partitions are described even if the user may not describe configs.
-    let configs = admin
-        .describe_configs(&resource, false)
-        .await
-        .unwrap_or_default();
-    let moving = topic
-        .partitions
-        .iter()
-        .any(|p| p.isr.len() < p.replicas.len());
-    let moving = match moving {
-        true => admin.list_reassignments(None).await.unwrap_or_default(),
-        false => Vec::new(),
+    let configs = match admin.describe_configs(&resource, false).await {
+        Err(client::Error::Refused(_)) => Vec::new(),
+        configs => configs?,
     };
-    let own = moving
-        .into_iter()
-        .filter(|m| *m.partition.topic == topic.name);
     let min_isr = configs.iter().find(|c| c.name == "min.insync.replicas");
     Ok(Described {
         min_isr: min_isr.and_then(|entry| entry.value.as_deref()?.parse().ok()),
         is_past: false,
-        adding: own.map(|m| (m.partition.partition, m.adding)).collect(),
+        adding: BTreeMap::new(),
         readers: None,
         topic,
         configs,
@@ -383,14 +390,19 @@ fn facts(described: &Described) -> ObjectFields {
         )
 }
 
-fn to_json(described: &Described, filter: &Filter) -> Value {
+fn to_json(described: &Described, filter: &Filter, missing_groups: &[CommandFailure]) -> Value {
     let shown = described.partitions(filter);
     let facts = facts(described)
         .json_only("partitions", fact(partitions(described).objects(shown)))
         .json_only("configs", fact(configs().objects(&described.configs)));
     let name = &described.topic.name;
     let facts = match &described.readers {
-        Some(readers) => facts.json_only("groups", fact(groups::json(name, readers))),
+        Some(readers) => {
+            let mut groups = groups::json(name, readers);
+            let missing = missing_groups.iter();
+            groups.extend(missing.map(|failure| json!({ "error": failure.to_json() })));
+            facts.json_only("groups", fact(groups))
+        }
         None => facts,
     };
     facts.into_parts().0

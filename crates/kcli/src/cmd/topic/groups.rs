@@ -5,8 +5,9 @@ use client::admin::{GroupFilter, TopicDetail};
 use inspect::groups::{GroupLag, TopicScope, TotalLag, group_lags_in, list_of_topic};
 use serde_json::Value;
 
-use crate::failure::Result;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{RowFields, TextTable, fact};
+use crate::partial::MissingBrokerData;
 
 /// A group with committed offsets or assigned partitions in a topic.
 #[derive(Debug)]
@@ -18,8 +19,13 @@ pub(super) struct TopicConsumerGroup {
     lag: TotalLag,
 }
 
-/// The progress of at least the groups that read these topics, in at least these topics.
-pub(super) async fn of_topics(admin: &Admin, topics: &[&TopicDetail]) -> Result<Vec<GroupLag>> {
+/// The progress of at least the groups that read these topics, in at least these topics. Adds to `missing` for the groups
+/// that may read them, but are unavailable. That must be known before a topic is deleted.
+pub(super) async fn of_topics(
+    admin: &Admin,
+    topics: &[&TopicDetail],
+    missing: &mut Vec<CommandFailure>,
+) -> Result<Vec<GroupLag>> {
     let (listing, scope) = match topics {
         [] => return Ok(Vec::new()),
         [topic] => (
@@ -28,9 +34,8 @@ pub(super) async fn of_topics(admin: &Admin, topics: &[&TopicDetail]) -> Result<
         ),
         _ => (admin.list_groups(&GroupFilter::default()).await?, None),
     };
-    if let Some((_, error)) = listing.failed.into_iter().next() {
-        return Err(error.into());
-    }
+    let unlisted = MissingBrokerData::all("groups", &listing.failed);
+    missing.extend(unlisted.into_iter().map(CommandFailure::from));
     let names: Vec<_> = listing
         .groups
         .into_iter()
@@ -38,12 +43,12 @@ pub(super) async fn of_topics(admin: &Admin, topics: &[&TopicDetail]) -> Result<
         .collect();
     let standings = group_lags_in(admin, &names, scope.as_ref()).await?;
     let mut all = Vec::new();
-    for (_, group_lag) in standings {
+    for (name, group_lag) in standings {
         match group_lag {
             Ok(group_lag) => all.push(group_lag),
-            // A coordinator that does not answer may have groups that read the topic. That must be known before the
-            // topic is deleted.
-            Err(error) if error.is_retriable() => return Err(error.into()),
+            Err(error) if error.is_unavailable() => {
+                missing.push(CommandFailure::of_item(&format!("group {name}"), error));
+            }
             // Groups that were deleted in between, and groups without consumers, read nothing.
             Err(_) => {}
         }

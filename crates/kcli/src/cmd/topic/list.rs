@@ -11,9 +11,11 @@ use regex::Regex;
 
 use super::load::TopicLoad;
 use crate::context::CommandContext;
-use crate::controllers;
+use crate::controllers::CorrectedTopics;
 use crate::failure::{CommandFailure, Result};
+use crate::nearest::no_match;
 use crate::output::{ColorTone, RowFields, TableCell, TableColumn, fact};
+use crate::partial;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -73,10 +75,9 @@ impl TopicListArgs {
 /// Lists them.
 pub(crate) async fn run(list: TopicListArgs, context: &CommandContext) -> Result {
     let interval = list.traffic_interval()?;
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let shown = admin.client().all_topics().await?;
-    let cluster = controllers::as_they_are(&admin, shown).await;
-    let cluster = inspect::reassignments::regular_replicas(&admin, &cluster).await;
+    let cluster = CorrectedTopics::of(&admin, shown).await.regular;
     let is_wanted = |topic: &&Topic| {
         let matches = list
             .regex
@@ -87,6 +88,10 @@ pub(crate) async fn run(list: TopicListArgs, context: &CommandContext) -> Result
     let topics = cluster.topics.values().map(|topic| &**topic);
     let mut topics: Vec<&Topic> = topics.filter(is_wanted).collect();
     topics.sort_by(|a, b| a.name.cmp(&b.name));
+    if let Some(regex) = list.regex.as_ref().filter(|_| topics.is_empty()) {
+        let known = cluster.topics.keys().map(AsRef::as_ref);
+        context.remark(&no_match("no listed topic matches", regex.as_str(), known));
+    }
     let load = match list.sort {
         Some(_) => Some(TopicLoad::measure(&admin, &topics, interval, context).await?),
         None => None,

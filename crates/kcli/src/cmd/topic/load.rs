@@ -10,9 +10,9 @@ use inspect::survey::ClusterSurvey;
 use inspect::topics::{TopicGrowth, TopicLogReports, TopicVolume};
 
 use crate::context::CommandContext;
-use crate::exit::ExitReason;
-use crate::failure::{CommandFailure, Result};
-use crate::output::{FieldValue, RowFields, TableCell, fact, note};
+use crate::failure::Result;
+use crate::output::{FieldValue, RowFields, TableCell, fact};
+use crate::partial::{self, MissingBrokerData};
 use crate::quantity;
 
 /// What each topic holds, or what was appended to it during an interval.
@@ -45,7 +45,7 @@ impl TopicLoad {
             let volumes = topics.iter().map(|topic| logs.stored(topic));
             (volumes.collect(), logs.has_sizes(), None)
         };
-        if !has_sizes {
+        if !has_sizes && survey.unreached().is_empty() {
             context.remark(
                 "warning: no broker reported sizes, which requires Describe on the cluster; sorting by records",
             );
@@ -91,16 +91,7 @@ impl TopicLoad {
 
     /// Fails if a broker did not respond, after printing why.
     pub(super) fn check_complete(&self) -> Result {
-        for (node_id, error) in &self.unreached {
-            note(&format!(
-                "error: offsets and sizes of broker {node_id} are missing: {error}"
-            ));
-        }
-        if self.unreached.is_empty() {
-            Ok(())
-        } else {
-            Err(CommandFailure::reported(ExitReason::Failed))
-        }
+        partial::finish(MissingBrokerData::all("offsets and sizes", &self.unreached))
     }
 }
 

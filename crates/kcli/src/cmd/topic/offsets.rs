@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use types::TopicPartition;
 
 use crate::context::CommandContext;
-use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::notation::PartitionSelector;
-use crate::output::{CommandReport, OutputOptions, RowFields, TableCell, fact, note};
+use crate::output::{CommandReport, OutputOptions, RowFields, TableCell, fact};
+use crate::partial;
 use crate::{complete, time_spec, topics};
 
 /// Show the start and end offsets of each partition.
@@ -40,7 +40,7 @@ pub(crate) async fn run(offsets: TopicOffsetsArgs, context: &CommandContext) -> 
         .as_deref()
         .map(|text| parse_offset_spec(text, context))
         .transpose()?;
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let mut partitions = Vec::new();
     for name in &offsets.topics {
         let selector = name.resolved(admin.client()).await;
@@ -84,10 +84,11 @@ async fn look_up(admin: &Admin, partitions: &[TopicPartition], spec: OffsetSpec)
     let found = admin
         .list_offsets(&asked, IsolationLevel::ReadUncommitted)
         .await?;
-    Ok(found
-        .into_iter()
-        .map(|(p, result)| (p, result.map_err(CommandFailure::from)))
-        .collect())
+    let found = found.into_iter().map(|(partition, result)| {
+        let result = result.map_err(|error| CommandFailure::of_item(&partition, error));
+        (partition, result)
+    });
+    Ok(found.collect())
 }
 
 fn print_both(starts: &Found, ends: &Found, output: &OutputOptions) -> Result {
@@ -149,18 +150,12 @@ fn print<'a, T>(
             }
             Err(failure) => {
                 json.push(failed_json(partition, failure));
-                failed.push(failure);
+                failed.push(failure.clone());
             }
         }
     }
     output.print(&CommandReport::new(&json, rows.table(&found)))?;
-    failed
-        .iter()
-        .for_each(|failure| note(&format!("error: {failure}")));
-    match failed.is_empty() {
-        true => Ok(()),
-        false => Err(CommandFailure::reported(ExitReason::Failed)),
-    }
+    partial::finish(failed)
 }
 
 fn failed_json(partition: &TopicPartition, failure: &CommandFailure) -> Value {

@@ -66,16 +66,12 @@ pub(crate) async fn run(args: TopicRestoreArgs, context: &CommandContext) -> Res
 /// The first broker that responds, and its list. Unlike `kcli remote`, this needs no permission on the cluster.
 async fn restorable(admin: &Admin, topic: Option<String>) -> Result<(i32, Vec<RestorableTopic>)> {
     let query = RestorableTopicsQuery { topic };
-    let cluster = admin.describe_cluster().await?;
     let mut failure = CommandFailure::failed("the cluster has no live broker");
-    for broker in cluster
-        .brokers
-        .iter()
-        .filter(|broker| broker.is_fenced != Some(true))
-    {
-        let id = broker.broker.id;
+    for id in admin.client().brokers_by_preference() {
         match admin.ask(id, RestorableTopicsQuery::SUBJECT, &query).await {
             Ok(topics) => return Ok((id, topics)),
+            // A rejection says more than a broken connection.
+            Err(_) if failure.kafka.is_some() => {}
             Err(error) => failure = error.into(),
         }
     }

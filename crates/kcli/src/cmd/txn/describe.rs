@@ -4,11 +4,15 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::TransactionDescription;
 use serde_json::json;
+use types::ErrorCode;
 
-use super::format::{explain, is_open, state_fact, tell_missing};
+use super::format::{explain, is_open, known_ids, state_fact};
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::failure::Result;
-use crate::output::{RowFields, TableCell, fact};
+use crate::nearest::did_you_mean;
+use crate::output::{CommandReport, RowFields, TableCell, fact};
+use crate::partial;
 use crate::{complete, quantity, time_spec};
 
 /// Show the latest transaction of each given transactional ID.
@@ -22,22 +26,39 @@ pub(crate) struct TxnDescribeArgs {
 
 /// Shows them.
 pub(crate) async fn run(describe: TxnDescribeArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let ids: Vec<&str> = describe.ids.iter().map(String::as_str).collect();
-    let (mut found, mut failures) = (Vec::new(), Vec::new());
-    for described in admin.describe_transactions(&ids).await?.into_values() {
-        match described {
-            Ok(description) => found.push(description),
-            Err(error) => failures.push(explain(error)),
+    let described = Box::pin(admin.describe_transactions(&ids));
+    let rows = rows(context.now_ms());
+    let (mut json, mut found, mut failures) = (Vec::new(), Vec::new(), Vec::new());
+    for (id, described) in controllers::wait_for(&admin, described).await? {
+        let error = match described {
+            Ok(description) => {
+                json.push(rows.object(&description));
+                found.push(description);
+                continue;
+            }
+            Err(error) => error,
+        };
+        let is_refused = matches!(error, client::Error::Refused(_));
+        let mut failure = explain(error);
+        if failure.code() == Some(ErrorCode::TransactionalIdNotFound) {
+            let known = known_ids(&admin).await;
+            let hint = did_you_mean(&id, known.iter().map(String::as_str));
+            failure.hints.splice(..0, hint);
+        } else if !is_refused {
+            failure = failure.at(&format!("the coordinator of transactional id {id}"));
         }
+        json.push(json!({ "transactionalId": id, "error": failure.to_json() }));
+        failures.push(failure);
     }
     if found.is_empty() && failures.len() == 1 {
         return Err(failures.remove(0));
     }
     context
         .output
-        .print(&rows(context.now_ms()).report(&found))?;
-    tell_missing(failures)
+        .print(&CommandReport::of_rows(json, rows.table(&found)))?;
+    partial::finish(failures)
 }
 
 fn rows<'a>(now_ms: i64) -> RowFields<'a, TransactionDescription> {

@@ -1,12 +1,12 @@
 //! Formats states and failures for `kcli txn`.
 
-use client::Error;
+use client::admin::TransactionFilter;
+use client::{Admin, Error};
 pub(super) use inspect::transactions::{ONGOING, is_open};
 use types::ErrorCode;
 
-use crate::exit::ExitReason;
-use crate::failure::{CommandFailure, Result};
-use crate::output::{ColorTone, FieldValue, fact, note, note_hints};
+use crate::failure::CommandFailure;
+use crate::output::{ColorTone, FieldValue, fact};
 
 /// States as Kafka writes them. Those from `Ongoing` on hold `read_committed` consumers back.
 pub(super) const STATES: &[&str] = &[
@@ -33,16 +33,10 @@ pub(super) fn explain(error: Error) -> CommandFailure {
     CommandFailure::from(error).hint_if(is_unknown.then(|| "see `kcli txn list`".to_owned()))
 }
 
-/// Tells what is missing in an output that was printed all the same.
-pub(super) fn tell_missing(failures: impl IntoIterator<Item = CommandFailure>) -> Result {
-    let mut exit = None;
-    for failure in failures {
-        note(&format!("error: {}", failure.message));
-        note_hints(&failure);
-        exit = Some(match exit {
-            Some(earlier) if earlier != failure.exit => ExitReason::Failed,
-            _ => failure.exit,
-        });
-    }
-    exit.map_or(Ok(()), |exit| Err(CommandFailure::reported(exit)))
+/// The transactional IDs that can be listed, for suggestions.
+pub(super) async fn known_ids(admin: &Admin) -> Vec<String> {
+    let filter = TransactionFilter::default();
+    let listing = Box::pin(admin.list_transactions(&filter)).await;
+    let listed = listing.unwrap_or_default().transactions.into_iter();
+    listed.map(|listed| listed.transactional_id).collect()
 }

@@ -5,11 +5,14 @@ use std::time::Duration;
 use clap::Args;
 use client::admin::{ListedTransaction, TransactionFilter};
 
-use super::format::{STATES, is_open, state_fact, tell_missing};
+use super::format::{STATES, is_open, known_ids, state_fact};
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::enum_names::known_state;
-use crate::failure::{CommandFailure, Result};
+use crate::failure::Result;
+use crate::nearest::no_match;
 use crate::output::{RowFields, TableCell, fact};
+use crate::partial::{self, MissingBrokerData};
 use crate::time_spec;
 
 const EXAMPLES: &str = "\
@@ -37,10 +40,23 @@ pub(crate) struct TxnListArgs {
 
 /// Lists them.
 pub(crate) async fn run(list: TxnListArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let mut filter = TransactionFilter::default();
     (filter.states, filter.older_than, filter.pattern) = (list.state, list.older_than, list.regex);
-    let listing = admin.list_transactions(&filter).await?;
+    let listing = controllers::wait_for(&admin, Box::pin(admin.list_transactions(&filter))).await?;
+    let missing = MissingBrokerData::all("transactions", &listing.failed);
+    if let Some(pattern) = &filter.pattern
+        && listing.transactions.is_empty()
+        && missing.is_empty()
+    {
+        let known = known_ids(&admin).await;
+        let known = known.iter().map(String::as_str);
+        context.remark(&no_match(
+            "no listed transactional ID fully matches",
+            pattern,
+            known,
+        ));
+    }
     let open = listing.transactions.iter().filter(|it| is_open(&it.state));
     let open: Vec<&str> = open.map(|it| &*it.transactional_id).collect();
     let described = admin.describe_transactions(&open).await?;
@@ -59,10 +75,6 @@ pub(crate) async fn run(list: TxnListArgs, context: &CommandContext) -> Result {
         })
         .number("PRODUCER", "producerId", |it| fact(it.producer_id.0))
         .number("COORDINATOR", "coordinator", |it| fact(it.coordinator));
-    context.output.print(&rows.report(&listing.transactions))?;
-    tell_missing(listing.failed.iter().map(|(node_id, error)| {
-        CommandFailure::failed(format!(
-            "transactions of broker {node_id} are missing: {error}"
-        ))
-    }))
+    partial::print(rows.report(&listing.transactions), &missing, context)?;
+    partial::finish(missing)
 }

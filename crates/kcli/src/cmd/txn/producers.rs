@@ -6,13 +6,13 @@ use client::Admin;
 use inspect::transactions::{self, PartitionProducer, TransactionOutlook};
 use types::TopicPartition;
 
-use super::format::tell_missing;
 use crate::cmd::partition::names;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::notation::PartitionSelector;
 use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact, note};
+use crate::partial;
 use crate::{complete, time_spec};
 
 const EXAMPLES: &str = "\
@@ -45,7 +45,7 @@ pub(crate) struct TxnProducersArgs {
 
 /// Shows them.
 pub(crate) async fn run(producers: TxnProducersArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     let mut found = search(&admin, &producers.partitions, context).await?;
     let is_unknown = producers.hanging && found.unknown_summary().is_some();
     found.all.retain(|it| !producers.open || it.open.is_some());
@@ -62,7 +62,9 @@ pub(crate) async fn run(producers: TxnProducersArgs, context: &CommandContext) -
     context
         .output
         .print(&CommandReport::new(&rows.objects(&found.all), page))?;
-    tell_missing(found.failed.into_iter().map(CommandFailure::from))?;
+    // The partitions of a leader that is down all have the same error.
+    found.failed.dedup_by_key(|error| error.to_string());
+    partial::finish(found.failed)?;
     if producers.hanging && !found.all.is_empty() {
         Err(CommandFailure::reported(ExitReason::Unhealthy))
     } else if is_unknown {

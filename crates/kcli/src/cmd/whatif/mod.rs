@@ -9,6 +9,7 @@ use client::admin::AskError;
 use types::ErrorCode;
 
 use crate::context::CommandContext;
+use crate::controllers;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::notation::{SEPARATORS, node_id};
@@ -95,7 +96,8 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     };
     let admin = context.admin().await?;
     super::balance::require(&admin).await?;
-    let response = inspect::balancer::what_if(&admin, &query).await;
+    let response =
+        controllers::wait_for(&admin, Box::pin(inspect::balancer::what_if(&admin, &query))).await;
     let response = response.map_err(|error| match error {
         AskError::Failed(client::Error::Refused(refusal))
             if refusal.error_code() == Some(ErrorCode::InvalidRequest) =>

@@ -14,8 +14,10 @@ use super::entity::{CompatQuotaEntityType, ConfigEntities, resource};
 use super::loggers;
 use crate::cmd::user::mechanism_name;
 use crate::compat::message::refused;
+use crate::exit::ExitReason;
 use crate::failure::Result;
 use crate::output::print_text;
+use crate::partial;
 
 /// Shows configs, or quotas and passwords.
 pub(super) async fn run(entities: &ConfigEntities, all: bool, admin: &Admin) -> Result {
@@ -25,11 +27,19 @@ pub(super) async fn run(entities: &ConfigEntities, all: bool, admin: &Admin) -> 
                 Some(name) => vec![name.clone()],
                 None => names(*kind, admin).await?,
             };
-            let mut text = String::new();
+            let (reader, is_single) = (partial::reader(admin), names.len() == 1);
+            let (mut text, mut missing) = (String::new(), Vec::new());
             for name in names {
-                text += &configs(*kind, &name, all, admin).await?;
+                match configs(*kind, &name, all, &reader).await {
+                    Ok(described) => text += &described,
+                    Err(failure) if failure.exit == ExitReason::Unreachable && !is_single => {
+                        missing.push(failure);
+                    }
+                    Err(failure) => return Err(failure),
+                }
             }
-            text
+            print_text(&text)?;
+            return partial::finish(missing);
         }
         ConfigEntities::Loggers(node_id) => return loggers::describe(*node_id, all, admin).await,
         ConfigEntities::Quotas(quoted) => {

@@ -9,13 +9,21 @@ use types::TopicPartition;
 
 use crate::compat::columns::{self, or_dash, row};
 use crate::compat::message::refused_with_class as refused;
-use crate::failure::Result;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
+use crate::partial;
 
 /// How far groups have read.
 pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> Result {
+    let mut missing = Vec::new();
     for (name, group_lag) in group_lags(admin, groups).await? {
-        let group_lag = group_lag.map_err(refused)?;
+        let group_lag = match group_lag {
+            Err(error) if error.is_unavailable() => {
+                missing.push(CommandFailure::of_item(&format!("group {name}"), error));
+                continue;
+            }
+            group_lag => group_lag.map_err(refused)?,
+        };
         if let GroupType::Share | GroupType::Streams = group_lag.group.group_type {
             // Kafka's tool fails for these groups, with the broker's error for the APIs of consumer groups.
             described(&[name], admin).await?;
@@ -48,7 +56,7 @@ pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> 
             (!verbose).then_some(3),
         )?;
     }
-    Ok(())
+    partial::finish(missing)
 }
 
 /// First what members read, the busiest first, then what none of them reads.

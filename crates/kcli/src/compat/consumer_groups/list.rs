@@ -8,6 +8,7 @@ use crate::compat::columns;
 use crate::compat::message::refused_with_class as refused;
 use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
+use crate::partial::{self, MissingBrokerData};
 
 const STATES: [&str; 7] = [
     "Dead",
@@ -57,7 +58,12 @@ pub(super) async fn run(shown: &GroupDisplayArgs, admin: &Admin) -> Result {
                 .find(|kind| kind.name().eq_ignore_ascii_case(text))
         })?,
     };
-    let groups = consumers(admin, &filter).await?;
+    let (groups, missing) = consumers(admin, &filter).await?;
+    print(shown, &groups)?;
+    partial::finish(missing)
+}
+
+fn print(shown: &GroupDisplayArgs, groups: &[ListedGroup]) -> Result {
     if shown.state.is_none() && shown.kind.is_none() {
         let names: String = groups
             .iter()
@@ -93,19 +99,19 @@ pub(super) async fn run(shown: &GroupDisplayArgs, admin: &Admin) -> Result {
     print_text(&format!("{}\n", lines.join("\n")))
 }
 
-/// Groups of consumers, by name: not those of Kafka Connect and the like.
-pub(super) async fn consumers(admin: &Admin, filter: &GroupFilter) -> Result<Vec<ListedGroup>> {
+/// Groups of consumers by name, without those of Kafka Connect and the like, and the brokers whose groups are missing.
+pub(super) async fn consumers(
+    admin: &Admin,
+    filter: &GroupFilter,
+) -> Result<(Vec<ListedGroup>, Vec<MissingBrokerData>)> {
     let listing = admin.list_groups(filter).await.map_err(refused)?;
-    if let Some((_, error)) = listing.failed.into_iter().next() {
-        return Err(refused(error));
-    }
     let mut groups = listing.groups;
     groups.retain(|group| match group.group_type {
         GroupType::Consumer => true,
         GroupType::Classic => matches!(&*group.protocol_type, "" | "consumer"),
         _ => false,
     });
-    Ok(groups)
+    Ok((groups, MissingBrokerData::all("groups", &listing.failed)))
 }
 
 /// The values in a list with commas between.

@@ -22,6 +22,7 @@ use super::cluster::CompatConnectionArgs;
 use super::options;
 use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
+use crate::partial::{self, MissingBrokerData};
 use list::GroupDisplayArgs;
 
 pub(super) use delete::report_deletions;
@@ -112,8 +113,8 @@ pub(in crate::compat) fn run(words: &[OsString]) -> Result {
 impl Options {
     async fn carry_out(&self, admin: &Admin) -> Result {
         let done = match &self.action {
-            Action { list: true, .. } => list::run(&self.shown, admin).await,
-            Action { describe: true, .. } => self.describe(admin).await,
+            Action { list: true, .. } => list::run(&self.shown, &partial::reader(admin)).await,
+            Action { describe: true, .. } => self.describe(&partial::reader(admin)).await,
             Action { delete: true, .. } => delete::groups(&self.groups(admin).await?, admin).await,
             Action {
                 reset_offsets: true,
@@ -138,15 +139,25 @@ impl Options {
 
     /// The names of the groups that the options are about.
     async fn groups(&self, admin: &Admin) -> Result<Vec<String>> {
+        let (groups, missing) = self.available_groups(&partial::reader(admin)).await?;
+        partial::finish(missing).map(|()| groups)
+    }
+
+    /// As [`Options::groups`], with the brokers whose groups are missing.
+    async fn available_groups(
+        &self,
+        admin: &Admin,
+    ) -> Result<(Vec<String>, Vec<MissingBrokerData>)> {
         if !self.all_groups {
-            return Ok(self.group.clone());
+            return Ok((self.group.clone(), Vec::new()));
         }
-        let groups = list::consumers(admin, &GroupFilter::default()).await?;
-        Ok(groups.into_iter().map(|group| group.group_id).collect())
+        let (groups, missing) = list::consumers(admin, &GroupFilter::default()).await?;
+        let names = groups.into_iter().map(|group| group.group_id);
+        Ok((names.collect(), missing))
     }
 
     async fn describe(&self, admin: &Admin) -> Result {
-        let mut groups = self.groups(admin).await?;
+        let (mut groups, missing) = self.available_groups(admin).await?;
         groups.sort();
         groups.dedup();
         match &self.shown {
@@ -162,6 +173,7 @@ impl Options {
                 ..
             } => describe::states(&groups, *verbose, admin).await,
             GroupDisplayArgs { verbose, .. } => describe::offsets(&groups, *verbose, admin).await,
-        }
+        }?;
+        partial::finish(missing)
     }
 }

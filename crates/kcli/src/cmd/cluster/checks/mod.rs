@@ -13,6 +13,8 @@ mod topic_policy;
 mod transactions;
 
 use client::Admin;
+use futures_util::FutureExt as _;
+use futures_util::future::{LocalBoxFuture, join_all, ready};
 use inspect::groups::BlockedShareGroup;
 use inspect::{ClusterHealth, ClusterSnapshot};
 
@@ -27,33 +29,42 @@ pub(crate) async fn all(
     context: &CommandContext,
 ) -> Vec<DoctorFinding> {
     let now_ms = context.now_ms();
-    let mut findings = health(snapshot, now_ms);
-    findings.extend(brokers::listeners(admin, snapshot).await);
-    findings.extend(brokers::versions(admin, snapshot).await);
-    findings.extend(levels::switched(admin).await);
-    findings.extend(brokers::racks(snapshot));
-    findings.extend(brokers::disks(snapshot));
-    findings.extend(storage::stray_logs(snapshot));
-    findings.extend(storage::producer_ids(snapshot));
-    findings.extend(brokers::tls_files(snapshot, now_ms));
-    findings.extend(brokers::draining(admin, snapshot).await);
-    findings.extend(Box::pin(sessions::timeouts(admin, snapshot, now_ms)).await);
-    findings.extend(quorum::voters(snapshot, now_ms));
-    findings.extend(quorum::configured_voters(snapshot));
-    findings.extend(quorum::clock(admin, snapshot, context).await);
-    findings.extend(quorum::broker_clocks(admin, snapshot, context).await);
-    findings.extend(replicas::factors(snapshot));
-    findings.extend(replicas::min_isr(snapshot));
-    findings.extend(replicas::unclean(admin, snapshot).await);
-    findings.extend(replicas::racks(snapshot));
-    findings.extend(replicas::leaders(snapshot));
-    findings.extend(replicas::spread(snapshot));
-    findings.extend(replicas::moves(admin).await);
-    findings.extend(topic_policy::violations(admin, snapshot).await);
-    findings.extend(Box::pin(group_acls::ignored(admin)).await);
-    findings.extend(transactions::hanging(admin, snapshot, now_ms).await);
-    findings.extend(share_groups(snapshot, now_ms));
-    findings
+    // All at once, so that a broker or a quorum that does not respond is waited for only once.
+    let checks = [
+        boxed(ready(health(snapshot, now_ms))),
+        boxed(brokers::listeners(admin, snapshot)),
+        boxed(brokers::versions(admin, snapshot)),
+        boxed(levels::switched(admin)),
+        boxed(ready(brokers::racks(snapshot))),
+        boxed(ready(brokers::disks(snapshot))),
+        boxed(ready(storage::stray_logs(snapshot))),
+        boxed(ready(storage::producer_ids(snapshot))),
+        boxed(ready(brokers::tls_files(snapshot, now_ms))),
+        boxed(brokers::draining(admin, snapshot)),
+        boxed(sessions::timeouts(admin, snapshot, now_ms)),
+        boxed(ready(quorum::voters(snapshot, now_ms))),
+        boxed(ready(quorum::configured_voters(snapshot))),
+        boxed(quorum::clock(admin, snapshot, context)),
+        boxed(quorum::broker_clocks(admin, snapshot, context)),
+        boxed(ready(replicas::factors(snapshot))),
+        boxed(ready(replicas::min_isr(snapshot))),
+        boxed(replicas::unclean(admin, snapshot)),
+        boxed(ready(replicas::racks(snapshot))),
+        boxed(ready(replicas::leaders(snapshot))),
+        boxed(ready(replicas::spread(snapshot))),
+        boxed(replicas::moves(admin)),
+        boxed(topic_policy::violations(admin, snapshot)),
+        boxed(group_acls::ignored(admin)),
+        boxed(transactions::hanging(admin, snapshot, now_ms)),
+        boxed(ready(share_groups(snapshot, now_ms))),
+    ];
+    join_all(checks).await.into_iter().flatten().collect()
+}
+
+fn boxed<'a>(
+    check: impl Future<Output = impl IntoIterator<Item = DoctorFinding> + 'a> + 'a,
+) -> LocalBoxFuture<'a, Vec<DoctorFinding>> {
+    check.map(Vec::from_iter).boxed_local()
 }
 
 /// The reasons that `cluster health` would give.
