@@ -350,7 +350,7 @@ impl OffsetLookups {
             match found {
                 // A record that is dated in the future may be old, and all records after it would be repeated.
                 Ok(found) if lookup.asks_for_new && is_in_future(found.timestamp_ms) => {
-                    lookup.on_found(-1)
+                    lookup.on_found(-1);
                 }
                 Ok(found) => lookup.on_found(found.offset),
                 Err(error) => {
