@@ -42,9 +42,9 @@ export default function Reassignments() {
       id: 'progress',
       header: t.progress,
       width: '35%',
-      sortBy: row => (row.totalBytes > 0 ? row.copiedBytes / row.totalBytes : null),
+      sortBy: row => (row.totalBytes && row.copiedBytes !== null ? row.copiedBytes / row.totalBytes : null),
       cell: row =>
-        isTargetDown(row) ? (
+        isTargetDown(row) || row.copiedBytes === null || row.totalBytes === null ? (
           <Unknown />
         ) : (
           <CopyProgress label={nameOf(row)} copied={row.copiedBytes} total={row.totalBytes} />

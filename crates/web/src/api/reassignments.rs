@@ -54,10 +54,12 @@ struct ReassignmentView {
     from: Vec<i32>,
     /// The target replicas, preferred leader first.
     to: Vec<i32>,
-    /// The bytes that the new replicas have.
-    copied_bytes: i64,
-    /// The bytes that the new replicas will have; 0 if the size of the partition is unknown.
-    total_bytes: i64,
+    /// The bytes that the new replicas have; null if one of their brokers does not respond, or the total is unknown.
+    #[schema(required)]
+    copied_bytes: Option<i64>,
+    /// The bytes that the new replicas will have; null if the size of the partition is unknown.
+    #[schema(required)]
+    total_bytes: Option<i64>,
 }
 
 /// The goal of a plan.

@@ -20,7 +20,7 @@ pub(crate) async fn run(_status: PartitionStatusArgs, context: &CommandContext) 
     if moving.is_empty() {
         context.remark("no reassignment is in progress");
     }
-    let bytes = |count: i64| fact(count).shown(TableCell::bytes(Some(count)));
+    let bytes = |count: Option<i64>| fact(count).shown(TableCell::bytes(count));
     let rows = RowFields::new(|row: &ReassignmentProgress| text(&row.reassignment.partition))
         .json_only("topic", |row| fact(&*row.reassignment.partition.topic))
         .json_only("partition", |row| {
@@ -40,7 +40,8 @@ pub(crate) async fn run(_status: PartitionStatusArgs, context: &CommandContext) 
         .number("COPIED", "copiedBytes", |row| bytes(row.copied_bytes))
         .number("TOTAL", "totalBytes", |row| bytes(row.total_bytes))
         .column_only(TableColumn::number("DONE"), |row| {
-            let percent = (row.copied_bytes * 100).checked_div(row.total_bytes);
+            let sizes = row.copied_bytes.zip(row.total_bytes);
+            let percent = sizes.and_then(|(copied, total)| (copied * 100).checked_div(total));
             TableCell::optional(percent.map(|percent| format!("{percent} %")))
         });
     context.output.print(&rows.report(&moving))
