@@ -113,11 +113,6 @@ impl ClusterSnapshot {
             (min_isrs, log_dirs, (data_loss, quorum_configs, remote, conditions)),
             (adding, quorum),
         ) = join(of_brokers, of_controllers).await;
-        let is_undecided = match &quorum {
-            None => false,
-            Some(Ok(quorum)) => quorum.leader_id < 0,
-            Some(Err(query_failure)) => query_failure.is_silent,
-        };
         let are_logs_known = log_dirs.values().flatten().count() == cluster.brokers.len();
         let has_unchecked_topics =
             !are_logs_known && !Box::pin(may_describe_all_topics(admin, within)).await;
@@ -141,11 +136,20 @@ impl ClusterSnapshot {
                 snapshot.topics = Arc::new(topics);
             }
         }
-        if is_undecided {
+        if snapshot.lacks_quorum() {
             let brokers = snapshot.silent();
             snapshot.topics = Arc::new(SilentBrokers { brokers }.corrected(&snapshot.topics));
         }
         Ok(snapshot)
+    }
+
+    /// Whether the controllers have no leader, or did not respond.
+    pub fn lacks_quorum(&self) -> bool {
+        match &self.quorum {
+            None => false,
+            Some(Ok(quorum)) => quorum.leader_id < 0,
+            Some(Err(query_failure)) => query_failure.is_silent,
+        }
     }
 
     /// Brokers that are not fenced, but did not respond.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{CommittedOffset, GroupDescription, GroupType, MemberTasks, ShareOffset};
 use client::{Admin, Error, OffsetSpec, Result};
+use futures_util::future::try_join;
 use types::{Offset, TopicPartition};
 
 use super::describe::{AnyGroupDescription, ByGroup, describe, take};
@@ -153,8 +154,17 @@ pub async fn group_lags_in(
     scope: Option<&TopicScope>,
 ) -> Result<Vec<(String, Result<GroupLag>)>> {
     let groups: Vec<&str> = names.iter().map(String::as_str).collect();
-    let described = Box::pin(describe(admin, &groups)).await?;
-    let mut lags = Box::pin(lags_of_described(admin, described, scope)).await?;
+    let of_types = async {
+        let described = Box::pin(describe(admin, &groups)).await?;
+        let shared = Box::pin(share_offsets_of(admin, &described)).await?;
+        Ok::<_, Error>((described, shared))
+    };
+    // At the same time, so that a coordinator that cannot answer is waited for only once.
+    let requested = scope.and_then(|scope| scope.requested(groups.len()));
+    let committed = Box::pin(committed_in(admin, &groups, requested));
+    let ((described, shared), committed) = try_join(Box::pin(of_types), committed).await?;
+    let stored = StoredProgress::of_all(described, committed, shared, scope);
+    let mut lags = Box::pin(lags_of_stored(admin, stored)).await?;
     let in_order = names
         .iter()
         .map(|name| (name.clone(), take(&mut lags, name)));
@@ -167,17 +177,31 @@ pub async fn lags_of_described(
     described: BTreeMap<String, Result<AnyGroupDescription>>,
     scope: Option<&TopicScope>,
 ) -> Result<BTreeMap<String, Result<GroupLag>>> {
-    let (share_groups, others) = share_groups_and_others(&described);
+    let (_, others) = share_groups_and_others(&described);
     let requested = scope.and_then(|scope| scope.requested(others.len()));
-    let committed = match others.as_slice() {
-        [] => ByGroup::new(),
-        others => committed_in(admin, others, requested).await?,
-    };
-    let shared = match share_groups.as_slice() {
-        [] => ByGroup::new(),
-        share_groups => admin.share_offsets(share_groups).await?,
-    };
+    let committed = committed_in(admin, &others, requested).await?;
+    let shared = share_offsets_of(admin, &described).await?;
     let stored = StoredProgress::of_all(described, committed, shared, scope);
+    lags_of_stored(admin, stored).await
+}
+
+/// The offsets of the share groups among these groups.
+async fn share_offsets_of(
+    admin: &Admin,
+    described: &ByGroup<AnyGroupDescription>,
+) -> Result<ByGroup<BTreeMap<TopicPartition, Result<ShareOffset>>>> {
+    let (share_groups, _) = share_groups_and_others(described);
+    if share_groups.is_empty() {
+        return Ok(ByGroup::new());
+    }
+    admin.share_offsets(&share_groups).await
+}
+
+/// Adds the offsets of the logs to what the coordinators have reported.
+async fn lags_of_stored(
+    admin: &Admin,
+    stored: ByGroup<StoredProgress>,
+) -> Result<ByGroup<GroupLag>> {
     let (read, unpositioned) = StoredProgress::partitions_of_all(&stored);
     let ends = offsets_at(admin, &read, OffsetSpec::Latest).await?;
     // The start offsets are requested after the end offsets, so that records which expire in between do not count as
@@ -334,6 +358,9 @@ pub(super) async fn committed_in(
     groups: &[&str],
     partitions: Option<&[TopicPartition]>,
 ) -> Result<ByGroup<OffsetsByPartition>> {
+    if groups.is_empty() {
+        return Ok(ByGroup::new());
+    }
     let asked: Vec<_> = groups.iter().map(|group| (*group, partitions)).collect();
     let answered = admin.committed_offsets(&asked).await?;
     let groups = answered.into_iter().map(|(group, result)| {

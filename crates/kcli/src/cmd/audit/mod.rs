@@ -11,13 +11,14 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
 use client::admin::{ConfigEntry, Resource, ResourceKind};
+use futures_util::future::join_all;
 use lab::check::replicas::{self, AuditBroker, AuditRetention, PartitionAudit, ReplicaAuditState};
 
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::notation::PartitionSelector;
-use crate::{complete, topics};
+use crate::{complete, partial, topics};
 
 /// Verify that all replicas of a topic are identical, byte for byte.
 #[derive(Debug, Args)]
@@ -42,7 +43,7 @@ pub(crate) struct AuditArgs {
 /// Compares the replicas of each partition. Exit code 11 if replicas differ, 10 if a replica could not be compared or
 /// has lost the beginning of its log.
 pub(crate) async fn run(mut audit: AuditArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
+    let admin = partial::admin(context).await?;
     if let Some(selector) = &mut audit.topic {
         *selector = selector.resolved(admin.client()).await;
         let option = (!audit.partitions.is_empty()).then_some(audit.partitions.as_slice());
@@ -67,11 +68,16 @@ pub(crate) async fn run(mut audit: AuditArgs, context: &CommandContext) -> Resul
         }
     }
     let cluster = admin.client().cluster();
-    let brokers = cluster.brokers.values().map(|broker| {
-        let address = (!audit.fetch).then_some(&broker.address);
-        AuditBroker::new(broker.id, address, &admin)
+    let involved = cluster.brokers.values().filter(|broker| {
+        let mut partitions = topic.partitions.iter();
+        partitions.any(|partition| partition.replicas.contains(&broker.id))
     });
-    let brokers: Vec<AuditBroker> = brokers.collect();
+    let brokers = involved.map(|broker| async {
+        // Each partition would otherwise wait for the audit service of a broker that hangs.
+        let uses_service = !audit.fetch && admin.api_versions(Some(broker.id)).await.is_ok();
+        AuditBroker::new(broker.id, uses_service.then_some(&broker.address), &admin)
+    });
+    let brokers: Vec<AuditBroker> = join_all(brokers).await;
     let bar = progress::AuditProgressBar::new(context);
     let mut all = Vec::new();
     for partition in &topic.partitions {

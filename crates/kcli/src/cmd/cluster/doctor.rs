@@ -1,5 +1,7 @@
 //! `kcli cluster doctor`: findings on health and configuration, each with a remedy.
 
+use std::time::Duration;
+
 use clap::Args;
 use inspect::ClusterSnapshot;
 
@@ -18,6 +20,10 @@ Examples:
 
 The exit code is 10 if any verdict is \"bad\", and 0 if there are only warnings.";
 
+/// The bounds of the time that a broker or the quorum may take to answer.
+const SNAPSHOT_WAIT_MIN: Duration = Duration::from_secs(1);
+const SNAPSHOT_WAIT_MAX: Duration = Duration::from_secs(5);
+
 /// Judge the cluster's health and configuration, with a remedy for each finding.
 #[derive(Debug, Args)]
 pub(crate) struct ClusterDoctorArgs {
@@ -29,7 +35,10 @@ pub(crate) struct ClusterDoctorArgs {
 /// Runs all checks and prints their findings.
 pub(crate) async fn run(doctor: &ClusterDoctorArgs, context: &CommandContext) -> Result {
     let admin = partial::admin(context).await?;
-    let snapshot = ClusterSnapshot::take(&admin).await?;
+    // The other half of the timeout is left for the checks.
+    let within =
+        (context.settings.client.api_timeout / 2).clamp(SNAPSHOT_WAIT_MIN, SNAPSHOT_WAIT_MAX);
+    let snapshot = ClusterSnapshot::take_within(&admin, within).await?;
     let findings = checks::all(&admin, &snapshot, context).await;
     let is_shown = |finding: &&DoctorFinding| doctor.all || finding.verdict != DoctorSeverity::Ok;
     let table = rows().table(findings.iter().filter(is_shown));

@@ -8,6 +8,7 @@ use client::Admin;
 use client::admin::{
     ConfigEntry, ConfigSource, PartitionDetail, Resource, ResourceKind, TopicDetail,
 };
+use futures_util::future::{OptionFuture, join};
 use inspect::PartitionHealth;
 use inspect::controllers::ControllerAvailability;
 use inspect::survey::{ANSWER_WITHIN, within};
@@ -136,18 +137,25 @@ pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContex
         ));
     }
     let (mut page, mut json, mut failures) = (ReportPage::default(), Vec::new(), Vec::new());
-    let all = match describe.at {
+    let mut all = match describe.at {
         Some(at) => as_they_were(&admin, &describe.topics, at).await,
         None => as_they_are(&admin, &describe.topics).await?,
     };
     let found = all.iter().filter_map(|(_, result)| result.as_ref().ok());
-    let found: Vec<_> = found.map(|described| &described.topic).collect();
+    let found: Vec<_> = found
+        .map(|Described { topic, .. }| (topic.name.clone(), topic.partitions.len()))
+        .collect();
     let mut missing_groups = Vec::new();
-    let group_lags = if has_groups {
-        Some(Box::pin(groups::of_topics(&admin, &found, &mut missing_groups)).await?)
-    } else {
-        None
-    };
+    let group_lags = has_groups.then_some(groups::of_topics(&admin, &found, &mut missing_groups));
+    let current = all.iter_mut().flat_map(|(_, result)| result);
+    let corrected = correct(&admin, current.filter(|described| !described.is_past));
+    // At the same time, because both wait for a quorum that is down.
+    let (group_lags, ()) = join(
+        Box::pin(OptionFuture::from(group_lags)),
+        Box::pin(corrected),
+    )
+    .await;
+    let group_lags = group_lags.transpose()?;
     for (name, result) in all {
         match result {
             Ok(mut described) => {
@@ -181,7 +189,6 @@ async fn as_they_are(admin: &Admin, names: &[String]) -> Result<Vec<(String, Res
         };
         all.push((name, result));
     }
-    correct(admin, all.iter_mut().flat_map(|(_, result)| result)).await;
     Ok(all)
 }
 

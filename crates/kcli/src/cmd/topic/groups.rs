@@ -1,7 +1,7 @@
 //! The groups that read a topic: `kcli topic describe --section groups`.
 
 use client::Admin;
-use client::admin::{GroupFilter, TopicDetail};
+use client::admin::GroupFilter;
 use inspect::groups::{GroupLag, TopicScope, TotalLag, group_lags_in, list_of_topic};
 use serde_json::Value;
 
@@ -20,17 +20,18 @@ pub(super) struct TopicConsumerGroup {
 }
 
 /// The progress of at least the groups that read these topics, in at least these topics. Adds to `missing` for the groups
-/// that may read them, but are unavailable. That must be known before a topic is deleted.
+/// that may read them, but are unavailable. That must be known before a topic is deleted. Each topic is given
+/// by its name and its number of partitions.
 pub(super) async fn of_topics(
     admin: &Admin,
-    topics: &[&TopicDetail],
+    topics: &[(String, usize)],
     missing: &mut Vec<CommandFailure>,
 ) -> Result<Vec<GroupLag>> {
     let (listing, scope) = match topics {
         [] => return Ok(Vec::new()),
-        [topic] => (
-            list_of_topic(admin, &topic.name).await?,
-            Some(TopicScope::new(&topic.name, topic.partitions.len())),
+        [(name, partition_count)] => (
+            list_of_topic(admin, name).await?,
+            Some(TopicScope::new(name, *partition_count)),
         ),
         _ => (admin.list_groups(&GroupFilter::default()).await?, None),
     };

@@ -52,7 +52,7 @@ pub(crate) async fn all(
         boxed(ready(replicas::racks(snapshot))),
         boxed(ready(replicas::leaders(snapshot))),
         boxed(ready(replicas::spread(snapshot))),
-        boxed(replicas::moves(admin)),
+        boxed(replicas::moves(admin, snapshot)),
         boxed(topic_policy::violations(admin, snapshot)),
         boxed(group_acls::ignored(admin)),
         boxed(transactions::hanging(admin, snapshot, now_ms)),

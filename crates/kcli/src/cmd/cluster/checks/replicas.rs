@@ -272,18 +272,22 @@ pub(super) fn spread(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
 }
 
 /// Whether moves are unfinished or have left throttles behind.
-pub(super) async fn moves(admin: &Admin) -> Vec<DoctorFinding> {
+pub(super) async fn moves(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "moves";
     const THROTTLES: &str = "throttles";
+    let unanswered = || {
+        vec![DoctorFinding::unknown(
+            CHECK,
+            "the controllers do not respond",
+        )]
+    };
+    if snapshot.lacks_quorum() {
+        return unanswered();
+    }
     let moving = match timeout(ANSWER_WITHIN, admin.list_reassignments(None)).await {
         Ok(Ok(moving)) => moving,
         Ok(Err(error)) => return vec![DoctorFinding::unknown(CHECK, error.to_string())],
-        Err(_elapsed) => {
-            return vec![DoctorFinding::unknown(
-                CHECK,
-                "the controllers do not respond",
-            )];
-        }
+        Err(_elapsed) => return unanswered(),
     };
     let names = moving
         .iter()
