@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -69,6 +70,8 @@ struct Inner {
     refreshing: Semaphore,
     /// Brokers that are asked last when any broker can answer.
     doubts: Arc<SuspectBrokers>,
+    /// Whether any broker has ever been reached at the address that it advertises.
+    has_reached_broker: AtomicBool,
 }
 
 /// The purpose of a connection. A broker answers the requests of one connection in order, so a heartbeat must not be
@@ -249,6 +252,7 @@ impl Client {
                 refreshed: Mutex::default(),
                 refreshing: Semaphore::new(1),
                 doubts,
+                has_reached_broker: AtomicBool::new(false),
             }),
             outages: None,
         }
@@ -406,8 +410,45 @@ impl Client {
             cluster_id,
             node_id,
         });
-        self.pooled((purpose, node_id), &broker.address, expected)
-            .await
+        let connected = self
+            .pooled((purpose, node_id), &broker.address, expected)
+            .await;
+        let has_reached = &self.inner.has_reached_broker;
+        if !has_reached.load(Ordering::Relaxed) {
+            // Requests for metadata try the other brokers anyway.
+            let is_in_question = purpose != ConnectionPurpose::Metadata
+                && connected.as_ref().is_err_and(is_name_unknown);
+            if connected.is_ok() || (is_in_question && self.reaches_other_broker(node_id).await) {
+                has_reached.store(true, Ordering::Relaxed);
+            }
+        }
+        connected
+    }
+
+    /// Whether a broker other than this one answers at the address that it advertises.
+    fn reaches_other_broker(&self, node_id: i32) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let cluster = self.cluster();
+            let mut probes = FuturesUnordered::new();
+            for broker in cluster.brokers.values() {
+                if broker.id != node_id {
+                    probes.push(self.open(&broker.address, None));
+                }
+            }
+            while let Some(opened) = probes.next().await {
+                if opened.is_ok() {
+                    return true;
+                }
+            }
+            false
+        })
+    }
+
+    /// Whether a consumer retries after this error. The host name of a stopped container does not resolve, so that is an
+    /// outage, unless no advertised address has ever worked.
+    pub(crate) fn is_retriable_for_consumer(&self, error: &Error) -> bool {
+        error.is_retriable()
+            || (is_name_unknown(error) && self.inner.has_reached_broker.load(Ordering::Relaxed))
     }
 
     /// A connection of the pool, opened if there is no usable one.
@@ -545,6 +586,10 @@ impl Client {
         brokers.sort_by_key(|broker| broker.address != bootstrap);
         brokers.into_iter().map(|broker| broker.id).collect()
     }
+}
+
+const fn is_name_unknown(error: &Error) -> bool {
+    matches!(error, Error::BrokerUnreachable { attempt, .. } if attempt.is_name_unknown)
 }
 
 /// Dials the bootstrap addresses in order, the next one when the others have failed or not answered for

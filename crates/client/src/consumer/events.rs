@@ -54,7 +54,7 @@ impl Consumer {
                         }
                         return self.on_response(response, node_id, &asked, now);
                     }
-                    Err(error) if error.is_retriable() => {
+                    Err(error) if self.client.is_retriable_for_consumer(&error) => {
                         tracing::debug!(node_id, %error, "fetch failed");
                         suspect_broker(&self.client, node_id);
                         self.backing_off.insert(node_id, retry_at);

@@ -355,7 +355,7 @@ impl OffsetLookups {
                 Ok(found) => lookup.on_found(found.offset),
                 Err(error) => {
                     tracing::debug!(partition = %key, leader, %error, "offset lookup failed; retrying");
-                    if !error.is_retriable() {
+                    if !self.admin.client().is_retriable_for_consumer(&error) {
                         outcome = outcome.and(Err(error.clone()));
                     }
                     (lookup.state, lookup.failure) = (LookupState::Failed, Some(error));

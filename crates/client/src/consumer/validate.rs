@@ -82,7 +82,7 @@ impl Consumer {
                 position.validated_epoch = leader_epoch;
                 Ok(())
             }
-            Err(error) if error.is_retriable() => {
+            Err(error) if self.client.is_retriable_for_consumer(&error) => {
                 tracing::debug!(%partition, %error, "offset validation failed; retrying");
                 position.failure = Some(error);
                 self.wants_refresh = true;

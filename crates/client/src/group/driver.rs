@@ -177,7 +177,10 @@ impl HeartbeatTask {
                 self.member.on_response(self.moment(now), response);
                 self.notice_topics(now);
             }
-            Err(error) if error.is_retriable() || self.client.awaits_new_token(&error) => {
+            Err(error)
+                if self.client.is_retriable_for_consumer(&error)
+                    || self.client.awaits_new_token(&error) =>
+            {
                 tracing::debug!(
                     group = self.config.group_id,
                     %error,

@@ -554,7 +554,9 @@ impl ShareConsumer {
         let pause = self.client.config().retry_backoff;
         self.backing_off.insert(node_id, Instant::now() + pause);
         self.membership.request_refresh();
-        if error.is_retriable() || error.code() == Some(ErrorCode::FencedStateEpoch) {
+        if self.client.is_retriable_for_consumer(&error)
+            || error.code() == Some(ErrorCode::FencedStateEpoch)
+        {
             let since = self
                 .trouble
                 .take()

@@ -11,3 +11,4 @@ mod members;
 mod mirror_append;
 mod reassignments;
 mod silent_connection;
+mod unresolvable_leader;
