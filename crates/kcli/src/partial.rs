@@ -3,11 +3,13 @@
 //! Each missing item is an error on standard error, and an object with `error` in a JSON list. The exit code is then 1.
 //! A single value that is unknown is `-` in a table and null in JSON.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use client::Admin;
 use inspect::timeline::UnheardBroker;
 use serde_json::{Value, json};
+use types::{ErrorCode, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -24,6 +26,39 @@ pub(crate) fn reader(admin: &Admin) -> Admin {
     // A request that waits for the controllers must not delay those that the broker can answer itself.
     let client = admin.client().without_pipelining();
     Admin::new(client.with_partial_results())
+}
+
+/// Warns if a list of groups may be incomplete in a way that this user cannot check.
+pub(crate) async fn warn_of_unlisted_groups(admin: &Admin) {
+    Box::pin(warn_of_unlisted(admin, "groups", OFFSETS_TOPIC)).await;
+}
+
+/// As [`warn_of_unlisted_groups`], for transactions.
+pub(crate) async fn warn_of_unlisted_transactions(admin: &Admin) {
+    Box::pin(warn_of_unlisted(admin, "transactions", TRANSACTIONS_TOPIC)).await;
+}
+
+/// No broker lists what an offline partition of the coordinators' topic holds. Only the topic's metadata shows the gap.
+async fn warn_of_unlisted(admin: &Admin, what: &str, topic: &str) {
+    let Ok(cluster) = admin.describe_cluster().await else {
+        return;
+    };
+    let brokers = cluster.brokers.iter();
+    let fenced: BTreeSet<i32> = brokers
+        .filter(|described| described.is_fenced == Some(true))
+        .map(|described| described.broker.id)
+        .collect();
+    // Brokers log a denied lookup, so it is sent only in an outage. It tells a hidden topic from one that does not exist.
+    if fenced.is_empty() {
+        return;
+    }
+    let lookup = admin.client().topic(topic).await;
+    if lookup.is_err_and(|error| error.code() == Some(ErrorCode::TopicAuthorizationFailed)) {
+        note(&format!(
+            "warning: {what} may be missing (fenced: {}); checking that requires Describe on topic {topic}",
+            inspect::brokers::named(&fenced)
+        ));
+    }
 }
 
 /// The part of a result that one broker has not supplied.

@@ -161,6 +161,7 @@ async fn share_groups(
         .list_groups(&filter)
         .await
         .map_err(refused)?;
+    partial::warn_of_unlisted_groups(admin).await;
     Ok((
         listing.groups,
         MissingBrokerData::all("groups", &listing.failed),

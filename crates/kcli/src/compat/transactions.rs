@@ -144,6 +144,7 @@ async fn list(admin: &Admin, options: List) -> Result {
     filter.older_than = ms.map(Duration::from_millis);
     filter.pattern = options.transactional_id_pattern;
     let listing = partial::reader(admin).list_transactions(&filter).await?;
+    partial::warn_of_unlisted_transactions(admin).await;
     let rows = listing.transactions.into_iter().map(|it| {
         let (coordinator, producer) = (it.coordinator.to_string(), it.producer_id.0.to_string());
         vec![it.transactional_id, coordinator, producer, it.state]

@@ -55,6 +55,7 @@ pub(crate) async fn run(list: GroupListArgs, context: &CommandContext) -> Result
         types: list.group_type,
     };
     let mut listing = admin.list_groups(&filter).await?;
+    partial::warn_of_unlisted_groups(&admin).await;
     let missing = MissingBrokerData::all("groups", &listing.failed);
     let mut failures = Vec::new();
     let lags = match list.sort {

@@ -60,6 +60,7 @@ impl GroupIdArgs {
     ) -> Result<(Vec<String>, Vec<MissingBrokerData>)> {
         if self.all {
             let listing = admin.list_groups(&GroupFilter::default()).await?;
+            partial::warn_of_unlisted_groups(admin).await;
             let names = listing.groups.into_iter().map(|group| group.group_id);
             let missing = MissingBrokerData::all("groups", &listing.failed);
             return Ok((names.collect(), missing));

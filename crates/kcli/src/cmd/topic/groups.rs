@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::failure::{CommandFailure, Result};
 use crate::output::{RowFields, TextTable, fact};
-use crate::partial::MissingBrokerData;
+use crate::partial::{self, MissingBrokerData};
 
 /// A group with committed offsets or assigned partitions in a topic.
 #[derive(Debug)]
@@ -35,6 +35,7 @@ pub(super) async fn of_topics(
         ),
         _ => (admin.list_groups(&GroupFilter::default()).await?, None),
     };
+    partial::warn_of_unlisted_groups(admin).await;
     let unlisted = MissingBrokerData::all("groups", &listing.failed);
     missing.extend(unlisted.into_iter().map(CommandFailure::from));
     let names: Vec<_> = listing

@@ -44,6 +44,7 @@ pub(crate) async fn run(list: TxnListArgs, context: &CommandContext) -> Result {
     let mut filter = TransactionFilter::default();
     (filter.states, filter.older_than, filter.pattern) = (list.state, list.older_than, list.regex);
     let listing = controllers::wait_for(&admin, Box::pin(admin.list_transactions(&filter))).await?;
+    partial::warn_of_unlisted_transactions(&admin).await;
     let missing = MissingBrokerData::all("transactions", &listing.failed);
     if let Some(pattern) = &filter.pattern
         && listing.transactions.is_empty()

@@ -105,6 +105,7 @@ pub(super) async fn consumers(
     filter: &GroupFilter,
 ) -> Result<(Vec<ListedGroup>, Vec<MissingBrokerData>)> {
     let listing = admin.list_groups(filter).await.map_err(refused)?;
+    partial::warn_of_unlisted_groups(admin).await;
     let mut groups = listing.groups;
     groups.retain(|group| match group.group_type {
         GroupType::Consumer => true,
