@@ -25,14 +25,13 @@ const WITHOUT_CASE: &[&str] = &[
      partition set-replication-factor, partition transfer, partition unpin, partition unthrottle, perf produce, produce, \
      quorum add-voter, quorum remove-voter, quota create, quota delete, reassign, registry schema register, \
      registry subject delete, remote flush, remote take-over, token create, token delete, token renew, \
-     topic add-partitions, topic create, topic delete, topic produce, topic trim, txn abort, user create, user delete, \
-     apply",
+     topic add-partitions, topic create, topic delete, topic produce, topic trim, txn abort, user create, user delete",
     // They need no cluster, or two.
     "cheat, compat install, debug dump-log, debug error, dev, generate, help, migrate, mirror, profile, \
      security certify, security init, version",
-    // They are other names of commands, or only run other commands.
-    "cluster config, debug bundle, schema, security acl, topic consume",
-    // It is a benchmark.
+    // They are other names of commands.
+    "cluster config, schema, security acl, topic consume",
+    // It has no case for a hanging broker, for which it advises a longer timeout.
     "perf consume",
 ];
 
@@ -130,6 +129,8 @@ pub(super) fn check(broken: &BrokenCluster) {
     let properties =
         format!("default.api.timeout.ms={TIMEOUT_MS}\nrequest.timeout.ms={TIMEOUT_MS}");
     fs::write(broken.cluster.path("timeout.properties"), properties).expect("written");
+    let manifest = format!("topics:\n  - name: {SPREAD}\n    partitions: 3\n");
+    fs::write(broken.cluster.path("manifest.yaml"), manifest).expect("written");
     if unfenced(broken).is_none() {
         // The metadata lists a fenced broker for a few more seconds.
         eventually(testkit::TIMEOUT, || {
@@ -142,6 +143,7 @@ pub(super) fn check(broken: &BrokenCluster) {
     }
     let mut cases = Cases::default();
     // The slowest come first, so that they are in different lanes.
+    cases.add("debug bundle", 0).prints("cluster/health.json");
     controllers(&mut cases, broken);
     groups(&mut cases, broken);
     transactions(&mut cases, broken);
@@ -233,10 +235,15 @@ fn controllers(cases: &mut Cases, broken: &BrokenCluster) {
             cases.add(line, status).prints(text);
         }
     }
+    let apply = "apply --check -f manifest.yaml";
     let check = format!("registry schema check {SUBJECT} schema.avsc");
     if broken.outage == Outage::NoQuorum {
+        cases
+            .add(apply, 3)
+            .reports("a majority of the controllers may be down");
         cases.add(check, 3).reports(NO_QUORUM);
     } else {
+        cases.add(apply, 0).reports("the cluster matches the file");
         cases.add(check, 0).prints("would accept");
     }
 }
@@ -355,6 +362,11 @@ fn topics(cases: &mut Cases, broken: &BrokenCluster) {
         .prints(["1"; RECORDS].join(" "));
     // The controller alone decides which broker leads, so a hanging leader is shown until it is fenced.
     let has_offline = broken.outage != Outage::HangingBroker;
+    if has_offline {
+        cases
+            .add(format!("perf consume {SPREAD}"), 3)
+            .reports("list offsets");
+    }
     for (line, text, offline) in [
         ("topic list".to_owned(), REPLICATED, "without leader"),
         (
