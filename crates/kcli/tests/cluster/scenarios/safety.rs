@@ -38,11 +38,14 @@ pub(crate) fn a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten(
     run(cluster, "topic create early --replica-assignment 3").ok();
     let mut command = start(cluster, "broker decommission 3 -y --timeout 60s");
     let mut told = BufReader::new(command.stderr.take().expect("piped"));
-    let mut line = String::new();
-    while !line.contains("has no replicas left") {
-        line.clear();
-        let length = told.read_line(&mut line).expect("text");
-        assert!(length > 0, "it ended before broker 3 was empty");
+    let mut lines = String::new();
+    while !lines.contains("has no replicas left") {
+        let length = told.read_line(&mut lines).expect("text");
+        assert!(
+            length > 0,
+            "it ended early with {:?}:\n{lines}",
+            command.wait()
+        );
     }
     run(
         cluster,
