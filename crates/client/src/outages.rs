@@ -83,10 +83,15 @@ impl Client {
     pub(crate) fn has_given_up(&self, error: &Error) -> bool {
         match (error, &self.outages) {
             (Error::BrokerUnreachable { node_id, .. }, Some(outages)) => {
-                outages.final_error(*node_id).is_some()
+                outages.final_error(*node_id).is_some() && !self.has_left(error)
             }
             _ => false,
         }
+    }
+
+    /// Whether this is the error of a broker that is no longer in the metadata, so that others may have taken over.
+    pub(crate) fn has_left(&self, error: &Error) -> bool {
+        matches!(error, Error::BrokerUnreachable { node_id, .. } if !self.cluster().brokers.contains_key(node_id))
     }
 
     /// As [`Client::broker`], with a connection for this purpose.
@@ -98,7 +103,9 @@ impl Client {
         let Some(outages) = &self.outages else {
             return self.connect_to_broker(purpose, node_id).await;
         };
-        if let Some(error) = outages.final_error(node_id) {
+        if let Some(error) = outages.final_error(node_id)
+            && !self.has_left(&error)
+        {
             return Err(error);
         }
         let started = Instant::now();
@@ -109,6 +116,10 @@ impl Client {
         match &connected {
             Err(error @ Error::BrokerUnreachable { .. }) => outages.record(node_id, started, error),
             _ => drop(outages.brokers.lock().remove(&node_id)),
+        }
+        // The broker may have been fenced during the wait. A refresh itself connects for the purpose `Metadata`.
+        if purpose != ConnectionPurpose::Metadata && outages.final_error(node_id).is_some() {
+            drop(timeout(outages.wait / 4, Box::pin(self.refresh(&[], false))).await);
         }
         connected
     }

@@ -225,6 +225,11 @@ impl<'a> RequestRetry<'a> {
         if !error.is_retriable() || self.client.has_given_up(&error) {
             return Err(error);
         }
+        if self.client.has_left(&error) {
+            // Its successors get their own wait.
+            let renewed = Instant::now() + self.client.retry_timeout();
+            self.retry_deadline = self.deadline.min(renewed);
+        }
         let pause = self.backoff.next_pause();
         self.pause(error, pause)?.await;
         self.client.rotate_metadata_source();

@@ -1,6 +1,6 @@
 //! Partial results of reading commands: what is available is printed, and what is missing is reported.
 //!
-//! Each missing item is an error on standard error, and an object with `error` in a JSON list. The exit code is then 1.
+//! Each missing item is an error on standard error, and the exit code is then 1.
 //! A single value that is unknown is `-` in a table and null in JSON.
 
 use std::collections::BTreeSet;
@@ -104,7 +104,7 @@ impl From<MissingBrokerData> for CommandFailure {
     }
 }
 
-/// Prints a list. Its JSON also has an element for each broker whose items are missing.
+/// Prints a list whose items can have the field `error`. Its JSON also has an element for each broker whose items are missing.
 pub(crate) fn print(
     mut report: CommandReport,
     missing: &[MissingBrokerData],

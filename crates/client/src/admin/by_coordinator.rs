@@ -47,6 +47,7 @@ impl Admin {
         let mut retry = RequestRetry::new(&self.client, R::KEY.name());
         // The last retriable error of each key that is still open.
         let mut errors: BTreeMap<String, Error> = BTreeMap::new();
+        let mut has_checked_topic = false;
         loop {
             let round = self.round(key_type, &open, cap, retry.deadline, &make, &read);
             for (key, result) in Box::pin(round).await {
@@ -66,6 +67,7 @@ impl Admin {
             let is_unavailable =
                 |error: &Error| error.code() == Some(ErrorCode::CoordinatorNotAvailable);
             if errors.values().any(is_unavailable)
+                && !std::mem::replace(&mut has_checked_topic, true)
                 && let Some(topic) = self.coordinator_topic(key_type).await
             {
                 for key in errors.keys() {

@@ -10,7 +10,7 @@ use protocol::messages::delete_records::{
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
-use protocol::{Request, Str};
+use protocol::{ApiKey, Request, Str};
 use tokio::time::{Instant, timeout_at};
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
 
@@ -186,10 +186,15 @@ impl Admin {
         let is_partial = self.client.accepts_partial_results();
         loop {
             let (mut errors, mut failed) = (BTreeMap::new(), None);
-            let (groups, leaderless) = self.group_by_leader(&open).await.unwrap_or_else(|error| {
-                failed = Some(error);
-                Default::default()
-            });
+            let (mut groups, leaderless) =
+                self.group_by_leader(&open).await.unwrap_or_else(|error| {
+                    failed = Some(error);
+                    Default::default()
+                });
+            // A deletion begins only when all its partitions have a leader.
+            if R::KEY == ApiKey::DeleteRecords && !leaderless.is_empty() {
+                groups.clear();
+            }
             for (partition, error) in leaderless {
                 if is_partial {
                     done.insert(partition, Err(error));

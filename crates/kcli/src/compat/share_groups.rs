@@ -315,9 +315,11 @@ impl ShareGroupDisplayArgs {
 /// Deletes the groups that are share groups. `DeleteGroups` itself would delete a group of any type.
 async fn delete(names: &[&str], admin: &Admin) -> Result {
     let (listed, missing) = share_groups(admin, Vec::new()).await?;
-    partial::finish(missing)?;
     let is_share = |name: &&str| listed.iter().any(|group| group.group_id == *name);
     let (deletable, others): (Vec<&str>, Vec<&str>) = names.iter().copied().partition(is_share);
+    if !others.is_empty() {
+        partial::finish(missing)?;
+    }
     let mut results = BTreeMap::new();
     for name in others {
         let why =

@@ -41,7 +41,7 @@ pub(crate) async fn run(command: &BrokerConnectionsArgs, context: &CommandContex
     let measured = ClusterConnections::measure(&admin, command.interval).await?;
     let report = rows().report(&measured.connections);
     let missing = MissingBrokerData::unheard("the connections", &measured.unheard);
-    partial::print(report, &missing, context)?;
+    context.output.print(&report)?;
     let (listed, total) = (measured.connections.len(), measured.total);
     if listed < total {
         note(&format!(

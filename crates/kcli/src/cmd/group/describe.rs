@@ -9,6 +9,7 @@ use inspect::groups::{
     AnyGroupDescription, BlockedShareGroup, GroupLag, describe, lags_of_described,
 };
 use serde_json::{Value, json};
+use types::ErrorCode;
 
 use super::list::{named, state_cell};
 use super::names::{self, GroupIdArgs};
@@ -16,7 +17,7 @@ use super::{lag, members};
 use crate::context::CommandContext;
 use crate::controllers;
 use crate::exit::ExitReason;
-use crate::failure::Result;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{
     ColorTone, CommandReport, ObjectFields, ReportPage, TableCell, closed_pipe, fact, note,
 };
@@ -133,7 +134,7 @@ impl GroupDescribeArgs {
                         for unknown in ["partitions", "unknownPartitions", "blockedBy"] {
                             object[unknown] = Value::Null;
                         }
-                    } else if self.groups.is_single() {
+                    } else if self.groups.is_single() || self.watches_unknown_group(&failure) {
                         return Err(failure);
                     }
                     object["error"] = failure.to_json();
@@ -144,6 +145,13 @@ impl GroupDescribeArgs {
         }
         partial::print(CommandReport::of_rows(json, page), &missing, context)?;
         lag::finish(&shown, missing, failures)
+    }
+
+    /// A watch outlasts an outage, but not a mistyped name.
+    fn watches_unknown_group(&self, failure: &CommandFailure) -> bool {
+        self.watch.is_some()
+            && !self.groups.all
+            && failure.code() == Some(ErrorCode::GroupIdNotFound)
     }
 
     fn shows(&self, part: Part) -> bool {

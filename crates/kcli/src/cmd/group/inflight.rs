@@ -48,7 +48,7 @@ pub(crate) async fn run(command: GroupInflightArgs, context: &CommandContext) ->
         found => found?,
     };
     let missing = MissingBrokerData::unheard("the partitions", &found.unheard);
-    partial::print(rows().report(&found.ranges), &missing, context)?;
+    context.output.print(&rows().report(&found.ranges))?;
     if found.is_truncated {
         note("warning: the list is incomplete, because a broker has too many ranges in flight");
     }

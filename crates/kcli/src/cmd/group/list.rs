@@ -91,7 +91,7 @@ pub(crate) async fn run(list: GroupListArgs, context: &CommandContext) -> Result
                 fact(total(group).map(|total| total.unknown_count))
             });
     }
-    partial::print(rows.report(&listing.groups), &missing, context)?;
+    context.output.print(&rows.report(&listing.groups))?;
     partial::finish(
         missing
             .into_iter()

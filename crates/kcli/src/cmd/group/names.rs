@@ -24,7 +24,7 @@ pub(super) struct GroupIdArgs {
     kafkas: Vec<String>,
     /// Select all groups in the cluster
     #[arg(long, visible_alias = "all-groups")]
-    all: bool,
+    pub(super) all: bool,
 }
 
 impl GroupIdArgs {

@@ -76,7 +76,8 @@ pub(crate) async fn export(args: ManifestExportArgs, context: &CommandContext) -
         || !matches!(
             controllers::availability(&admin).await,
             ControllerAvailability::Silent(_)
-        );
+        )
+        || election_ends(&admin).await;
     let cluster = ClusterResources::read(
         &admin,
         &sections,
@@ -87,6 +88,8 @@ pub(crate) async fn export(args: ManifestExportArgs, context: &CommandContext) -
     )
     .await?;
     let omission = omission(&admin, &cluster, &sections, &scope).await?;
+    let uncertain = "the controllers did not respond, so replication factors may be too high";
+    let omission = omission.or((!has_controllers).then_some(uncertain));
     let mut warnings = cluster.warnings.clone();
     let document = document(&cluster, &sections, &scope, omission, &mut warnings);
     warnings
@@ -104,6 +107,13 @@ pub(crate) async fn export(args: ManifestExportArgs, context: &CommandContext) -
              replicas in the export",
         )
     }))
+}
+
+/// Whether silent controllers respond within a third of the timeout, as after an election.
+async fn election_ends(admin: &client::Admin) -> bool {
+    let wait = admin.client().config().api_timeout / 3;
+    let listed = tokio::time::timeout(wait, Box::pin(admin.list_reassignments(None))).await;
+    matches!(listed, Ok(Ok(_)))
 }
 
 /// Why the export may lack resources that `--prune` would delete.

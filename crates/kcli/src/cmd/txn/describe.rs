@@ -3,7 +3,6 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::TransactionDescription;
-use serde_json::json;
 use types::ErrorCode;
 
 use super::format::{explain, is_open, known_ids, state_fact};
@@ -49,7 +48,6 @@ pub(crate) async fn run(describe: TxnDescribeArgs, context: &CommandContext) -> 
         } else if !is_refused {
             failure = failure.at(&format!("the coordinator of transactional id {id}"));
         }
-        json.push(json!({ "transactionalId": id, "error": failure.to_json() }));
         failures.push(failure);
     }
     if found.is_empty() && failures.len() == 1 {

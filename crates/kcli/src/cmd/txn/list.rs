@@ -76,6 +76,6 @@ pub(crate) async fn run(list: TxnListArgs, context: &CommandContext) -> Result {
         })
         .number("PRODUCER", "producerId", |it| fact(it.producer_id.0))
         .number("COORDINATOR", "coordinator", |it| fact(it.coordinator));
-    partial::print(rows.report(&listing.transactions), &missing, context)?;
+    context.output.print(&rows.report(&listing.transactions))?;
     partial::finish(missing)
 }

@@ -256,10 +256,6 @@ fn groups(cases: &mut Cases, broken: &BrokenCluster) {
     for group in [CLASSIC_GROUP, CONSUMER_GROUP, SHARE_GROUP, STREAMS_GROUP] {
         list.prints(group);
     }
-    let json = cases.add_partial("group list -o jsonl", is_partial, missing);
-    if is_partial {
-        json.prints(format!(r#"{{"broker":{coordinator},"error""#));
-    }
     cases
         .add_partial("kafka-consumer-groups --list", is_partial, missing)
         .prints(CLASSIC_GROUP);
