@@ -23,6 +23,7 @@ export type BrokerDetail = Broker & {
 };
 export type EventSeverity = 'info' | 'warning' | 'error';
 export type RecordDeletionKind = 'olderThan' | 'beyondSize' | 'compaction' | 'tombstones' | 'remote';
+export type CopiedRecordPart = 'key' | 'value' | 'headers' | 'keySchema' | 'valueSchema';
 export type CostItemKind =
   'produce' | 'replication' | 'fetch' | 'disks' | 'bucket' | 'softDelete' | 'bucketWrites' | 'bucketReads';
 export type CostSavingKind = 'localReads' | 'tiering' | 'bucketReplication' | 'localWrites' | 'noSoftDelete';
@@ -64,6 +65,7 @@ export type TopicConfig = Config & {
 };
 export type TopicDetail = TopicFacts & {
   configs: TopicConfig[];
+  errors: string[];
   groups: TopicReader[];
   minInSyncReplicas: number | null;
   partitions: TopicPartition[];
@@ -441,6 +443,14 @@ export interface Created {
   partitions: number;
   replicationFactor: number;
 }
+export interface DeletedOffset {
+  error: string | null;
+  partition: number;
+  topic: string;
+}
+export interface DeletedOffsets {
+  partitions: DeletedOffset[];
+}
 export interface EntityQuotasView {
   entity: QuotaEntityView;
   limits: QuotaLimitView[];
@@ -513,6 +523,7 @@ export interface GroupPartition {
   topic: string;
 }
 export interface Groups {
+  errors: string[];
   groups: GroupSummary[];
   matching: number;
   total: number;
@@ -586,6 +597,7 @@ export interface Login {
 export interface MirrorListView {
   mirrors: MirrorView[];
   omitted: number;
+  unreachable: Unreached[];
 }
 export interface MirrorView {
   group: string;
@@ -682,6 +694,7 @@ export interface PartitionTransactionListView {
   total: number;
   transactions: PartitionTransactionView[];
   uncheckedPartitions: number;
+  unreachable: Unreached[];
 }
 export interface PartitionTransactionView {
   lastTimestampMs: number;
@@ -696,6 +709,7 @@ export interface PermissionsView {
   operations: string[];
 }
 export interface Produce {
+  copyFrom?: RecordCopySource | null;
   headers?: NewHeader[];
   key?: Payload | null;
   keySubject?: string | null;
@@ -703,6 +717,12 @@ export interface Produce {
   repeat?: number | null;
   value?: Payload | null;
   valueSubject?: string | null;
+}
+export interface RecordCopySource {
+  offset: number;
+  partition: number;
+  parts: CopiedRecordPart[];
+  topic: string;
 }
 export interface Produced {
   count: number;
@@ -776,12 +796,12 @@ export interface ReassignmentListView {
   unreachable: Unreached[];
 }
 export interface ReassignmentView {
-  copiedBytes: number;
+  copiedBytes: number | null;
   from: number[];
   partition: number;
   to: number[];
   topic: string;
-  totalBytes: number;
+  totalBytes: number | null;
 }
 export interface ReassignmentPlanRequest {
   exclude?: number[];
@@ -799,9 +819,34 @@ export interface ReassignmentResultView {
 }
 export interface ReassignmentResults {
   partitions: ReassignmentResultView[];
+  warnings: string[];
 }
 export interface ReassignmentsRequest {
   partitions: PartitionReplicaChange[];
+}
+export interface RedriveRequest {
+  dryRun?: boolean;
+  limit?: number | null;
+}
+export interface RedriveResponse {
+  deadLetterTopic: string;
+  error: ErrorDetail | null;
+  isApplied: boolean;
+  isComplete: boolean;
+  notes: string[];
+  ofOtherGroups: number;
+  otherGroups: string[];
+  partitions: RedrivenPartition[];
+  withoutHeaders: number;
+}
+export interface RedrivenPartition {
+  aborted: number;
+  duplicates: number;
+  kept: number;
+  missing: number;
+  partition: number;
+  records: number;
+  topic: string;
 }
 export interface RegisterSchemaRequest {
   dryRun?: boolean;
@@ -986,7 +1031,7 @@ export interface Traffic {
 }
 export interface TransactionListView {
   errors: string[];
-  total: number;
+  total: number | null;
   transactions: TransactionView[];
   unreachable: Unreached[];
 }

@@ -73,9 +73,7 @@ export function OpenTransactions({ matches }: { matches: (names: string[]) => bo
               columns={mayWrite && transactions.some(row => row.mayAbort) ? [...columns, action] : columns}
               rowKey={row => row.transactionalId}
               initialSort="-age"
-              empty={
-                total ? <Empty title={t.noMatch} /> : <Empty title={t.noneOpen}>{t.noneOpenHint}</Empty>
-              }
+              empty={total ? <Empty title={t.noMatch} /> : <Empty title={t.noneOpen}>{t.noneOpenHint}</Empty>}
             />
             {total !== null && total > transactions.length && (
               <p className="soft small">{t.cut(transactions.length, total)}</p>

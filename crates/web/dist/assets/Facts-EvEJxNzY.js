@@ -1,1 +1,0 @@
-import{n as e}from"./Term-DFIsvtf9.js";import{l as t}from"./values-D_xSECkP.js";import{nt as n}from"./index-Bnr65GKc.js";var r=n();function i({of:n}){return r.jsx(`dl`,{className:`panel facts`,children:n.map(([n,i,a])=>r.jsxs(`div`,{children:[r.jsx(`dt`,{children:a?r.jsx(e,{of:a,children:n}):n}),r.jsx(`dd`,{children:i??r.jsx(t,{})})]},n))})}export{i as t};
