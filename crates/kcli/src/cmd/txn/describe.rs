@@ -3,6 +3,7 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::TransactionDescription;
+use serde_json::json;
 use types::ErrorCode;
 
 use super::format::{explain, is_open, known_ids, state_fact};
