@@ -24,7 +24,7 @@ fn end(mut child: Child) -> (Option<i32>, String) {
 
 /// What other tests have left behind would not fit on two brokers.
 fn delete_topics(cluster: &Cluster) {
-    let names = run(cluster, "topic list -o name").ok();
+    let names = run(cluster, "topic list --internal -o name").ok();
     let names: Vec<&str> = names.lines().collect();
     if !names.is_empty() {
         run(cluster, &format!("topic delete {} -y", names.join(" "))).ok();
