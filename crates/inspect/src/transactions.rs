@@ -177,10 +177,10 @@ impl OpenTransactionSearch<'_> {
         let has_unlisted = filter.producer_ids.iter().any(|id| !ids.contains_key(id));
         let omission = match listing.failed.first() {
             _ if !has_unlisted => None,
-            Some((broker, error)) => Some(format!(
+            Some((broker, error)) if coordinators_before.is_some() => Some(format!(
                 "broker {broker} did not list its transactions: {error}"
             )),
-            None => Box::pin(check_listing(admin, coordinators_before))
+            _ => Box::pin(check_listing(admin, coordinators_before))
                 .await
                 .err(),
         };
