@@ -227,7 +227,7 @@ fn controllers(cases: &mut Cases, broken: &BrokenCluster) {
         ("whatif stop 1", 10, SPREAD),
         ("whatif add 1", 0, "BROKER"),
         ("whatif grow 10", 0, "BROKER"),
-        ("whatif remove 3", 10, "cannot be reassigned"),
+        ("whatif remove 3", 10, "2 brokers would remain"),
     ] {
         if broken.outage == Outage::NoQuorum {
             cases.add(line, 3).reports(NO_QUORUM);
