@@ -19,6 +19,7 @@ RUNS ?= 2000
 SCENE ?=
 BENCH ?= --quick
 NATS ?=
+DISK ?=
 SCALE ?= crowd
 MIRROR ?= kills migrate adopt
 PACKAGES ?=
@@ -291,6 +292,11 @@ bench-nats: build ## compare with NATS JetStream, which must be installed; NATS=
 bench-zones: build ## compare with Kafka at round trips of 1 to 100 ms; ZONES='--pairs 1' (tests/bench/README.md)
 	$(CARGO) build --release --locked -p benches --bin load
 	tests/bench/zones $(ZONES)
+
+.PHONY: bench-disk
+bench-disk: build ## three brokers on disks with a cloud's limits; DISK='--kafka durable' (root, cgroup v1; tests/bench/README.md)
+	$(CARGO) build --release --locked -p benches --bin load
+	tests/bench/disk $(DISK)
 
 .PHONY: mirror
 mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over from Kafka; MIRROR=bench: their CPU (tests/bench/README.md)

@@ -11,7 +11,7 @@ from .session import PARTITIONS
 SOURCE = pathlib.Path(__file__).resolve().parent.parent / "clients" / "librdkafka.c"
 
 
-def build_librdkafka(folder):
+def build_librdkafka(folder, source=SOURCE):
     """The client's binary; `None` where the library or a C compiler is missing."""
     if not shutil.which("cc") or not shutil.which("pkg-config"):
         return None
@@ -20,8 +20,8 @@ def build_librdkafka(folder):
     )
     if flags.returncode:
         return None
-    binary = folder / "librdkafka-load"
-    command = ["cc", "-O2", "-Wall", "-o", binary, SOURCE, *flags.stdout.split()]
+    binary = folder / f"{source.stem}-load"
+    command = ["cc", "-O2", "-Wall", "-pthread", "-o", binary, source, *flags.stdout.split()]
     subprocess.run(command, check=True)
     return binary
 

@@ -53,12 +53,14 @@ class Kafka:
     # `broker.session.timeout.ms` is 9 s.
     failover_s: float = 15
     settings: dict = dataclasses.field(default_factory=dict)
+    # The brokers' logging configuration.
+    log4j: pathlib.Path = LOG4J
 
     def format(self, node, configuration):
         self.tool("kafka.tools.StorageTool", "format", "--ignore-formatted", "-t", CLUSTER_ID, "-c", configuration)
 
     def command(self, node, configuration):
-        java = ["java", *KAFKA_JVM, f"-Dlog4j.configuration=file:{LOG4J}"]
+        java = ["java", *KAFKA_JVM, f"-Dlog4j.configuration=file:{self.log4j}"]
         return [*java, "-cp", f"{self.libs}/*", "kafka.Kafka", str(configuration)]
 
     def environment(self):
