@@ -237,7 +237,7 @@ impl ClusterSnapshot {
         let mut bad = Vec::new();
         for (id, dirs) in &self.log_dirs {
             for dir in dirs.iter().flatten() {
-                let is_full = dir.usable_bytes.is_some_and(|free| free < FULL_BELOW_BYTES);
+                let is_full = is_log_dir_full(dir);
                 match &dir.error {
                     Some(error) => bad.push((*id, dir.path.as_str(), why(error))),
                     None if is_full => bad.push((*id, dir.path.as_str(), "full".to_owned())),
@@ -311,4 +311,10 @@ async fn log_dirs(
         (id, dirs)
     });
     join_all(asked).await.into_iter().collect()
+}
+
+/// Whether the directory's disk has too little free space for writes.
+#[must_use]
+pub fn is_log_dir_full(dir: &LogDir) -> bool {
+    dir.usable_bytes.is_some_and(|free| free < FULL_BELOW_BYTES)
 }

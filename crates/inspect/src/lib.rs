@@ -45,7 +45,7 @@ pub mod topics;
 pub mod transactions;
 
 pub use broker_conditions::BrokerCondition;
-pub use cluster_snapshot::ClusterSnapshot;
+pub use cluster_snapshot::{ClusterSnapshot, is_log_dir_full};
 pub use controllers::QueryFailure;
 pub use health::ClusterHealth;
 pub use state::PartitionHealth;

@@ -142,12 +142,13 @@ impl RestCluster {
     }
 
     pub(super) async fn broker(&self, id: i32) -> Result<Broker> {
-        let found = self
-            .brokers()
-            .await?
-            .into_iter()
-            .find(|broker| broker.id == id);
-        found.ok_or_else(|| RestError::new(404, format_args!("There is no broker {id}")))
+        let all = self.user.admin().describe_cluster().await?.brokers;
+        match all.into_iter().find(|described| described.broker.id == id) {
+            Some(described) if described.is_fenced != Some(true) => Ok(described.broker),
+            // Confluent's proxy knows only live brokers, and responds with this status too.
+            Some(_) => Err(RestError::new(404, format_args!("Broker {id} is fenced"))),
+            None => Err(RestError::new(404, format_args!("There is no broker {id}"))),
+        }
     }
 
     fn broker_json(&self, Broker { id, address, rack }: &Broker) -> Value {

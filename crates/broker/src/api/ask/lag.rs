@@ -7,7 +7,7 @@ use std::time::Duration;
 use security::acl::{Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
-use types::{ErrorCode, NodeId, TimestampMs};
+use types::{ErrorCode, TimestampMs};
 
 use super::{Asking, Refused};
 use crate::broker_metrics::lag::{self, EVERY_MS, LagMeasurement, measure};
@@ -27,7 +27,7 @@ pub(super) struct LagHistoryQuery {
 pub(super) struct LagHistoryResponse {
     every_ms: i64,
     points: Vec<Point>,
-    /// Leaders that did not tell where the group's partitions end, at the newest measurement.
+    /// Leaders that did not report their end offsets in the newest measurement, and the replicas of offline partitions.
     silent_leaders: BTreeSet<i32>,
 }
 
@@ -77,14 +77,21 @@ pub(super) async fn answer(
             &of_topic[0].position.topic,
         )?;
     }
-    let unknown = offsets.iter().filter(|it| it.lag().is_none());
+    let (image, mut silent_leaders) = (state.image(), BTreeSet::new());
+    for unknown in offsets.iter().filter(|it| it.lag().is_none()) {
+        let position = &unknown.position;
+        let partition = image.partition(position.topic_id, position.partition);
+        let replicas = partition.map_or(&[][..], |it| &it.replicas);
+        let awaited = unknown
+            .leader
+            .as_ref()
+            .map_or(replicas, std::slice::from_ref);
+        silent_leaders.extend(awaited.iter().map(|id| id.0));
+    }
     Ok(Some(LagHistoryResponse {
         every_ms: EVERY_MS,
         points: with_gaps(&lags.look_at(id, query.since, now)),
-        silent_leaders: unknown
-            .filter_map(|it| it.leader)
-            .map(|NodeId(id)| id)
-            .collect(),
+        silent_leaders,
     }))
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use lab::check::replicas::{PartitionAudit, ReplicaAuditState, ReplicaDifference};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::context::CommandContext;
@@ -63,10 +64,10 @@ fn rows(topic: &str) -> RowFields<'_, PartitionAudit> {
         })
         .json_only("notCompared", |it| reasons(&it.missing))
         .json_only("notes", |it| reasons(&it.notes))
-        .number("FROM", "from", |it| fact(it.from))
-        .number("END", "end", |it| fact(it.end))
-        .number("BATCHES", "batches", |it| fact(it.batches))
-        .number("BYTES", "bytes", |it| fact(it.bytes))
+        .number("FROM", "from", |it| if_read(it, it.from))
+        .number("END", "end", |it| if_read(it, it.end))
+        .number("BATCHES", "batches", |it| if_read(it, it.batches))
+        .number("BYTES", "bytes", |it| if_read(it, it.bytes))
         .text("RESULT", "result", |it| {
             let tone = match it.state {
                 ReplicaAuditState::Same | ReplicaAuditState::Alone => ColorTone::Good,
@@ -82,6 +83,11 @@ fn rows(topic: &str) -> RowFields<'_, PartitionAudit> {
             | ReplicaAuditState::Incomplete
             | ReplicaAuditState::Alone => fact(()),
         })
+}
+
+/// A figure about the log, which is unknown if no replica could be read.
+fn if_read(audit: &PartitionAudit, figure: impl Serialize) -> FieldValue {
+    fact((!audit.compared.is_empty()).then_some(figure))
 }
 
 /// A list of brokers with a reason each, for JSON.

@@ -135,6 +135,9 @@ fn rows<'a>() -> RowFields<'a, Dir<'a>> {
             bytes(dir.total_bytes)
         })
         .text("STATUS", "error", |(_, dir)| match &dir.error {
+            None if inspect::is_log_dir_full(dir) => {
+                fact(()).shown(TableCell::toned("online (FULL)", ColorTone::Bad))
+            }
             None => fact(()).shown(TableCell::toned("online", ColorTone::Good)),
             Some(error) => {
                 let name = error.refusal().map_or("no answer", client::Refusal::name);
@@ -198,4 +201,25 @@ fn replica_rows<'a>() -> RowFields<'a, Replica<'a>> {
         .column_only(TableColumn::new("DIRECTORY"), |(_, dir, _)| {
             TableCell::from(dir.path.as_str())
         })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_directory_without_free_space_is_shown_as_full() {
+        for (usable_bytes, is_full) in [(Some(0), true), (Some(1 << 30), false), (None, false)] {
+            let dir = LogDir {
+                path: "/data".to_owned(),
+                error: None,
+                total_bytes: Some(1 << 40),
+                usable_bytes,
+                is_cordoned: false,
+                replicas: Vec::new(),
+            };
+            let shown = format!("{:?}", table(&[(1, vec![dir])]));
+            assert_eq!(shown.contains("online (FULL)"), is_full, "{shown}");
+        }
+    }
 }

@@ -349,6 +349,7 @@ fn topics(cases: &mut Cases, broken: &BrokenCluster) {
     }
     cases
         .add(format!("audit {SPREAD} -p 0 -p 1"), 10)
+        .prints("1 - - - - - - incomplete")
         .reports(format!("{SPREAD}-1 on broker 2 was not compared"));
     cases
         .add("topic list --sort size", 1)

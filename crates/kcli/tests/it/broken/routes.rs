@@ -204,6 +204,7 @@ fn group_routes(broken: &BrokenCluster) -> Vec<Route> {
         group,
         lost_group,
         lost_lag,
+        api(&format!("/groups/{CLASSIC_GROUP}/lag")).lacks(2),
         api(&format!("/groups/{SHARE_GROUP}/inflight")).lacks(down),
         api("/share-groups/blocked").lacks(down),
     ]
@@ -233,8 +234,11 @@ fn rest_routes(broken: &BrokenCluster) -> Vec<Route> {
         v3("/consumer-groups").has(LOST_GROUP)
     };
     let mut all_configs = v3("/brokers/-/configs");
+    let mut down_broker = v3(&format!("/brokers/{down}"));
     if matches!(broken.outage, Outage::NoQuorum | Outage::HangingBroker) {
         all_configs = all_configs.fails(500).has(format!("broker {down}"));
+    } else {
+        down_broker = down_broker.fails(404).has("Broker 2 is fenced");
     }
     let assignment = format!("/consumers/a/assignments/{SPREAD}/partitions/0");
     vec![
@@ -245,6 +249,7 @@ fn rest_routes(broken: &BrokenCluster) -> Vec<Route> {
         partition("/0/records?offset=0&timeout=20000").has(r#""offset":0"#),
         partition("/0/offsets").has(format!(r#""end_offset":{RECORDS}"#)),
         all_configs,
+        down_broker,
         partition("/1"),
         partition(""),
         rest("/brokers"),
