@@ -184,10 +184,22 @@ impl MetadataDelta {
         }
     }
 
-    pub(crate) fn on_partition(&mut self, id: TopicId, name: &Arc<str>, index: PartitionIndex) {
+    pub(crate) fn on_partitions(
+        &mut self,
+        id: TopicId,
+        name: &Arc<str>,
+        indexes: impl IntoIterator<Item = PartitionIndex>,
+    ) {
+        let mut indexes = indexes.into_iter().peekable();
+        if indexes.peek().is_none() {
+            return;
+        }
         self.on_topic(id, name, ChangeKind::Changed);
-        if let Some(topic) = self.topics.get_mut(&id) {
-            topic.partitions.insert(index);
+        match self.topics.get_mut(&id) {
+            // Building a set at once is several times faster than inserting into it.
+            Some(topic) if topic.partitions.is_empty() => topic.partitions = indexes.collect(),
+            Some(topic) => topic.partitions.extend(indexes),
+            None => {}
         }
     }
 
@@ -210,19 +222,14 @@ impl MetadataDelta {
         match item {
             DiffItem::Add(id, topic) => {
                 self.on_topic(*id, &topic.name, ChangeKind::Created);
-                for (index, _) in topic.partitions() {
-                    self.on_partition(*id, &topic.name, index);
-                }
+                self.on_partitions(*id, &topic.name, topic.partitions().map(|(index, _)| index));
             }
             DiffItem::Remove(id, topic) => self.on_topic(*id, &topic.name, ChangeKind::Removed),
             DiffItem::Update { old, new } => {
                 let (id, newer) = new;
                 let mut older = old.1.partitions();
-                for (index, partition) in newer.partitions() {
-                    if older.next() != Some((index, partition)) {
-                        self.on_partition(*id, &newer.name, index);
-                    }
-                }
+                let changed = newer.partitions().filter(|new| older.next() != Some(*new));
+                self.on_partitions(*id, &newer.name, changed.map(|(index, _)| index));
             }
         }
     }

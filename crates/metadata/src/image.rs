@@ -40,7 +40,7 @@ pub struct ActiveController {
 }
 
 /// A partition of an image, with its topic.
-type Found<'a> = (
+pub(crate) type Found<'a> = (
     &'a TopicImage,
     PartitionIndex,
     &'a Arc<PartitionRegistration>,

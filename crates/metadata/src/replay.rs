@@ -5,6 +5,7 @@ mod access;
 mod broker;
 mod cluster;
 mod convert;
+mod derivation;
 mod error;
 mod quota;
 mod remote;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
+use types::{BrokerEpoch, NodeId};
 
 use super::{Replay, ReplayErrorKind, convert};
-use crate::derive::{self, BrokerRestart, DerivationContext};
-use crate::{BrokerRegistration, ChangeKind, DemotionCause, PartitionRegistration, v1};
+use crate::derive::{self, BrokerRestart};
+use crate::{BrokerRegistration, ChangeKind, DemotionCause, v1};
 
 impl Replay {
     pub(super) fn on_register_broker(
@@ -161,64 +161,5 @@ impl Replay {
                 derive::after_fence(context, topic, partition, broker)
             }
         });
-    }
-
-    /// Applies a pure function to the partitions that have this broker among their replicas.
-    pub(super) fn derive_for(
-        &mut self,
-        broker: NodeId,
-        next: impl Fn(
-            DerivationContext<'_>,
-            &str,
-            &PartitionRegistration,
-        ) -> Option<PartitionRegistration>,
-    ) {
-        let context = DerivationContext::of(&self.image);
-        let own = self.image.partitions_of(broker);
-        let changed = own.filter_map(|(topic, index, partition)| {
-            Some(((topic.id, index), next(context, &topic.name, partition)?))
-        });
-        for (key, partition) in changed.collect::<Vec<_>>() {
-            self.put_partition(key, partition);
-        }
-    }
-
-    /// Applies a pure function to every partition of the cluster. This visits all of them (10,000 take about a
-    /// millisecond) and copies only those that change.
-    pub(super) fn derive(
-        &mut self,
-        next: impl Fn(
-            DerivationContext<'_>,
-            &str,
-            &PartitionRegistration,
-        ) -> Option<PartitionRegistration>,
-    ) {
-        let topics: Vec<TopicId> = self.image.topics.keys().copied().collect();
-        for topic_id in topics {
-            self.derive_topic(topic_id, &next);
-        }
-    }
-
-    /// Applies a pure function to every partition of one topic.
-    pub(super) fn derive_topic(
-        &mut self,
-        topic_id: TopicId,
-        next: &impl Fn(
-            DerivationContext<'_>,
-            &str,
-            &PartitionRegistration,
-        ) -> Option<PartitionRegistration>,
-    ) {
-        let Some(topic) = self.image.topics.get(&topic_id) else {
-            return;
-        };
-        let context = DerivationContext::of(&self.image);
-        let changed: Vec<(PartitionIndex, PartitionRegistration)> = topic
-            .partitions()
-            .filter_map(|(index, partition)| Some((index, next(context, &topic.name, partition)?)))
-            .collect();
-        for (index, partition) in changed {
-            self.put_partition((topic_id, index), partition);
-        }
     }
 }

@@ -6,7 +6,6 @@ use types::{LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::{Replay, ReplayErrorKind, convert};
 use crate::image::collision_key;
-use crate::index::ReplicaIndexKey;
 use crate::topic::placement_of;
 use crate::{
     ChangeKind, ConfigResource, ConfigResourceType, PartitionRegistration, TopicImage, v1,
@@ -56,7 +55,7 @@ impl Replay {
         topic.partitions.push(Arc::new(partition));
         let name = Arc::clone(&topic.name);
         self.image.partition_count += 1;
-        self.delta.on_partition(topic_id, &name, body.index);
+        self.delta.on_partitions(topic_id, &name, [body.index]);
         Ok(())
     }
 
@@ -80,28 +79,34 @@ impl Replay {
                 && next.replicas.contains(node)
                 && next.directory_of(*node) == partition.directory_of(*node)
         });
-        self.put_partition((topic_id, index), next);
+        self.put_partitions(topic_id, vec![(index, Arc::new(next))]);
         Ok(())
     }
 
-    /// Replaces a partition that exists.
-    pub(super) fn put_partition(&mut self, key: ReplicaIndexKey, next: PartitionRegistration) {
-        debug_assert_eq!(next.validate(), Ok(()));
-        let (topic_id, index) = key;
+    /// Replaces partitions that exist.
+    pub(super) fn put_partitions(
+        &mut self,
+        topic_id: TopicId,
+        partitions: Vec<(PartitionIndex, Arc<PartitionRegistration>)>,
+    ) {
         let Some(topic) = self.image.topics.get_mut(&topic_id) else {
             return;
         };
-        let slot = usize::try_from(index).ok();
-        let Some(slot) = slot.and_then(|slot| topic.partitions.get_mut(slot)) else {
-            return;
-        };
-        if slot.replicas != next.replicas {
-            let [old, new] = [&slot.replicas, &next.replicas].map(|it| placement_of(index, it));
-            topic.placement = topic.placement.wrapping_sub(old).wrapping_add(new);
+        let indexes = partitions.iter().map(|(index, _)| *index);
+        self.delta.on_partitions(topic_id, &topic.name, indexes);
+        for (index, next) in partitions {
+            debug_assert_eq!(next.validate(), Ok(()));
+            let slot = usize::try_from(index).ok();
+            let Some(slot) = slot.and_then(|slot| topic.partitions.get_mut(slot)) else {
+                continue;
+            };
+            if slot.replicas != next.replicas {
+                let [old, new] = [&slot.replicas, &next.replicas].map(|it| placement_of(index, it));
+                topic.placement = topic.placement.wrapping_sub(old).wrapping_add(new);
+            }
+            (self.image.index).on_change((topic_id, index), Some(slot), Some(&next));
+            *slot = next;
         }
-        self.image.index.on_change(key, Some(slot), Some(&next));
-        *slot = Arc::new(next);
-        self.delta.on_partition(topic_id, &topic.name, index);
     }
 
     pub(super) fn on_remove_topic(
