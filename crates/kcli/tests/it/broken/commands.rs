@@ -42,6 +42,8 @@ struct Case {
     status: i32,
     stdout: Vec<String>,
     stderr: Vec<String>,
+    /// An error that is as correct as the result.
+    alternative: Option<&'static str>,
 }
 
 #[derive(Default)]
@@ -54,6 +56,7 @@ impl Cases {
             status,
             stdout: Vec::new(),
             stderr: Vec::new(),
+            alternative: None,
         });
         self.0.last_mut().expect("just added")
     }
@@ -114,6 +117,9 @@ impl Case {
             let words = output.split_whitespace().collect::<Vec<_>>().join(" ");
             texts.iter().all(|text| words.contains(text))
         };
+        if !status.success() && self.alternative.is_some_and(|error| stderr.contains(error)) {
+            return Ok(());
+        }
         if status.code() == Some(self.status)
             && has_all(&stdout, &self.stdout)
             && has_all(&stderr, &self.stderr)
@@ -232,7 +238,9 @@ fn controllers(cases: &mut Cases, broken: &BrokenCluster) {
         if broken.outage == Outage::NoQuorum {
             cases.add(line, 3).reports(NO_QUORUM);
         } else {
-            cases.add(line, status).prints(text);
+            // If node 2 was the active controller, its successor starts without load reports.
+            let unreported = (line == "whatif grow 10").then_some("after its next load report");
+            cases.add(line, status).prints(text).alternative = unreported;
         }
     }
     let apply = "apply --check -f manifest.yaml";
