@@ -298,6 +298,11 @@ bench-disk: build ## three brokers on disks with a cloud's limits; DISK='--kafka
 	$(CARGO) build --release --locked -p benches --bin load
 	tests/bench/disk $(DISK)
 
+.PHONY: bench-failover
+bench-failover: build ## the pause of active partitions beside 1,000 to 40,000 idle ones; FAILOVER='--kills 3' (tests/bench/README.md)
+	$(CARGO) build --release --locked -p benches --bin load
+	"$$(tests/tools confluent-kafka)/python" tests/bench/failover $(FAILOVER)
+
 .PHONY: mirror
 mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over from Kafka; MIRROR=bench: their CPU (tests/bench/README.md)
 	"$$(tests/tools confluent-kafka)/python" tests/bench/mirror $(MIRROR)
