@@ -162,6 +162,14 @@ groups:
     annotations:
       summary: "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours."
       runbook_url: "docs/monitoring.md#raudaldiskfillingup"
+  - alert: RaudalSyncLagging
+    expr: "raudal_sync_lag_seconds{job=~\"raudal.*\"} > 10"
+    for: "15m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "Records on {{ $labels.instance }} stay unsynced for {{ $value | humanizeDuration }}."
+      runbook_url: "docs/monitoring.md#raudalsynclagging"
   - alert: RaudalStrayLogsKept
     expr: "raudal_stray_log_bytes{job=~\"raudal.*\"} > 0"
     for: "1h"

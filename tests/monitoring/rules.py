@@ -54,6 +54,7 @@ CASES = {
     "DiskFull": (1, {"raudal_disk_full": (1, 0)}),
     "DiskLow": (6, {'raudal_log_dir_free_bytes{dir="/d"}': (14, 16), 'raudal_log_dir_size_bytes{dir="/d"}': (100, 100)}),
     "DiskFillingUp": (40, {'raudal_log_dir_free_bytes{dir="/d"}': ("300-1x40", "500-1x40")}),
+    "SyncLagging": (16, {"raudal_sync_lag_seconds": (11, "11x8 2x8")}),
     "StrayLogsKept": (61, {"raudal_stray_log_bytes": (1000, "1000x30 0x31")}),
     "BalancerBlocked": (
         16,

@@ -24,6 +24,8 @@ const NAMED_GROUPS_MAX: usize = 20;
 
 const DEMOTED_REMEDY: &str = "repair that broker's machine or network; the controller reinstates \
     the broker when it has recovered (see docs/sick-brokers.md)";
+const SYNC_LAG_REMEDY: &str = "raise the disk's IOPS or throughput, or write to fewer partitions \
+    (see docs/sizing.md)";
 const FULL_REMEDY: &str = "delete topics, lower their retention, or enlarge the disk; `kcli broker \
     logdirs` shows the free space";
 
@@ -40,6 +42,8 @@ pub struct BrokerCondition {
     full_log_dirs: Vec<String>,
     #[serde(default)]
     disk_latency_seconds: f64,
+    /// Set while a disk cannot sync every log each second.
+    sync_lag_seconds: Option<f64>,
     /// The `host:port` at which other brokers call this one.
     pub(crate) inter_broker_address: Option<String>,
     /// The brokers that have recently kept this one waiting.
@@ -214,6 +218,17 @@ pub(crate) fn slow_disks(snapshot: &ClusterSnapshot) -> Vec<HealthReason> {
                 ..HealthReason::new("diskSlow", message).blames([id])
             });
         }
+        if let Some(seconds) = condition.sync_lag_seconds
+            && !sick.contains_key(&id)
+        {
+            let message = format!(
+                "a disk of broker {id} cannot sync every log each second, and is {seconds:.1} s behind"
+            );
+            warnings.push(HealthReason {
+                remedy: Some(SYNC_LAG_REMEDY.to_owned()),
+                ..HealthReason::new("syncLagging", message).blames([id])
+            });
+        }
     }
     warnings
 }
@@ -326,6 +341,22 @@ mod tests {
 
         snapshot.conditions.insert(2, condition(10, None, false));
         assert_eq!(demoted(&snapshot).next(), None);
+    }
+
+    #[test]
+    fn cluster_health_warns_of_a_sync_lag_and_stays_healthy() {
+        let mut snapshot = snapshot(&[], Vec::new());
+        let mut behind = condition(9, None, false);
+        behind.sync_lag_seconds = Some(5.25);
+        snapshot.conditions.insert(1, condition(9, None, false));
+        snapshot.conditions.insert(2, behind);
+        let health = ClusterHealth::of(&snapshot, 0);
+        assert!(health.is_healthy);
+        let [warning] = &health.warnings[..] else {
+            panic!("{:?}", health.warnings);
+        };
+        assert!(warning.code == "syncLagging" && warning.is_about(2));
+        assert!(warning.message.ends_with("is 5.2 s behind"));
     }
 
     #[test]

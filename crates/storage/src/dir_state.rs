@@ -12,6 +12,7 @@ use types::TopicPartition;
 use crate::disk::Disk;
 use crate::files::boot_id;
 use crate::free_space::FreeSpaceTracker;
+use crate::sync_pacer::SyncPacer;
 use crate::{Error, ProducerIdLimit};
 
 /// How long a failure waits until the file `boot-id` says that writes were lost. The disk that failed may hang by now.
@@ -43,6 +44,7 @@ struct Inner {
     noted: Mutex<Vec<TopicPartition>>,
     /// Bytes synced since the recovery points were last written to their checkpoint. A recovery would read them again.
     synced_bytes: AtomicU64,
+    sync_pacer: SyncPacer,
     free_space: FreeSpaceTracker,
     /// Held while a log is scanned for aborted transactions. Never waited for.
     scanning: Mutex<()>,
@@ -86,6 +88,7 @@ impl DirState {
                 folders: Folders::default(),
                 noted: Mutex::default(),
                 synced_bytes: AtomicU64::new(0),
+                sync_pacer: SyncPacer::default(),
                 free_space: FreeSpaceTracker::default(),
                 scanning: Mutex::default(),
                 producer_limit,
@@ -99,6 +102,10 @@ impl DirState {
 
     pub(crate) fn producer_limit(&self) -> &Arc<ProducerIdLimit> {
         &self.inner.producer_limit
+    }
+
+    pub(crate) fn sync_pacer(&self) -> &SyncPacer {
+        &self.inner.sync_pacer
     }
 
     /// Why the directory is offline; `None` while it is online.
@@ -246,6 +253,11 @@ impl DirState {
     /// Notes that housekeeping has work to do for this log.
     pub(crate) fn note_log(&self, topic_partition: &TopicPartition) {
         self.inner.noted.lock().push(topic_partition.clone());
+    }
+
+    /// What [`take_noted`](Self::take_noted) would return.
+    pub(crate) fn noted(&self) -> Vec<TopicPartition> {
+        self.inner.noted.lock().clone()
     }
 
     /// The logs noted since the last call. Some may have been deleted since.

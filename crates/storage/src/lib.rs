@@ -47,12 +47,14 @@ pub mod producers;
 mod removals;
 mod roll_reserve;
 mod segment;
+mod sync_pacer;
 
 pub use config::LogConfig;
 pub use dirs::{
     DirStatus, DirectorySize, DiskProbe, FutureLog, HousekeepingIntervals, HousekeepingReport,
     HousekeepingRound, LoadDecision, LoadReport, LogDirs, LogDirsOptions, LogToClean,
     PartitionSize, RestartKind, ScrubProgress, SharedLog, StrayContents, StrayLog,
+    write_back_together,
 };
 pub use discarded_records::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};
@@ -69,3 +71,4 @@ pub use producers::{
 };
 pub use segment::abort_index::decode_aborts;
 pub use segment::region::RegionRead;
+pub use sync_pacer::SyncLag;

@@ -61,6 +61,11 @@ const reasons: Record<
     meaning: 'A synced write takes a second or longer.',
     remedy: 'Check the limits of the disk and the kernel log.',
   },
+  syncLagging: {
+    title: (_, nodes) => `The disk of broker ${nodes} is behind with its syncs`,
+    meaning: 'It cannot sync every log each second, so a power failure of all replicas would lose more records.',
+    remedy: 'Raise the IOPS or the throughput of the disk, or write to fewer partitions.',
+  },
   clockUnconfirmed: {
     title: (_, nodes) => `The clock of broker ${nodes} is not confirmed`,
     meaning: 'No other node agrees with this clock, so the broker neither expires nor compacts data.',

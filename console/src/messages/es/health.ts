@@ -63,6 +63,12 @@ const es: typeof en = {
       meaning: 'Una escritura sincronizada tarda un segundo o más.',
       remedy: 'Comprueba los límites del disco y el log del kernel.',
     },
+    syncLagging: {
+      title: (_, nodes) => `El disco del broker ${nodes} sincroniza con retraso`,
+      meaning:
+        'No puede sincronizar todos los logs cada segundo, así que un corte de luz en todas las réplicas perdería más registros.',
+      remedy: 'Aumenta las IOPS o el rendimiento del disco, o escribe en menos particiones.',
+    },
     clockUnconfirmed: {
       title: (_, nodes) => `El reloj del broker ${nodes} no está confirmado`,
       meaning:

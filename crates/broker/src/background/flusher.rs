@@ -8,7 +8,8 @@
 //!
 //! There is no timer: a sync begins as soon as a thread is free, and covers all that was appended until the partition's
 //! turn. So an idle topic waits for one sync, and a busy one syncs as often as its disk can. One thread waits if no
-//! topic is durable; others are started when partitions queue up, and stay.
+//! topic is durable; others are started when partitions queue up, and stay. From a long queue, a thread takes a group of
+//! partitions, whose syncs share one journal commit.
 //!
 //! The same threads store the log start offsets that followers take over from their leaders: one checkpoint for all
 //! that have moved, and a pause before the next one. So a thousand deletions in a row cost a few writes, not a
@@ -112,10 +113,7 @@ impl Pool {
                 warn!(%error, "cannot start another log flusher thread");
             }
             match work {
-                SyncQueueWork::Sync(key) => {
-                    let gauge = &self.deps.disk_latencies[self.directory];
-                    gauge.watch(&*self.deps.clock, || self.sync(key));
-                }
+                SyncQueueWork::Sync(keys) => self.sync(&keys),
                 SyncQueueWork::WriteLogStarts(keys) => self.write_log_starts(&keys),
             }
         }
@@ -123,10 +121,7 @@ impl Pool {
 
     /// Stores the log start offsets of these partitions, and has their leaders told.
     fn write_log_starts(&self, keys: &[PartitionKey]) {
-        // Partitions that were removed meanwhile are left out: their leaders do not wait for them.
-        let partitions = keys.iter();
-        let partitions =
-            partitions.filter_map(|(topic, index)| self.deps.partitions.get(*topic, *index));
+        let partitions = self.existing(keys).into_iter();
         let begun: Vec<_> = partitions.map(|it| (it.begin_start(), it)).collect();
         let names: Vec<_> = begun
             .iter()
@@ -151,12 +146,23 @@ impl Pool {
         self.queue.on_log_starts_written(failed);
     }
 
-    fn sync(&self, key: PartitionKey) {
-        let (topic, index) = key;
-        // A partition that was removed meanwhile needs no sync.
-        let partition = self.deps.partitions.get(topic, index);
-        if partition.is_some_and(|partition| partition.sync() == SyncTurnOutcome::TryAgain) {
-            self.queue.push_failed(key);
+    fn sync(&self, keys: &[PartitionKey]) {
+        let (gauge, clock) = (&self.deps.disk_latencies[self.directory], &*self.deps.clock);
+        let partitions = self.existing(keys);
+        if partitions.len() > 1 {
+            let logs = partitions.iter().map(|partition| partition.log());
+            gauge.watch(clock, || storage::write_back_together(logs));
         }
+        for partition in partitions {
+            if gauge.watch(clock, || partition.sync()) == SyncTurnOutcome::TryAgain {
+                self.queue.push_failed(partition.key());
+            }
+        }
+    }
+
+    /// Omits the partitions that were removed meanwhile, for which nobody waits.
+    fn existing(&self, keys: &[PartitionKey]) -> Vec<Arc<Partition>> {
+        let find = |(topic, index): &PartitionKey| self.deps.partitions.get(*topic, *index);
+        keys.iter().filter_map(find).collect()
     }
 }

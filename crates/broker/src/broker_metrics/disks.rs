@@ -45,6 +45,10 @@ pub(super) fn write(
     let deleted = deleted_logs.chain(scan.logs().map(|log| log.deleted_bytes));
     page.one(&names::DELETED_BYTES, deleted.sum::<u64>());
     page.one(&names::FULL, state.disk_space.is_full());
+    page.one(
+        &names::SYNC_LAG,
+        state.log_dirs.sync_lag().duration.as_secs_f64(),
+    );
     let scrub_completed_ms = state.scrub_completed_ms.load(Ordering::Relaxed);
     page.one(&names::SCRUB_COMPLETED, scrub_completed_ms / 1000);
     let (done, found) = state.log_dirs.opening();

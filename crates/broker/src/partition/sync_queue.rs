@@ -15,6 +15,10 @@ use types::{Clock, DirectoryId};
 const LOG_STARTS_PAUSE: Duration = Duration::from_millis(50);
 /// The same after a write that failed.
 const LOG_STARTS_RETRY: Duration = Duration::from_secs(1);
+/// A thread takes this share of the waiting partitions, so that a short queue is spread over all threads.
+const GROUP_DIVISOR: usize = 4;
+/// The partitions of a group wait for the writes of all. A slow disk takes about 10 ms for this many.
+const GROUP_SIZE_MAX: usize = 32;
 
 /// The partitions of one log directory that wait for a sync: each once at most, for as long as it says
 /// itself. Innermost lock.
@@ -48,7 +52,7 @@ struct LogStarts {
 /// A flusher thread's next job.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum SyncQueueWork {
-    Sync(PartitionKey),
+    Sync(Vec<PartitionKey>),
     WriteLogStarts(Vec<PartitionKey>),
 }
 
@@ -112,7 +116,7 @@ impl SyncQueue {
                     let now = self.clock.monotonic();
                     Some(SyncQueueWork::WriteLogStarts(waiting.log_starts.take(now)))
                 }
-                _ => waiting.now.pop_front().map(SyncQueueWork::Sync),
+                _ => waiting.take_group().map(SyncQueueWork::Sync),
             };
             if let Some(work) = work {
                 // Producers of durable topics do not wait for a write of log starts.
@@ -159,6 +163,11 @@ impl SyncQueue {
 }
 
 impl Waiting {
+    fn take_group(&mut self) -> Option<Vec<PartitionKey>> {
+        let size = (self.now.len() / GROUP_DIVISOR).clamp(1, GROUP_SIZE_MAX);
+        (!self.now.is_empty()).then(|| self.now.drain(..size).collect())
+    }
+
     /// Moves what is due to the others. Returns how long it is until something will be.
     fn take_due(&mut self, now: impl Fn() -> Duration) -> Option<Duration> {
         while let Some(Reverse((due, key))) = self.later.peek().copied() {
@@ -249,10 +258,27 @@ mod tests {
         let queue = queue();
         queue.push(A);
         queue.push(B);
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(A), true)));
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(B), false)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![A]), true)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![B]), false)));
         queue.stop();
         assert_eq!(queue.next(), None);
+    }
+
+    #[test]
+    fn groups_grow_with_the_queue_and_keep_its_order() {
+        let queue = queue();
+        let keys: Vec<_> = (0..150).map(|index| (A.0, index)).collect();
+        keys.iter().for_each(|key| queue.push(*key));
+        let mut groups = Vec::new();
+        while groups.concat() != keys {
+            let Some((SyncQueueWork::Sync(group), _)) = queue.next() else {
+                panic!("only syncs were queued");
+            };
+            groups.push(group);
+            assert!(keys.starts_with(&groups.concat()));
+        }
+        let sizes: Vec<_> = groups.iter().map(Vec::len).collect();
+        assert!(sizes.starts_with(&[32, 29, 22]) && sizes.ends_with(&[1; 7]));
     }
 
     #[test]
@@ -269,7 +295,11 @@ mod tests {
         assert_eq!(next(), write(&[A]), "the first one at once");
         clock.advance(LOG_STARTS_PAUSE);
         queue.push_log_start(B);
-        assert_eq!(next(), Some(SyncQueueWork::Sync(A)), "one write at a time");
+        assert_eq!(
+            next(),
+            Some(SyncQueueWork::Sync(vec![A])),
+            "one write at a time"
+        );
         queue.on_log_starts_written(Vec::new());
         assert_eq!(next(), write(&[B]));
         queue.on_log_starts_written(Vec::new());
@@ -277,7 +307,7 @@ mod tests {
         queue.push_log_start(B);
         assert_eq!(
             next(),
-            Some(SyncQueueWork::Sync(A)),
+            Some(SyncQueueWork::Sync(vec![A])),
             "too soon after the last one"
         );
         clock.advance(LOG_STARTS_PAUSE);
@@ -286,7 +316,7 @@ mod tests {
         clock.advance(LOG_STARTS_PAUSE);
         assert_eq!(
             next(),
-            Some(SyncQueueWork::Sync(A)),
+            Some(SyncQueueWork::Sync(vec![A])),
             "a disk that refuses is left alone"
         );
         clock.advance(LOG_STARTS_RETRY);
@@ -298,9 +328,9 @@ mod tests {
         let queue = queue();
         queue.push_later(B, Duration::from_hours(1));
         queue.push(A);
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(A), false)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![A]), false)));
         queue.push_later(A, Duration::ZERO);
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(A), false)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![A]), false)));
         assert_eq!(queue.take_all(), [B]);
     }
 }

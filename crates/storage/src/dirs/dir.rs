@@ -134,6 +134,8 @@ pub(super) struct LogDirectory {
     pub(super) is_full: AtomicBool,
     /// Logs whose high watermark may differ from their line in its checkpoint, now or later without a write.
     pub(super) unsettled: Mutex<HashSet<TopicPartition>>,
+    /// Logs with new records since the last checkpoint of the high watermarks, and in the interval before it.
+    pub(super) recently_written: Mutex<[HashSet<TopicPartition>; 2]>,
     /// Deleted folders.
     pub(super) removals: Mutex<DelayedRemovals>,
     /// Whether the marker of the last clean shutdown is still there.
@@ -227,6 +229,7 @@ impl LogDirectory {
             is_cordoned: AtomicBool::new(false),
             is_full: AtomicBool::new(false),
             unsettled: Mutex::default(),
+            recently_written: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(has_marker),
             failed_logs: Mutex::default(),
@@ -266,6 +269,7 @@ impl LogDirectory {
             is_cordoned: AtomicBool::new(false),
             is_full: AtomicBool::new(false),
             unsettled: Mutex::default(),
+            recently_written: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(false),
             failed_logs: Mutex::default(),

@@ -8,16 +8,17 @@
 //!  on a full disk  retention at every call, and files are removed without their delay
 //! ```
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use types::{Offset, TimestampMs, TopicPartition};
 
 use super::dir::{CheckpointKind, LogDirectory};
-use super::flush::flush;
+use super::flush::flush_in_background;
 use super::{DirStatus, LogDirs, SharedLog};
 use crate::log::prepare_trim;
 use crate::segment::buffers;
-use crate::{Error, Log, RetentionTime, RetiredSegment, roll_reserve};
+use crate::{Error, Log, RetentionTime, RetiredSegment, SyncLag, roll_reserve};
 
 /// After this many synced bytes the recovery points are written early. Otherwise a busy broker that was killed would
 /// read gigabytes again that it had synced long before.
@@ -173,6 +174,18 @@ fn check_returned_files(log: &SharedLog) {
     }
 }
 
+fn note_written(dir: &LogDirectory, logs: &[(TopicPartition, SharedLog)], begins_interval: bool) {
+    let written = logs
+        .iter()
+        .filter(|(_, log)| log.lock().take_has_new_records());
+    let names: Vec<_> = written.map(|(tp, _)| tp.clone()).collect();
+    let [current, previous] = &mut *dir.recently_written.lock();
+    current.extend(names);
+    if begins_interval {
+        *previous = std::mem::take(current);
+    }
+}
+
 /// The tiered logs whose start offset has passed a segment. They do not wait for the next retention check.
 fn prepare_trims(
     dir: &LogDirectory,
@@ -197,6 +210,27 @@ impl LogDirs {
         for dir in &self.dirs {
             dir.rounds.lock().intervals = intervals;
         }
+    }
+
+    /// The lag of the online directory that is furthest behind with its syncs.
+    #[must_use]
+    pub fn sync_lag(&self) -> SyncLag {
+        let now = self.deps.clock.monotonic();
+        let online = self.dirs.iter().filter(|dir| !dir.is_offline());
+        let lags = online.map(|dir| dir.state().sync_pacer().lag(now));
+        lags.max().unwrap_or_default()
+    }
+
+    /// The logs that got records in the last one or two intervals of the high watermark checkpoint, and those with any
+    /// change since the last round.
+    #[must_use]
+    pub fn recently_written(&self) -> HashSet<TopicPartition> {
+        let mut names = HashSet::new();
+        for dir in &self.dirs {
+            names.extend(dir.state().noted());
+            names.extend(dir.recently_written.lock().iter().flatten().cloned());
+        }
+        names
     }
 
     /// The number of directories, online and offline.
@@ -296,8 +330,9 @@ impl LogDirs {
             let sizes = logs.iter().map(|(_, log)| log.lock().size_bytes());
             roll_reserve::keep(&*self.deps.disk, dir.path(), sizes);
         }
+        note_written(dir, &logs, due.high_watermark);
         let trimmed = prepare_trims(dir, &logs);
-        report.flushed_logs = flush(dir, &logs);
+        report.flushed_logs = flush_in_background(dir, &logs, &*self.deps.clock);
         if due.retention {
             self.check_listing(dir, now_ms);
         }

@@ -41,6 +41,7 @@ mod strays;
 mod summaries;
 #[cfg(test)]
 mod tests;
+mod writeback;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -63,6 +64,7 @@ pub use model::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, Restart
 pub use probe::DiskProbe;
 pub use scrub_progress::ScrubProgress;
 pub use strays::{StrayContents, StrayLog};
+pub use writeback::write_back_together;
 
 /// An open log and its directory.
 #[derive(Debug, Clone)]

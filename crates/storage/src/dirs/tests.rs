@@ -25,6 +25,7 @@ mod in_memory;
 mod many;
 mod moves;
 mod reopen;
+mod slow_disk;
 mod strays;
 mod summaries;
 mod tiered;

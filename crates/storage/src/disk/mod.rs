@@ -44,6 +44,15 @@ pub struct FileSystemSpace {
     pub usable_bytes: u64,
 }
 
+/// What [`DiskFile::write_back`] does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WritebackPhase {
+    /// Queues the writes.
+    Start,
+    /// Waits for the writes that are queued.
+    Await,
+}
+
 /// An open file. Every call names its position, so several threads may share a file.
 pub trait DiskFile: fmt::Debug + Send + Sync {
     /// Writes at `position` as much as the system accepts in one call, and returns how many bytes that were.
@@ -90,6 +99,12 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// Whether the file is empty.
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
+    }
+
+    /// Starts or awaits the transfer of a non-empty `range` to the disk (`sync_file_range`), which leaves less for
+    /// [`sync`](Self::sync) to do and makes nothing durable. An error is a failed sync, and `sync` will not report it again.
+    fn write_back(&self, _range: &Range<u64>, _phase: WritebackPhase) -> io::Result<()> {
+        Ok(())
     }
 
     /// Makes the contents durable (`fdatasync`). After an error the contents are unknown, so never retry.

@@ -1,13 +1,16 @@
-//! Asks the kernel whether a part of a file is in the page cache, with `cachestat(2)`.
+//! Queries the page cache with `cachestat(2)`, and writes it back with `sync_file_range(2)`.
 //!
-//! Neither rustix nor the standard library wraps that system call, so this module has the server's only `unsafe` block.
+//! Neither rustix nor the standard library wraps these system calls, so each needs an `unsafe` block.
 
 use std::io;
 use std::ops::Range;
 use std::os::fd::{AsRawFd as _, BorrowedFd};
 use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tracing::info;
+
+use super::WritebackPhase;
 
 /// New system calls have the same number on all architectures that Raudal is built for.
 const SYS_CACHESTAT: libc::c_long = 451;
@@ -16,6 +19,9 @@ const SYS_CACHESTAT: libc::c_long = 451;
 const ATTEMPTS: usize = 4;
 
 static FAILURE_LOGGED: Once = Once::new();
+
+/// Whether the kernel or a seccomp filter has rejected `sync_file_range`.
+static IS_WRITEBACK_REJECTED: AtomicBool = AtomicBool::new(false);
 
 /// Whether all pages of the non-empty `range` are cached. `false` also if the kernel does not tell: before Linux 6.5, or
 /// under a seccomp filter that does not know the call.
@@ -57,4 +63,35 @@ fn count_cached_pages(file: BorrowedFd<'_>, range: &Range<u64>) -> u64 {
         return 0;
     }
     counts[0]
+}
+
+/// Does nothing if the kernel or a seccomp filter rejects the call itself.
+#[expect(unsafe_code, reason = "there is no safe wrapper for sync_file_range")]
+pub(super) fn write_back(
+    file: BorrowedFd<'_>,
+    range: &Range<u64>,
+    phase: WritebackPhase,
+) -> io::Result<()> {
+    if IS_WRITEBACK_REJECTED.load(Ordering::Relaxed) {
+        return Ok(());
+    }
+    let flags = match phase {
+        WritebackPhase::Start => libc::SYNC_FILE_RANGE_WRITE,
+        WritebackPhase::Await => libc::SYNC_FILE_RANGE_WAIT_BEFORE,
+    };
+    let [start, size] = [range.start, range.end - range.start].map(u64::cast_signed);
+    // SAFETY: the call takes no pointer, and the descriptor is borrowed for its duration.
+    if unsafe { libc::sync_file_range(file.as_raw_fd(), start, size, flags) } == 0 {
+        return Ok(());
+    }
+    let error = io::Error::last_os_error();
+    match (phase, error.raw_os_error()) {
+        // A wait consumes the file's stored write error, whatever its number, so only a start may be ignored.
+        (WritebackPhase::Start, Some(libc::ENOSYS | libc::EPERM)) => {
+            info!(%error, "sync_file_range is not available; periodic syncs do not yield to others");
+            IS_WRITEBACK_REJECTED.store(true, Ordering::Relaxed);
+            Ok(())
+        }
+        _ => Err(error),
+    }
 }

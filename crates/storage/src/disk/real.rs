@@ -15,8 +15,8 @@ use rustix::process::{Resource, getrlimit};
 use types::{Clock as _, SystemClock};
 
 use super::{
-    DirEntry, Disk, DiskFile, DiskLock, FileSystemSpace, fsync_failed, fsync_of_new_failed,
-    syncfs_failed,
+    DirEntry, Disk, DiskFile, DiskLock, FileSystemSpace, WritebackPhase, fsync_failed,
+    fsync_of_new_failed, syncfs_failed,
 };
 
 /// How long `fdatasync` of files and `fsync` of directories have taken in this process.
@@ -210,6 +210,10 @@ impl DiskFile for RealFile {
     fn len(&self) -> io::Result<u64> {
         let stat = uninterrupted(|| rustix::fs::fstat(&self.fd))?;
         u64::try_from(stat.st_size).map_err(io::Error::other)
+    }
+
+    fn write_back(&self, range: &Range<u64>, phase: WritebackPhase) -> io::Result<()> {
+        super::page_cache::write_back(self.fd.as_fd(), range, phase).map_err(fsync_failed)
     }
 
     fn sync(&self) -> io::Result<()> {

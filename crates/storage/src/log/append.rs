@@ -410,6 +410,7 @@ impl Log {
         let Err(error) = segment.write(&*file, &mut parts) else {
             segment.publish(size_of(placed), now_ms);
             self.unsynced.appended_bytes += size_of(placed);
+            self.has_new_records = true;
             self.note_chores();
             return Ok(());
         };

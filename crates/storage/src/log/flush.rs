@@ -73,12 +73,27 @@ impl FlushJob {
         self.segments.iter().any(|segment| segment.is_lost())
     }
 
-    /// Syncs the files and blocks for the disk. Pass the result to [`Log::finish_flush`].
+    /// Whether this is the log's first flush, which also covers its folder.
+    pub(crate) fn is_first(&self) -> bool {
+        self.unsynced.folder.is_some()
+    }
+
+    /// The segments whose bytes are to be synced.
+    pub(crate) fn segments(&self) -> impl Iterator<Item = &Arc<LogSegment>> {
+        self.segments.iter().filter(|segment| !segment.is_changed())
+    }
+
+    /// Syncs the files and blocks for the disk. Pass the result to [`Log::finish_flush`]. Periodic syncs yield to this one.
     ///
     /// # Errors
     /// [`Error::Offline`]: the directory is offline from now on. [`Error::Io`]: descriptors or memory were lacking, and
     /// the next flush may succeed; or files of the log are gone.
     pub fn run(&self) -> Result<(), Error> {
+        (self.dir_state.sync_pacer()).prioritize(|| self.run_in_background())
+    }
+
+    /// Like [`run`](Self::run), for a sync that nobody waits for.
+    pub(crate) fn run_in_background(&self) -> Result<(), Error> {
         self.dir_state.check()?;
         match self.sync() {
             // The log was deleted or set aside meanwhile, so its folder has another name, and its records are no longer
@@ -94,7 +109,7 @@ impl FlushJob {
     }
 
     fn sync(&self) -> Result<(), Error> {
-        for segment in self.segments.iter().filter(|s| !s.is_changed()) {
+        for segment in self.segments() {
             match segment.sync() {
                 // The segment was truncated or deleted meanwhile. It is marked as changed before its file is removed.
                 Err(error) if error.is_not_found() && segment.is_changed() => {}
@@ -228,6 +243,12 @@ impl Log {
         run
     }
 
+    /// Whether the disk is so far behind that appends which can wait, such as those of a new replica, should pause.
+    #[must_use]
+    pub fn has_sync_backlog(&self) -> bool {
+        self.dir_state.sync_pacer().has_backlog()
+    }
+
     /// Whether housekeeping has work to do for this log: a flush, or files to remove.
     pub(crate) fn has_chores(&self) -> bool {
         let is_behind = self.recovery_point < self.log_end_offset || !self.unsynced.is_empty();
@@ -245,6 +266,11 @@ impl Log {
     /// Called when housekeeping begins with this log. [`note_remaining_chores`](Self::note_remaining_chores) ends it.
     pub(crate) fn begin_chores(&mut self) {
         self.is_noted = false;
+    }
+
+    /// Whether records were appended since the last call.
+    pub(crate) fn take_has_new_records(&mut self) -> bool {
+        std::mem::take(&mut self.has_new_records)
     }
 
     /// Called when housekeeping has finished with this log. If there is more work, it comes again.

@@ -145,6 +145,8 @@ pub struct Log {
     syncing: Syncing,
     /// Whether housekeeping was told to visit this log: see [`Log::has_chores`].
     is_noted: bool,
+    /// Whether records were appended since housekeeping last asked.
+    has_new_records: bool,
     /// Whether nothing has changed since [`Log::summarize`].
     is_summarized: bool,
     /// Whether the log exists only in memory, because nothing was written to it yet.
@@ -431,7 +433,7 @@ impl Log {
         self.segments.first().map_or(0, |it| it.base_offset())
     }
 
-    fn active_segment(&self) -> &Arc<LogSegment> {
+    pub(crate) fn active_segment(&self) -> &Arc<LogSegment> {
         self.segments
             .last()
             .expect("a log has at least one segment")

@@ -142,6 +142,7 @@ impl Log {
             unsynced: Unsynced::default(),
             syncing: Syncing::default(),
             is_noted: false,
+            has_new_records: false,
             is_summarized: false,
             is_in_memory: false,
             epochs_file: EpochsFile::Current,

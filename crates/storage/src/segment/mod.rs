@@ -38,7 +38,7 @@ use protocol::records::BatchHeader;
 use types::{Offset, TimestampMs};
 
 use crate::Error;
-use crate::disk::{Disk, DiskFile, write_all_at, writes_are_lost};
+use crate::disk::{Disk, DiskFile, WritebackPhase, write_all_at, writes_are_lost};
 use crate::files::names::{self, LogFileKind};
 use abort_index::AbortIndex;
 use cold_reads::ColdReadHint;
@@ -64,6 +64,8 @@ pub(crate) struct LogSegment {
     file: Arc<OpenFile>,
     /// Stored after the bytes were written, loaded before they are read.
     size_bytes: AtomicU64,
+    /// The bytes below this position were synced or written back. It only paces syncs, and proves nothing.
+    written_back_bytes: AtomicU64,
     /// The part that reads have to verify. Locked for a few instructions only.
     unverified: Mutex<UnverifiedRange>,
     cold: ColdReadHint,
@@ -164,6 +166,7 @@ impl LogSegment {
             base_offset,
             file: Arc::default(),
             size_bytes: AtomicU64::new(size_bytes),
+            written_back_bytes: AtomicU64::new(size_bytes),
             unverified: Mutex::new(UnverifiedRange::below(size_bytes)),
             cold: ColdReadHint::default(),
             is_changed: AtomicBool::new(false),
@@ -475,15 +478,45 @@ impl LogSegment {
         }
     }
 
-    /// Makes the published bytes durable. Only one sync runs at a time: if a write is lost, Linux reports that to only
-    /// one of several waiting threads.
+    /// The published bytes that have not been sent to the disk.
+    pub(crate) fn dirty_range(&self) -> Range<u64> {
+        let end = self.size_bytes();
+        self.written_back_bytes.load(Ordering::Relaxed).min(end)..end
+    }
+
+    /// Empties the [dirty range](Self::dirty_range), before a sync of the whole file system.
+    pub(crate) fn clear_dirty_range(&self) {
+        (self.written_back_bytes).fetch_max(self.size_bytes(), Ordering::Relaxed);
+    }
+
+    /// See [`DiskFile::write_back`].
+    pub(crate) fn write_back(
+        &self,
+        range: &Range<u64>,
+        phase: WritebackPhase,
+    ) -> Result<(), Error> {
+        self.transfer(range.end, |file| file.write_back(range, phase))
+    }
+
+    /// Makes the published bytes durable.
     pub(crate) fn sync(&self) -> Result<(), Error> {
+        self.transfer(self.size_bytes(), |file| file.sync())
+    }
+
+    /// Sends the bytes below `end` to the disk. Only one call runs at a time: if a write is lost, Linux reports that to only
+    /// one of several waiting threads.
+    fn transfer(
+        &self,
+        end: u64,
+        call: impl FnOnce(&dyn DiskFile) -> io::Result<()>,
+    ) -> Result<(), Error> {
+        self.written_back_bytes.fetch_max(end, Ordering::Relaxed);
         let sync = |file: Arc<dyn DiskFile>| {
             let mut has_lost_writes = self.has_lost_writes.lock();
             if *has_lost_writes {
                 return Err(writes_are_lost());
             }
-            file.sync().inspect_err(|_| *has_lost_writes = true)
+            call(&*file).inspect_err(|_| *has_lost_writes = true)
         };
         let result = self.open_file().and_then(sync);
         result.map_err(|e| Error::io(&self.path(LogFileKind::Log), e))

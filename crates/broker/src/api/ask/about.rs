@@ -42,12 +42,14 @@ fn condition(asking: &Asking) -> Value {
     let full = state.log_dirs.full_directories().into_iter();
     let full: Vec<_> = full.map(|path| path.display().to_string()).collect();
     let stalling: Vec<_> = state.stalling_peers.lock().iter().map(|id| id.0).collect();
+    let sync_lag = state.log_dirs.sync_lag();
     let own = image.broker(state.node_id());
     let address = own.and_then(|own| address_of(own, &state.config.listeners.inter_broker_name));
     json!({
         "interBrokerAddress": address.as_deref().map(host_and_port),
         "stallingPeers": stalling,
         "diskLatencySeconds": state.disk_latency().unwrap_or_default().as_secs_f64(),
+        "syncLagSeconds": sync_lag.is_behind.then_some(sync_lag.duration.as_secs_f64()),
         "wallMs": state.clock.wall_ms(),
         "isClockUnconfirmed": state.cluster_clock.is_overdue(),
         "isDiskFull": state.disk_space.is_full(),

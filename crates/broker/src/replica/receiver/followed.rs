@@ -15,6 +15,9 @@ use super::admission::standing;
 use crate::partition::{AckRoute, FollowPartitionError, LateAcks, Partition};
 use crate::state::BrokerState;
 
+/// How long a replica that is out of sync waits before it checks its disk's backlog again.
+const SYNC_BACKLOG_PAUSE: Duration = Duration::from_millis(50);
+
 /// One connection's access to the local replicas.
 pub(super) struct StreamFollowerPartitions {
     state: Arc<BrokerState>,
@@ -140,10 +143,19 @@ impl FollowedPartitions for StreamFollowerPartitions {
         let (state, node) = (&self.state, self.state.node_id());
         let (topic_id, index) = partition.key();
         let image = state.metadata_cache.newest();
-        let is_out_of_sync = image
-            .partition(topic_id, index)
-            .is_some_and(|known| known.replicas.contains(&node) && !known.isr.contains(&node));
-        if is_out_of_sync {
+        let known = image.partition(topic_id, index);
+        if let Some(known) =
+            known.filter(|it| it.replicas.contains(&node) && !it.isr.contains(&node))
+        {
+            let topic = &partition.topic_partition().topic;
+            let accepts_writes =
+                || known.isr.len() >= image.min_insync_replicas(topic, known.replication_factor());
+            // Otherwise a copy would fill the page cache, whose writeback then delays all syncs for seconds.
+            if (partition.log().try_lock()).is_some_and(|log| log.has_sync_backlog())
+                && accepts_writes()
+            {
+                return Err(SYNC_BACKLOG_PAUSE);
+            }
             let (throttle, name) = (
                 &state.replication.follower_throttle,
                 partition.topic_partition(),

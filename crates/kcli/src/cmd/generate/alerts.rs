@@ -110,6 +110,9 @@ alerts! {
     DiskFillingUp warning "30m"
         "predict_linear(raudal_log_dir_free_bytes{@}[1h], 6 * 3600) < 0"
         "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours.";
+    SyncLagging warning "15m"
+        "raudal_sync_lag_seconds{@} > 10"
+        "Records on {{ $labels.instance }} stay unsynced for {{ $value | humanizeDuration }}.";
     StrayLogsKept warning "1h"
         "raudal_stray_log_bytes{@} > 0"
         "{{ $labels.instance }} keeps {{ $value | humanize1024 }}B of stray logs.";

@@ -1,13 +1,14 @@
 //! An open file of the disk in memory.
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
 use super::contents::{FaultFileContents, write_into};
 use super::{DiskOperation, FaultDisk};
-use crate::disk::{DiskFile, fsync_failed};
+use crate::disk::{DiskFile, WritebackPhase, fsync_failed};
 
 #[derive(Debug)]
 pub(super) struct FaultFile {
@@ -20,6 +21,14 @@ fn index(position: u64) -> io::Result<usize> {
 }
 
 impl FaultFile {
+    /// A planned fault loses what the operation should have written.
+    fn before_transfer(&self, operation: DiskOperation) -> io::Result<()> {
+        self.disk.before(operation).map(drop).map_err(|error| {
+            self.disk.on_failed_sync(&mut self.contents.lock(), &error);
+            fsync_failed(error)
+        })
+    }
+
     /// How many of `wanted` more bytes fit on the disk.
     fn free_space_for(&self, wanted: usize) -> usize {
         let mut faults = self.disk.state.faults.lock();
@@ -113,12 +122,12 @@ impl DiskFile for FaultFile {
         Ok(self.contents.lock().current.len() as u64)
     }
 
+    fn write_back(&self, _range: &Range<u64>, _phase: WritebackPhase) -> io::Result<()> {
+        self.before_transfer(DiskOperation::Writeback)
+    }
+
     fn sync(&self) -> io::Result<()> {
-        if let Err(error) = self.disk.before(DiskOperation::Sync) {
-            let mut file = self.contents.lock();
-            self.disk.on_failed_sync(&mut file, &error);
-            return Err(fsync_failed(error));
-        }
+        self.before_transfer(DiskOperation::Sync)?;
         self.contents.lock().sync();
         Ok(())
     }

@@ -15,6 +15,8 @@ pub enum DiskOperation {
     Reserve,
     /// `DiskFile::set_len`.
     SetLen,
+    /// `DiskFile::write_back`.
+    Writeback,
     /// `DiskFile::sync`.
     Sync,
     /// `Disk::sync_dir`.
