@@ -595,10 +595,11 @@ impl<P: Clone> ReplicationReceiver<P> {
         Some((items, self.consumed_bytes))
     }
 
-    /// The stream is over: nothing that may still be under way on it counts.
-    pub fn end<R>(self, followed: &mut impl FollowedPartitions<Partition = P, Records = R>) {
-        for open in self.open.into_values() {
-            followed.close(&open.partition, open.session);
-        }
+    /// The stream is over: nothing that may still be under way on it counts. Each step of the iterator closes a partition.
+    pub fn end<R>(
+        self,
+        followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
+    ) -> impl Iterator<Item = ()> {
+        (self.open.into_values()).map(|open| followed.close(&open.partition, open.session))
     }
 }

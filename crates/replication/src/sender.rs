@@ -304,14 +304,17 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         }
     }
 
-    /// The connection is over. Returns the partitions that the next one has to look at.
-    pub fn end(self, led: &mut impl LedPartitions<Partition = P, Records = R>) -> Vec<P> {
+    /// The connection is over. Returns the partitions for the next one, and closes each as it is taken.
+    pub fn end(
+        self,
+        led: &mut impl LedPartitions<Partition = P, Records = R>,
+    ) -> impl Iterator<Item = P> {
         let carried = self.carried.into_values().map(|carried| {
             led.close(&carried.partition, carried.session);
             carried.partition
         });
         let to_reopen = self.to_reopen.into_values().map(|(_, partition)| partition);
-        carried.chain(to_reopen).collect()
+        carried.chain(to_reopen)
     }
 }
 

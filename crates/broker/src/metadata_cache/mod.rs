@@ -24,6 +24,8 @@ pub(crate) struct MetadataCache {
     image: ArcSwap<MetadataImage>,
     /// The next image, while it is being applied to the partitions.
     coming: ArcSwapOption<MetadataImage>,
+    /// `coming`, once its active partitions have their new roles.
+    routed: ArcSwapOption<MetadataImage>,
     /// The last image that was read, while an earlier change waits for the disk.
     read_ahead: ArcSwapOption<MetadataImage>,
     /// The offset of `image`.
@@ -39,6 +41,7 @@ impl Default for MetadataCache {
             image: ArcSwap::new(empty),
             read_ahead: ArcSwapOption::empty(),
             coming: ArcSwapOption::empty(),
+            routed: ArcSwapOption::empty(),
         }
     }
 }
@@ -69,6 +72,7 @@ impl MetadataCache {
     pub(crate) fn routing(&self) -> Arc<MetadataImage> {
         self.read_ahead
             .load_full()
+            .or_else(|| self.routed.load_full())
             .unwrap_or_else(|| self.image.load_full())
     }
 
@@ -84,12 +88,19 @@ impl MetadataCache {
         self.coming.store(Some(image));
     }
 
+    /// Describes the announced image to clients before it is published.
+    pub(crate) fn route_by_announced(&self) {
+        self.routed.store(self.coming.load_full());
+        self.wake_watchers();
+    }
+
     /// Makes an image visible to requests.
     pub(crate) fn publish(&self, image: Arc<MetadataImage>) {
         let offset = image.offset();
         let mut applied = self.applied.lock();
         *applied = image;
         self.publish_with_newest_access(&applied);
+        self.routed.store(None);
         self.coming.store(None);
         self.offset.send_replace(offset);
     }

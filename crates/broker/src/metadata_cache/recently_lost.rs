@@ -130,7 +130,7 @@ impl RecentlyLostBrokers {
         let _news = timeout_at(asked_at + NEWS_DELAY, offsets.changed()).await;
         while self.has_suspects() {
             let now = clock.monotonic();
-            let Some(until) = self.doubtful_until(&leaders(&metadata_cache.newest()), now) else {
+            let Some(until) = self.doubtful_until(&leaders(&metadata_cache.routing()), now) else {
                 return;
             };
             let deadline = until.saturating_sub(now);

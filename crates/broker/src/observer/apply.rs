@@ -10,7 +10,8 @@
 //! ```
 //!
 //! A partition exists before the published image shows it, and the image no longer shows it when it
-//! is removed. Clients that are redirected in between get their hints from the coming image.
+//! is removed. Clients that are redirected in between get their hints from the coming image. In a wide failover, the
+//! [active partitions](super::active_partitions) come first.
 
 use std::cell::LazyCell;
 use std::sync::Arc;
@@ -34,7 +35,7 @@ use crate::replica::ChangedPartitions;
 use crate::state::BrokerState;
 
 /// If more partitions change at once, new leaders do not wait for their file of epochs: 50 µs each add up to seconds.
-const FEW_PARTITIONS_MAX: usize = 200;
+pub(super) const FEW_PARTITIONS_MAX: usize = 200;
 
 /// The settings with which the replicas of one topic are opened.
 #[derive(Clone, Copy)]
@@ -68,6 +69,7 @@ impl BrokerState {
         }
         self.apply_tiered_states(&image, delta);
         self.log_dirs.set_cordoned(&cordoned_ids(self, &image));
+        self.assign_active_partitions(&image, delta);
         self.assign_partitions(&image, delta, &mut touched);
         self.apply_configs(&image, delta, &mut touched);
         let before = Arc::clone(&self.image());

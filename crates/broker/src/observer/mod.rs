@@ -8,6 +8,7 @@
 //! which logs on disk still belong to it. Nor is an image applied that is of another cluster, or
 //! has another process registered under this broker's id.
 
+mod active_partitions;
 mod apply;
 mod guard;
 pub(crate) mod load;

@@ -15,6 +15,7 @@ use replication::{IsrLimits, IsrProposal, IsrProposalFailure, IsrWatch, Partitio
 use rpc::Error;
 use rpc::alter_partitions::{AlterPartitionOutcome, IsrMember, PartitionUpdate, UPDATES_MAX};
 use tokio::sync::Notify;
+use tokio::task::yield_now;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -28,6 +29,8 @@ use crate::state::BrokerState;
 
 /// The interval between two checks for lagging followers.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// A check of this many partitions takes half a millisecond. Requests are served in between.
+const CHECKS_PER_TURN: usize = 512;
 /// See [`IsrLimits::disconnected_max`]. The controller usually fences a dead follower sooner.
 const DISCONNECTED_MAX: Duration = Duration::from_millis(1500);
 /// How long a request may look for a controller before it is made again.
@@ -71,7 +74,15 @@ pub(crate) async fn keep_isrs(
         } else {
             isr.take(&state.partitions, now)
         };
-        let (mut asked, unfit) = proposals(&state, partitions, now);
+        let (mut asked, mut unfit) = (Vec::new(), Vec::new());
+        for (index, some) in partitions.chunks(CHECKS_PER_TURN).enumerate() {
+            if index > 0 {
+                yield_now().await;
+            }
+            let (more_asked, more_unfit) = proposals(&state, some, state.clock.monotonic());
+            asked.extend(more_asked);
+            unfit.extend(more_unfit);
+        }
         if is_turn {
             asked.append(&mut refused);
         }
@@ -117,7 +128,7 @@ pub(crate) async fn keep_isrs(
 /// What should become of the ISRs, and what the controller should know where they stay as they are.
 fn proposals(
     state: &BrokerState,
-    partitions: Vec<Arc<Partition>>,
+    partitions: &[Arc<Partition>],
     now: Duration,
 ) -> (Vec<Asked>, Vec<PartitionUpdate>) {
     let mut unfit = Vec::new();
@@ -145,7 +156,7 @@ fn proposals(
         limits.silent_stall_min = config.sessions.broker_session_timeout;
     }
     let led = partitions
-        .into_iter()
+        .iter()
         .filter(|partition| partition.begin_isr_check(now));
     let asked = led.filter_map(|partition| {
         let index = partition.topic_partition().partition;
@@ -156,7 +167,7 @@ fn proposals(
         let is_eligible = |node, epoch| {
             image.may_join_isr(known, node, epoch)
                 && !(may_have_older_controller
-                    && is_spare_and_demoted(&image, &partition, known, node))
+                    && is_spare_and_demoted(&image, partition, known, node))
         };
         let objects = state.replication.objects.as_ref();
         let objects = objects.filter(|_| partition.settings().config.remote.replication_enable);
@@ -165,11 +176,11 @@ fn proposals(
             ..limits
         };
         let Some(proposal) = partition.propose_isr(now, limits, &is_eligible) else {
-            unfit.extend(unfit_heirs(&partition, known));
+            unfit.extend(unfit_heirs(partition, known));
             return None;
         };
         Some(Asked {
-            partition,
+            partition: Arc::clone(partition),
             proposal,
         })
     });

@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use super::bucket::{IN_BUCKET_BYTES_MAX, StagedFrames};
 use super::lazy_timer::LazyTimer;
+use super::pacing::run_paced;
 use super::peers::FollowerPeer;
 use crate::partition::{FollowerConnection, Partition};
 use crate::state::BrokerState;
@@ -139,8 +140,12 @@ impl LeaderStream {
             if !led.is_same_process() {
                 return Poll::Ready(LeaderStreamEnd::OtherProcess);
             }
-            for partition in self.peer.take_touched().into_values() {
+            let (touched, has_more_touched) = self.peer.take_touched();
+            for partition in touched {
                 sender.on_touched(led, partition);
+            }
+            if has_more_touched {
+                let _next_turn = pin!(yield_now()).poll(cx);
             }
             let had_offsets_deadline = sender.expects_offsets();
             let ready = led.connection().take_ready(had_offsets_deadline);
@@ -154,7 +159,7 @@ impl LeaderStream {
                 sender.on_producers(led, read, now);
                 continue;
             }
-            if sender.is_done() {
+            if sender.is_done() && !has_more_touched {
                 return Poll::Ready(LeaderStreamEnd::Done);
             }
             while sender.has_frame(now) {
@@ -209,13 +214,12 @@ impl LeaderStream {
     }
 
     /// Gives every partition back, for the next connection.
-    pub(super) fn end(mut self) {
+    pub(super) async fn end(mut self) {
         if let Some(staged) = self.staged {
             staged.end(self.sender.unconsumed_bytes());
         }
-        for partition in self.sender.end(&mut self.led) {
-            self.peer.touch(partition);
-        }
+        let closed = self.sender.end(&mut self.led);
+        run_paced(closed.map(|partition| self.peer.touch(partition))).await;
     }
 }
 

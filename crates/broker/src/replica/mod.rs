@@ -19,6 +19,7 @@ mod lazy_timer;
 mod leader_stream;
 pub(crate) mod load_reports;
 mod log_reports;
+mod pacing;
 mod peers;
 mod receiver;
 pub(crate) mod recovery;

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use replication::PartitionKey;
@@ -13,6 +14,9 @@ use types::NodeId;
 use crate::gauges::ResponseWatch;
 use crate::partition::{Partition, TaskWakeup};
 
+/// A stream opens this many partitions in a millisecond or two. Its thread does other work in between.
+const TOUCHED_PER_TURN: usize = 512;
+
 /// One replication lane to a follower broker. It lives as long as this broker.
 #[derive(Debug)]
 pub(crate) struct FollowerPeer {
@@ -20,6 +24,8 @@ pub(crate) struct FollowerPeer {
     pub(super) lane: ReplicationLane,
     /// At most each partition once.
     touched: Mutex<HashMap<PartitionKey, Arc<Partition>>>,
+    /// The size of `touched` when it last had only partitions that are led here.
+    pruned_count: AtomicUsize,
     /// One task listens.
     pub(super) wakeup: Arc<TaskWakeup>,
     pub(super) responses: ResponseWatch,
@@ -31,6 +37,7 @@ impl FollowerPeer {
             follower,
             lane,
             touched: Mutex::default(),
+            pruned_count: AtomicUsize::new(0),
             wakeup: Arc::default(),
             responses: ResponseWatch::default(),
         })
@@ -42,16 +49,27 @@ impl FollowerPeer {
         self.wakeup.notify();
     }
 
-    /// What was touched since the last time.
-    pub(super) fn take_touched(&self) -> HashMap<PartitionKey, Arc<Partition>> {
-        std::mem::take(&mut *self.touched.lock())
+    /// Takes some of the touched partitions. Also returns whether more remain.
+    pub(super) fn take_touched(&self) -> (Vec<Arc<Partition>>, bool) {
+        let mut touched = self.touched.lock();
+        if touched.len() <= TOUCHED_PER_TURN {
+            return (std::mem::take(&mut *touched).into_values().collect(), false);
+        }
+        let taken = touched.extract_if(|_, _| true).take(TOUCHED_PER_TURN);
+        (taken.map(|(_, partition)| partition).collect(), true)
     }
 
-    /// Whether something waits that is led here for this follower. Forgets the rest.
+    /// Whether something waits that is led here for this follower. Forgets the rest, unless that would cost each
+    /// attempt to reach a dead follower a pass over all its partitions.
     pub(super) fn has_work(&self) -> bool {
         let mut touched = self.touched.lock();
         // The one place that asks partitions under this lock; no partition's lock is held around it.
-        touched.retain(|_, partition| partition.is_led_for(self.follower));
+        let is_led = |partition: &Arc<Partition>| partition.is_led_for(self.follower);
+        let has_doubled = touched.len() > 2 * self.pruned_count.load(Ordering::Relaxed);
+        if has_doubled || !touched.values().any(is_led) {
+            touched.retain(|_, partition| is_led(partition));
+            self.pruned_count.store(touched.len(), Ordering::Relaxed);
+        }
         if touched.is_empty() {
             self.responses.clear();
         }

@@ -38,6 +38,7 @@ use crate::executor::workers::run_blocking;
 use crate::partition::{FollowPartitionError, LateAcks, Partition};
 use crate::replica::bucket::{DownloadError, ObjectDownloads};
 use crate::replica::lazy_timer::LazyTimer;
+use crate::replica::pacing::run_paced;
 use crate::state::BrokerState;
 use followed::StreamFollowerPartitions;
 
@@ -119,7 +120,7 @@ async fn serve(state: Arc<BrokerState>, stream: IncomingStream, stop: Cancellati
             .recently_lost
             .on_broken(leader, state.clock.monotonic());
     }
-    stream.receiver.end(&mut stream.followed);
+    run_paced(stream.receiver.end(&mut stream.followed)).await;
     match ended {
         None | Some(Ended::Broken(ReplicationStreamError::Ended)) => {
             debug!(%leader, ?lane, "stream has ended");

@@ -154,7 +154,7 @@ async fn connect_and_talk(
             .recently_lost
             .on_broken(follower, state.clock.monotonic());
     }
-    conversation.end();
+    conversation.end().await;
     if began.elapsed() > GOOD_AFTER || matches!(ended, LeaderStreamEnd::Done) {
         *pause = Pause::default();
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
+use types::LeaderEpoch;
 
 use super::replicas::elect;
 use super::*;
@@ -21,7 +22,23 @@ impl HeldUp {
     /// and waits for the log of that topic, which is locked.
     async fn apply(broker: &TestBroker, mut records: Vec<MetadataRecord>) -> Self {
         broker.create_topic("locked", 1).await;
-        let found = broker.state.partitions.get_by_name("locked", 0);
+        let config = v1::Config {
+            resource_type: v1::ResourceType::Topic.into(),
+            resource_name: "locked".to_owned(),
+            key: "retention.ms".to_owned(),
+            value: Some("1000".to_owned()),
+        };
+        records.push(config.into());
+        Self::apply_with_locked_log(broker, "locked", &records).await
+    }
+
+    /// Applies the records while the log of the topic's first partition is locked.
+    async fn apply_with_locked_log(
+        broker: &TestBroker,
+        topic: &str,
+        records: &[MetadataRecord],
+    ) -> Self {
+        let found = broker.state.partitions.get_by_name(topic, 0);
         let locked = found.expect("there");
         let (go_on, held) = mpsc::channel();
         let (is_locked, locking) = tokio::sync::oneshot::channel();
@@ -31,16 +48,9 @@ impl HeldUp {
             let _over = held.recv();
         });
         locking.await.expect("locked");
-        let config = v1::Config {
-            resource_type: v1::ResourceType::Topic.into(),
-            resource_name: "locked".to_owned(),
-            key: "retention.ms".to_owned(),
-            value: Some("1000".to_owned()),
-        };
-        records.push(config.into());
         let (image, delta) = {
             let image = broker.image.lock();
-            replay(&image, image.offset() + 1, &records).expect("replays")
+            replay(&image, image.offset() + 1, records).expect("replays")
         };
         let state = Arc::clone(&broker.state);
         let observer = tokio::task::spawn_blocking(move || state.apply(image, &delta));
@@ -137,4 +147,44 @@ async fn clients_are_sent_to_a_leader_that_no_image_shows_yet() {
 #[tokio::test]
 async fn clients_are_sent_after_a_partition_that_moves_away() {
     all_are_sent_to_the_new_leader(move_away, ErrorCode::NotLeaderOrFollower).await;
+}
+
+#[tokio::test]
+async fn active_partitions_of_a_wide_failover_do_not_wait_for_idle_ones() {
+    const ACTIVE: i32 = 299;
+    let broker = TestBroker::start().await;
+    let id = broker.create_topic("wide", ACTIVE + 1).await;
+    let client = broker.client().await;
+    let produce = client.produce_request("wide", ACTIVE, -1, Some(batch(&["a"])));
+    client.call(&produce, 13).await;
+    let elections = (0..=ACTIVE).map(|index| v1::PartitionChange {
+        topic_id: id.0.as_bytes().to_vec().into(),
+        index,
+        partition_epoch: 1,
+        leader: Some(1),
+        ..v1::PartitionChange::default()
+    });
+    let elections: Vec<_> = elections.map(MetadataRecord::from).collect();
+    let cache = &broker.state.metadata_cache;
+    let mut offsets = cache.offsets();
+    let held_up = HeldUp::apply_with_locked_log(&broker, "wide", &elections).await;
+
+    let woken = timeout(Duration::from_secs(30), offsets.changed()).await;
+    woken
+        .expect("clients that wait for leaders are woken")
+        .unwrap();
+    let active = broker.state.partitions.get(id, ACTIVE).expect("there");
+    assert!(active.epoch_end(LeaderEpoch(1), LeaderEpoch(1)).is_ok());
+    let epoch_in = |image: &MetadataImage| image.partition(id, ACTIVE).unwrap().leader_epoch.0;
+    assert_eq!(
+        (epoch_in(&cache.routing()), epoch_in(&cache.newest())),
+        (1, 0)
+    );
+    held_up.go_on().await;
+    assert_eq!(
+        (epoch_in(&cache.routing()), epoch_in(&cache.newest())),
+        (1, 1)
+    );
+    broker.create_topic("later", 1).await;
+    assert!(cache.routing().topic("later").is_some());
 }

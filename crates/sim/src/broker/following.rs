@@ -298,7 +298,7 @@ impl SimWorld {
                 conn,
                 leader: stream.leader,
             };
-            stream.receiver.end(&mut followed);
+            stream.receiver.end(&mut followed).for_each(drop);
         }
     }
 }

@@ -436,7 +436,7 @@ impl SimWorld {
             id,
             carrier,
         };
-        let left = stream.sender.map(|sender| sender.end(&mut led));
+        let left: Option<Vec<_>> = stream.sender.map(|sender| sender.end(&mut led).collect());
         let to = (carrier.follower, carrier.lane);
         let touched = &mut self.broker(id).pending_stream_work.touched;
         touched

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use client::Admin;
+use client::admin::NewTopic;
 use simos::{LinkFault, SimulatedHost};
 use tokio::time::sleep;
 
@@ -23,6 +24,7 @@ scenarios![
     a_broker_with_an_empty_disk_gets_everything_back,
     nodes_whose_disks_are_reverted_catch_up,
     a_partition_moves_while_its_leader_dies,
+    failover_with_many_idle_partitions_loses_nothing,
 ];
 
 const TOPIC: &str = "orders";
@@ -149,6 +151,23 @@ async fn a_partition_moves_while_its_leader_dies() -> Result<()> {
         Ok(())
     })
     .await;
+    run.finish().await
+}
+
+/// The active partitions change their roles first, and each replication stream opens the idle ones in several turns.
+async fn failover_with_many_idle_partitions_loses_nothing() -> Result<()> {
+    let run = LoadedCluster::start(NODES, NODES, "").await?;
+    let leader = run.leader().await?;
+    let idle = NewTopic {
+        name: "idle".to_owned(),
+        assignment: vec![run.replicas().await?; 600],
+        ..NewTopic::default()
+    };
+    only_result(run.admin.create_topics(&[idle], false).await?)?;
+    // New logs may count as active until housekeeping has seen them.
+    sleep(Duration::from_secs(2)).await;
+    leader.kill();
+    run.wait_for_acks().await;
     run.finish().await
 }
 
