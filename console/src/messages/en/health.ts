@@ -63,7 +63,8 @@ const reasons: Record<
   },
   syncLagging: {
     title: (_, nodes) => `The disk of broker ${nodes} is behind with its syncs`,
-    meaning: 'It cannot sync every log each second, so a power failure of all replicas would lose more records.',
+    meaning:
+      'It cannot sync every log each second, so a power failure of all replicas would lose more records.',
     remedy: 'Raise the IOPS or the throughput of the disk, or write to fewer partitions.',
   },
   clockUnconfirmed: {
