@@ -16,12 +16,12 @@ use crate::{ConfigResourceType, MetadataImage, PartitionRegistration, TopicImage
 const CACHE_SLOTS: usize = 509;
 
 /// Returns the changed partition, or `None`. Of the topic that it is given, it may use only `min.insync.replicas`.
-pub(super) trait Derivation:
+pub(super) trait PartitionDerivation:
     Fn(DerivationContext<'_>, &str, &PartitionRegistration) -> Option<PartitionRegistration>
 {
 }
 
-impl<F> Derivation for F where
+impl<F> PartitionDerivation for F where
     F: Fn(DerivationContext<'_>, &str, &PartitionRegistration) -> Option<PartitionRegistration>
 {
 }
@@ -34,20 +34,20 @@ type CacheKey<'a> = (Option<&'a str>, &'a Arc<PartitionRegistration>);
 
 impl Replay {
     /// Derives the partitions that have this broker among their replicas.
-    pub(super) fn derive_for(&mut self, broker: NodeId, next: impl Derivation) {
+    pub(super) fn derive_for(&mut self, broker: NodeId, next: impl PartitionDerivation) {
         let changes = derive_all(&self.image, self.image.partitions_of(broker), &next);
         self.put_changes(changes);
     }
 
     /// Derives every partition of the cluster.
-    pub(super) fn derive(&mut self, next: impl Derivation) {
+    pub(super) fn derive(&mut self, next: impl PartitionDerivation) {
         let all = self.image.topics.values().flat_map(partitions_of_topic);
         let changes = derive_all(&self.image, all, &next);
         self.put_changes(changes);
     }
 
     /// Derives every partition of one topic.
-    pub(super) fn derive_topic(&mut self, topic_id: TopicId, next: &impl Derivation) {
+    pub(super) fn derive_topic(&mut self, topic_id: TopicId, next: &impl PartitionDerivation) {
         let topic = self.image.topics.get(&topic_id).into_iter();
         let changes = derive_all(&self.image, topic.flat_map(partitions_of_topic), next);
         self.put_changes(changes);
@@ -68,7 +68,7 @@ fn partitions_of_topic(topic: &TopicImage) -> impl Iterator<Item = Found<'_>> {
 fn derive_all<'a>(
     image: &'a MetadataImage,
     partitions: impl Iterator<Item = Found<'a>>,
-    next: &impl Derivation,
+    next: &impl PartitionDerivation,
 ) -> Vec<TopicChanges> {
     let context = DerivationContext::of(image);
     let mut cache: Vec<Option<(CacheKey<'a>, Option<Arc<_>>)>> = vec![None; CACHE_SLOTS];
