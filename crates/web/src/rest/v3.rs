@@ -145,7 +145,7 @@ impl RestCluster {
         let all = self.user.admin().describe_cluster().await?.brokers;
         match all.into_iter().find(|described| described.broker.id == id) {
             Some(described) if described.is_fenced != Some(true) => Ok(described.broker),
-            // Confluent's proxy knows only live brokers, and responds with this status too.
+            // Released versions respond with this status too.
             Some(_) => Err(RestError::new(404, format_args!("Broker {id} is fenced"))),
             None => Err(RestError::new(404, format_args!("There is no broker {id}"))),
         }
