@@ -119,7 +119,9 @@ impl DryRunFixture {
         let (cluster, source) = (Cluster::new(4), Cluster::new(1));
         mirror::start(&cluster, binary, &format!("--tiered --registry {IDLE}"));
         let start = source.start_line(binary);
-        let line = format!("{start} --secure -c offsets.topic.num.partitions=1 {IDLE}");
+        // A group that its only member has left during the initial delay would be written when the delay ends.
+        let groups = "-c offsets.topic.num.partitions=1 -c group.initial.rebalance.delay.ms=0";
+        let line = format!("{start} --secure {groups} {IDLE}");
         source.kcli(&line).ok();
         let address = |cluster: &Cluster| format!("127.0.0.1:{}", cluster.base_port());
         let (from, login) = (address(&source), source.path("dev/admin.properties"));
