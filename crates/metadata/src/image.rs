@@ -125,6 +125,10 @@ impl Default for MetadataImage {
     }
 }
 
+pub(crate) fn partitions_of_topic(topic: &TopicImage) -> impl Iterator<Item = Found<'_>> {
+    (topic.partitions()).map(move |(index, partition)| (topic, index, partition))
+}
+
 impl MetadataImage {
     /// The image before the first entry.
     #[must_use]
@@ -203,9 +207,23 @@ impl MetadataImage {
         self.find(self.index.reassigning().iter().copied())
     }
 
-    /// The partitions that another replica than the preferred one leads, by topic id and index. Looks at no others.
+    /// The partitions that another replica than the preferred one leads, by topic id and index. Scans the
+    /// partitions only if there are any.
     pub fn imbalanced_partitions(&self) -> impl Iterator<Item = Found<'_>> {
-        self.find(self.index.imbalanced().iter().copied())
+        let imbalanced = self
+            .all_partitions()
+            .filter(|(_, _, it)| it.is_imbalanced());
+        imbalanced.take(self.imbalanced_count())
+    }
+
+    /// How many [`MetadataImage::imbalanced_partitions`] there are.
+    #[must_use]
+    pub fn imbalanced_count(&self) -> usize {
+        self.index.imbalanced_count()
+    }
+
+    pub(crate) fn all_partitions(&self) -> impl Iterator<Item = Found<'_>> {
+        self.topics.values().flat_map(partitions_of_topic)
     }
 
     fn find(&self, keys: impl Iterator<Item = ReplicaIndexKey>) -> impl Iterator<Item = Found<'_>> {

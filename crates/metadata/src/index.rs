@@ -17,7 +17,8 @@ pub(crate) struct ReplicaIndex {
     by_replica: OrdMap<NodeId, OrdSet<ReplicaIndexKey>>,
     offline: OrdSet<ReplicaIndexKey>,
     reassigning: OrdSet<ReplicaIndexKey>,
-    imbalanced: OrdSet<ReplicaIndexKey>,
+    /// Only counted, because a failover would have to insert every partition that it moves.
+    imbalanced_count: usize,
 }
 
 impl ReplicaIndex {
@@ -36,9 +37,9 @@ impl ReplicaIndex {
         &self.reassigning
     }
 
-    /// The partitions that another replica than the preferred one leads.
-    pub(crate) fn imbalanced(&self) -> &OrdSet<ReplicaIndexKey> {
-        &self.imbalanced
+    /// The number of partitions that another replica than the preferred one leads.
+    pub(crate) fn imbalanced_count(&self) -> usize {
+        self.imbalanced_count
     }
 
     /// A partition has changed. Without `before` it is new, and without `after` it is gone.
@@ -58,9 +59,10 @@ impl ReplicaIndex {
         };
         update(&mut self.offline, |partition| !partition.is_online());
         update(&mut self.reassigning, PartitionRegistration::is_reassigning);
-        update(&mut self.imbalanced, |partition| {
-            partition.is_online() && partition.leader.as_ref() != partition.replicas.first()
-        });
+        self.imbalanced_count +=
+            usize::from(after.is_some_and(PartitionRegistration::is_imbalanced));
+        self.imbalanced_count -=
+            usize::from(before.is_some_and(PartitionRegistration::is_imbalanced));
         let [old, new] = [before, after].map(|it| it.map_or(&[][..], |it| &it.replicas));
         for added in new.iter().filter(|node| !old.contains(node)) {
             self.by_replica.entry(*added).or_default().insert(key);

@@ -12,7 +12,12 @@ mod remote;
 mod token;
 mod topic;
 
-use crate::{Kind, MetadataDelta, MetadataImage, MetadataOffset, MetadataRecord};
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use crate::{
+    Kind, MetadataDelta, MetadataImage, MetadataOffset, MetadataRecord, PartitionRegistration,
+};
 
 pub use error::{ReplayError, ReplayErrorKind};
 
@@ -52,6 +57,8 @@ pub fn replay_more(
 struct Replay {
     image: MetadataImage,
     delta: MetadataDelta,
+    /// The distinct partitions that these records have described.
+    registrations: HashSet<Arc<PartitionRegistration>>,
 }
 
 impl Replay {
@@ -59,6 +66,7 @@ impl Replay {
         Self {
             image: image.clone(),
             delta: MetadataDelta::default(),
+            registrations: HashSet::new(),
         }
     }
 
@@ -113,7 +121,7 @@ impl Replay {
             Kind::DeletedRemoteTopic(body) => self.on_deleted_remote_topic(body),
             Kind::RemoteTopicChange(body) => self.on_remote_topic_change(body),
             Kind::BucketOwnership(body) => {
-                self.image.bucket_ownership = Some(std::sync::Arc::new(body.into()));
+                self.image.bucket_ownership = Some(Arc::new(body.into()));
                 Ok(())
             }
             Kind::Logout(body) => {

@@ -175,7 +175,7 @@ impl DeletedRemoteTopic {
 
 /// Where a partition's records ended after a restore that may have lost later ones. New records reuse the offsets from
 /// there on, so positions that were stored before the restore are valid only up to it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RestoredEnd {
     /// The time of the restore, which is the generation that it began.
     pub restored_ms: TimestampMs,

@@ -100,7 +100,7 @@ impl TopicImage {
 /// ```text
 /// leader ∈ isr ⊆ replicas      elr ⊆ replicas      isr ∩ elr = ∅
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct PartitionRegistration {
     /// Assigned replicas, the preferred leader first. While a reassignment runs, old and new ones.
     pub replicas: Vec<NodeId>,
@@ -188,6 +188,11 @@ impl PartitionRegistration {
     #[must_use]
     pub const fn is_online(&self) -> bool {
         self.leader.is_some()
+    }
+
+    /// Whether another replica than the preferred one leads.
+    pub(crate) fn is_imbalanced(&self) -> bool {
+        self.is_online() && self.leader.as_ref() != self.replicas.first()
     }
 
     /// Whether replicas are being added or removed.

@@ -141,7 +141,7 @@ fn write_cluster(page: &mut MetricsPage<'_>, image: &MetadataImage) {
         samples.add(&[broker.id.0.into()], state);
     }
     let offline_count = image.offline_partitions().count();
-    let imbalance_count = offline_count + image.imbalanced_partitions().count();
+    let imbalance_count = offline_count + image.imbalanced_count();
     page.one(&names::TOPICS, image.topic_count());
     page.one(&names::PARTITIONS, image.partition_count());
     page.one(&names::OFFLINE, offline_count);

@@ -9,8 +9,8 @@ use types::{NodeId, PartitionIndex, TopicId};
 
 use super::Replay;
 use crate::derive::DerivationContext;
-use crate::image::{Found, MIN_INSYNC_REPLICAS};
-use crate::{ConfigResourceType, MetadataImage, PartitionRegistration, TopicImage};
+use crate::image::{Found, MIN_INSYNC_REPLICAS, partitions_of_topic};
+use crate::{ConfigResourceType, MetadataImage, PartitionRegistration};
 
 /// The number of results that are remembered. Six brokers have 120 orders of three replicas.
 const CACHE_SLOTS: usize = 509;
@@ -41,8 +41,7 @@ impl Replay {
 
     /// Derives every partition of the cluster.
     pub(super) fn derive(&mut self, next: impl PartitionDerivation) {
-        let all = self.image.topics.values().flat_map(partitions_of_topic);
-        let changes = derive_all(&self.image, all, &next);
+        let changes = derive_all(&self.image, self.image.all_partitions(), &next);
         self.put_changes(changes);
     }
 
@@ -58,10 +57,6 @@ impl Replay {
             self.put_partitions(topic_id, partitions);
         }
     }
-}
-
-fn partitions_of_topic(topic: &TopicImage) -> impl Iterator<Item = Found<'_>> {
-    (topic.partitions()).map(move |(index, partition)| (topic, index, partition))
 }
 
 /// Takes the partitions topic by topic.
@@ -125,5 +120,23 @@ mod tests {
             (Some(NodeId(2)), &nodes(&[1]))
         );
         assert_eq!(c, a);
+    }
+
+    #[test]
+    fn equal_partitions_of_an_entry_are_shared_and_counted_separately_when_imbalanced() {
+        let mut records = vec![topic(1, "a")];
+        let replicas = [[1, 2, 3], [2, 3, 1], [1, 2, 3]];
+        records.extend(
+            (0..)
+                .zip(replicas)
+                .map(|(i, it)| partition(1, i, &it).into()),
+        );
+        let image = then(&cluster(3), &records);
+        let [first, third] = [0, 2].map(|index| image.partition(topic_id(1), index).unwrap());
+        assert!(Arc::ptr_eq(first, third));
+        assert_eq!(image.imbalanced_count(), 0);
+        let image = then(&image, &[fenced(1, 1, true)]);
+        let imbalanced = image.imbalanced_partitions().map(|(_, index, _)| index);
+        assert_eq!(imbalanced.collect::<Vec<_>>(), [0, 2]);
     }
 }

@@ -40,6 +40,7 @@ impl Replay {
         let topic_id = convert::topic_id(&body.topic_id)?;
         let partition = new_partition(body)?;
         check(topic_id, body.index, &partition)?;
+        let partition = self.shared(partition);
         let topic = self.image.topics.get_mut(&topic_id);
         let topic = topic.ok_or(ReplayErrorKind::UnknownTopicId(topic_id))?;
         if usize::try_from(body.index) != Ok(topic.partitions.len()) {
@@ -52,7 +53,7 @@ impl Replay {
         topic.placement = topic.placement.wrapping_add(placement);
         let key = (topic_id, body.index);
         self.image.index.on_change(key, None, Some(&partition));
-        topic.partitions.push(Arc::new(partition));
+        topic.partitions.push(partition);
         let name = Arc::clone(&topic.name);
         self.image.partition_count += 1;
         self.delta.on_partitions(topic_id, &name, [body.index]);
@@ -79,8 +80,21 @@ impl Replay {
                 && next.replicas.contains(node)
                 && next.directory_of(*node) == partition.directory_of(*node)
         });
-        self.put_partitions(topic_id, vec![(index, Arc::new(next))]);
+        let next = self.shared(next);
+        self.put_partitions(topic_id, vec![(index, next)]);
         Ok(())
+    }
+
+    /// Equal partitions of an entry share their memory, so a failover of all of them stays in the processor's cache.
+    fn shared(&mut self, partition: PartitionRegistration) -> Arc<PartitionRegistration> {
+        self.registrations
+            .get(&partition)
+            .cloned()
+            .unwrap_or_else(|| {
+                let partition = Arc::new(partition);
+                self.registrations.insert(Arc::clone(&partition));
+                partition
+            })
     }
 
     /// Replaces partitions that exist.
