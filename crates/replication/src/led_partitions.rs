@@ -113,6 +113,11 @@ pub trait LedPartitions {
         None
     }
 
+    /// Whether the follower is in the ISR, so that producers wait for it.
+    fn is_in_sync(&mut self, _partition: &Self::Partition) -> bool {
+        false
+    }
+
     /// How long the leader's quota holds back the records of a throttled partition.
     fn held_back(&mut self, partition: &Self::Partition) -> Option<Duration>;
 }

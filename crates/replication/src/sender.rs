@@ -104,6 +104,8 @@ pub struct ReplicationSender<P, R> {
     are_records_paused: bool,
     /// The partition whose records are being read from disk.
     reading: Option<u32>,
+    /// The catch-up lane starts its next read once `control` has been packed.
+    is_read_blocked: bool,
     throttled: ThrottleQueues,
     restarts: FollowerRestarts,
 }
@@ -129,6 +131,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             consumed_bytes: 0,
             are_records_paused: false,
             reading: None,
+            is_read_blocked: false,
             throttled: ThrottleQueues::new(),
             restarts: FollowerRestarts::new(),
         }
@@ -387,7 +390,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
 /// What it says.
 impl<P: Clone, R> ReplicationSender<P, R> {
     /// Opens partitions whose pause is over and, on the catch-up lane, begins to read for the partition whose turn it is.
-    pub fn look(
+    pub fn start_due_work(
         &mut self,
         led: &mut impl LedPartitions<Partition = P, Records = R>,
         now: Duration,
@@ -403,6 +406,18 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         if self.lane == ReplicationLane::CatchUp {
             self.catch_up(led, now);
         }
+    }
+
+    /// Whether [`pack`](Self::pack) has made room for a read, which [`start_due_work`](Self::start_due_work) starts. No event
+    /// announces that, because the follower does not answer every frame.
+    #[must_use]
+    pub fn has_waiting_read(&self) -> bool {
+        // A copy waits for the answer to a full frame, so that it does not fill the connection ahead of in-sync replicas.
+        // With a full window, only they and throttled partitions are read.
+        let copy_bytes = self.limits.frame_bytes as u64..self.limits.window_bytes;
+        let is_unblocked = self.is_read_blocked && self.control.is_empty();
+        (is_unblocked && !copy_bytes.contains(&self.unthrottled_bytes()))
+            || self.restarts.has_waiting_read()
     }
 
     /// Whether there is something to send now.

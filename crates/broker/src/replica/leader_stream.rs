@@ -150,7 +150,7 @@ impl LeaderStream {
             let had_offsets_deadline = sender.expects_offsets();
             let ready = led.connection().take_ready(had_offsets_deadline);
             sender.mark(&ready.data, &ready.idle, now);
-            sender.look(led, now);
+            sender.start_due_work(led, now);
             if let Poll::Ready(read) = led.poll_read(cx) {
                 sender.on_read(led, read, now);
                 continue;
@@ -200,7 +200,7 @@ impl LeaderStream {
             if sender.unconsumed_bytes() > staged.as_ref().map_or(0, StagedFrames::queued_bytes) {
                 self.peer.responses.expect_response();
             }
-            if sender.has_waiting_restart() {
+            if sender.has_waiting_read() {
                 continue;
             }
             let deadline = sender.next_deadline(now).map(|at| self.began + at);

@@ -113,6 +113,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             let taken = led.take(&carried.partition, carried.session, bytes_max);
             self.on_taken(led, handle, taken, now);
         }
+        self.is_read_blocked = self.reading.is_none() && !self.control.is_empty();
         if !self.throttled.waiting.is_empty() || !self.has_window() {
             self.throttled.wake_by(self.throttled.review_at);
         }
@@ -158,7 +159,8 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         led: &mut impl LedPartitions<Partition = P, Records = R>,
         now: Duration,
     ) -> Option<(u32, usize)> {
-        let is_ready = self.skip_to_unthrottled(led) && self.has_unthrottled_window();
+        let is_ready = self.skip_to_unthrottled(led)
+            && (self.unthrottled_bytes() < self.limits.window_bytes || self.skip_to_in_sync(led));
         if !is_ready || self.throttled.unthrottled_turns >= UNTHROTTLED_TURNS {
             self.throttled.unthrottled_turns = 0;
             let read = self.next_throttled_read(led, now);
@@ -186,11 +188,22 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         false
     }
 
-    fn has_unthrottled_window(&self) -> bool {
-        self.has_window() || {
-            let (_, throttled_bytes) = self.throttled.in_flight(|_| true);
-            self.sent_bytes - self.consumed_bytes < self.limits.window_bytes + throttled_bytes
-        }
+    /// Moves an in-sync replica to the front of `data`, if there is one. The follower never defers its appends, but may
+    /// fill the window with those of a copy that waits for its disk.
+    fn skip_to_in_sync(
+        &mut self,
+        led: &mut impl LedPartitions<Partition = P, Records = R>,
+    ) -> bool {
+        let index = self.data.iter().position(|handle| {
+            (self.carried.get(handle)).is_some_and(|carried| led.is_in_sync(&carried.partition))
+        });
+        index.inspect(|index| self.data.swap(0, *index)).is_some()
+    }
+
+    /// The bytes in flight that count against the connection's window.
+    pub(super) fn unthrottled_bytes(&self) -> u64 {
+        let (_, throttled_bytes) = self.throttled.in_flight(|_| true);
+        self.unconsumed_bytes().saturating_sub(throttled_bytes)
     }
 
     /// Lower rates go first, because they leave turns for the higher ones.

@@ -48,6 +48,11 @@ impl FollowerRestarts {
         matches!(self.stage, Stage::Sending { .. })
     }
 
+    /// Whether a producer snapshot is to be read next.
+    pub(super) fn has_waiting_read(&self) -> bool {
+        matches!(self.stage, Stage::Waiting) && !self.queue.is_empty()
+    }
+
     fn finish(&mut self) -> Option<u32> {
         self.stage = Stage::Waiting;
         self.queue.pop_front().map(|(handle, _)| handle)
@@ -55,12 +60,6 @@ impl FollowerRestarts {
 }
 
 impl<P: Clone, R> ReplicationSender<P, R> {
-    /// Whether the next [`look`](Self::look) has a producer snapshot to read.
-    #[must_use]
-    pub fn has_waiting_restart(&self) -> bool {
-        matches!(self.restarts.stage, Stage::Waiting) && !self.restarts.queue.is_empty()
-    }
-
     /// The result of [`LedPartitions::read_producers`].
     pub fn on_producers(
         &mut self,

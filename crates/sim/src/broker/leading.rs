@@ -334,7 +334,7 @@ impl SimWorld {
             sender.on_touched(&mut led, key);
         }
         sender.mark(&data, &idle, now);
-        sender.look(&mut led, now);
+        sender.start_due_work(&mut led, now);
         let mut frames = Vec::new();
         while sender.has_frame(now) {
             frames.push(sender.pack(&mut led, now));

@@ -449,6 +449,10 @@ impl LedPartitions for StreamLeaderPartitions {
         rates.min()
     }
 
+    fn is_in_sync(&mut self, partition: &Arc<Partition>) -> bool {
+        partition.has_in_isr(self.connection.follower)
+    }
+
     fn held_back(&mut self, partition: &Arc<Partition>) -> Option<Duration> {
         self.state.replication.leader_throttle.pause(
             &self.state,

@@ -163,6 +163,11 @@ impl LedPartitions for Logs {
             .filter(|_| applies)
     }
 
+    fn is_in_sync(&mut self, index: &PartitionIndex) -> bool {
+        let replica = self.get(*index);
+        replica.acknowledged >= replica.high_watermark
+    }
+
     fn held_back(&mut self, index: &PartitionIndex) -> Option<Duration> {
         self.leader_quota
             .pause(self.replicas[index].leader_rate, self.now)
@@ -253,17 +258,16 @@ struct Stream {
 }
 
 impl Stream {
-    /// One round trip. Returns whether the leader has a reason for another.
+    /// One round trip. Returns whether the leader has a reason for another: an answer, or a read that waits.
     fn exchange(&mut self, logs: &mut Logs) -> bool {
         let (now, receiver) = (logs.now, &mut self.receiver);
-        let mut is_active = false;
-        self.sender.look(logs, now);
+        self.sender.start_due_work(logs, now);
         for message in self.sender.pack(logs, now) {
             if let Some(message) = self.deferred.intercept(receiver, logs, message, now) {
                 receiver.on_message(logs, message, || now);
-                is_active = true;
             }
         }
+        let mut is_active = self.sender.has_waiting_read();
         self.deferred.release(receiver, logs, now);
         while let Some((messages, consumed_bytes)) = receiver.take_answer() {
             is_active = true;
@@ -334,6 +338,15 @@ fn sides(rate: u64) -> [(Option<u64>, Option<u64>); 3] {
 }
 
 #[test]
+fn small_replicas_catch_up_without_waiting_for_a_timer() {
+    let mut cluster = Cluster::default();
+    (0..100).for_each(|index| cluster.set(0, index, replica(10, None, None)));
+    cluster.run(0);
+    assert_eq!(cluster.total(|replica| replica.acknowledged), 1000);
+    assert!(cluster.streams[&0].sender.is_done());
+}
+
+#[test]
 fn a_throttle_holds_its_rate_and_never_delays_another_partition() {
     for rate in [1, 50, 1000, 50_000] {
         for (leader_rate, follower_rate) in sides(rate) {
@@ -382,6 +395,21 @@ fn a_throttle_that_finds_a_full_window_in_flight_delays_no_other_partition() {
     assert!(!cluster.streams[&0].sender.has_window());
     cluster.logs.get(0).is_leader_stale = false;
     cluster.assert_burst_takes_no_time();
+}
+
+#[test]
+fn an_in_sync_replica_passes_a_copy_that_the_follower_has_paused() {
+    let mut cluster = Cluster::default();
+    let mut copy = replica(ENDLESS, None, Some(1));
+    copy.is_leader_stale = true;
+    cluster.set(0, 0, copy);
+    cluster.run(1);
+    assert!(!cluster.streams[&0].sender.has_window());
+    let mut in_sync = replica(BURST, None, None);
+    in_sync.high_watermark = 0;
+    cluster.set(0, OTHER, in_sync);
+    cluster.run(0);
+    assert_eq!(cluster.logs.get(OTHER).acknowledged, BURST);
 }
 
 #[test]
