@@ -301,7 +301,7 @@ async fn an_inferred_rack_redirects_a_consumer_until_it_turns_out_to_ignore_that
 
 #[tokio::test]
 async fn a_lagging_follower_serves_what_it_has_and_then_sends_the_consumer_to_the_leader() {
-    for leaves_isr in [false, true] {
+    for (leaves_isr, disk_hangs) in [(false, false), (true, false), (true, true)] {
         // This broker cannot infer the consumer's rack.
         let broker = followed_with(&[BY_RACK]).await;
         let client = broker.client().await;
@@ -316,7 +316,14 @@ async fn a_lagging_follower_serves_what_it_has_and_then_sends_the_consumer_to_th
                 isr: Some(v1::NodeList { nodes: vec![2, 3] }),
                 ..v1::PartitionChange::default()
             };
-            broker.apply(vec![change.into()]).await;
+            if disk_hangs {
+                let image = broker.state.image();
+                let replayed = replay(&image, image.offset() + 1, &[change.into()]);
+                let newer = Arc::new(replayed.expect("replays").0);
+                broker.state.metadata_cache.set_read_ahead(Some(newer));
+            } else {
+                broker.apply(vec![change.into()]).await;
+            }
         } else {
             partition_of(&broker).close_as_follower(SESSION);
         }

@@ -392,7 +392,9 @@ impl Look<'_> {
     ) -> bool {
         let (topic_id, index) = partition.key();
         let is_out_of_sync = || {
-            let known = self.view.image.partition(topic_id, index);
+            // The published image stays behind while the disk hangs, which is also when replication stops.
+            let image = self.state.metadata_cache.routing();
+            let known = image.partition(topic_id, index);
             known.is_some_and(|known| !known.isr.contains(&self.state.node_id()))
         };
         !readable.is_leader
