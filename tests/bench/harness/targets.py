@@ -11,6 +11,8 @@ KAFKA_JVM = [
     "-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
     "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
     "-Djava.awt.headless=true",
+    # The default. It overrides the `java` of `tests/tools`, which starts faster without the optimizing compiler.
+    "-XX:TieredStopAtLevel=4",
 ]
 THREADS = "raudal.request.threads"
 CLUSTER_ID = "J7s9e8PPTKOO47PxzI39VA"
