@@ -118,7 +118,7 @@ fn data_loss(state: &BrokerState) -> DataLossReport {
     DataLossReport {
         missing: missing.collect(),
         discarded: discarded.collect(),
-        recovery_blockers: state.recovery.blockers.lock().clone(),
+        recovery_blockers: state.replication.recovery.blockers.lock().clone(),
     }
 }
 

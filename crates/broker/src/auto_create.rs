@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tracing::{info, warn};
 use types::ErrorCode;
 
-use crate::state::BrokerState;
+use crate::broker_core::{BrokerCore, deref_to_core};
 
 /// The most topics being created at once. Further names are skipped, and their clients retry.
 const TOPICS_MAX: usize = 1_000;
@@ -25,8 +25,9 @@ const TOPICS_MAX: usize = 1_000;
 const REFUSAL_LIFETIME: Duration = Duration::from_secs(10);
 
 /// The topics whose creation is in flight. Dropping this stops waiting for the controller, but cancels no creation.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct AutoTopicCreationManager {
+    core: Arc<BrokerCore>,
     under_way: Mutex<UnderWay>,
     /// By topic: the reason for a recent refusal, and the monotonic time at which it is forgotten.
     refusals: Mutex<BTreeMap<Str, (Str, Duration)>>,
@@ -38,7 +39,17 @@ struct UnderWay {
     tasks: JoinSet<()>,
 }
 
+deref_to_core!(AutoTopicCreationManager);
+
 impl AutoTopicCreationManager {
+    pub(crate) fn new(core: &Arc<BrokerCore>) -> Self {
+        Self {
+            core: Arc::clone(core),
+            under_way: Mutex::default(),
+            refusals: Mutex::default(),
+        }
+    }
+
     /// Marks the names as in flight, and returns those that were not in flight before.
     pub(crate) fn claim(&self, names: Vec<Str>) -> Vec<Str> {
         let mut under_way = self.under_way.lock();
@@ -97,7 +108,7 @@ pub(crate) const VERSION: i16 = 7;
 
 /// Starts creating those topics that are not in flight yet. `signed` adds the principal to the request.
 pub(crate) fn begin(
-    state: &Arc<BrokerState>,
+    state: &Arc<AutoTopicCreationManager>,
     names: Vec<Str>,
     creatable: impl Fn(&Str) -> CreatableTopic,
     signed: impl FnOnce(Bytes) -> ForwardRequest,
@@ -105,7 +116,7 @@ pub(crate) fn begin(
     if names.is_empty() {
         return;
     }
-    let names = state.auto_create.claim(names);
+    let names = state.claim(names);
     if names.is_empty() {
         return;
     }
@@ -116,13 +127,13 @@ pub(crate) fn begin(
         validate_only: false,
     };
     let Ok(body) = frame::encode_body(&request, VERSION) else {
-        state.auto_create.release(&names);
+        state.release(&names);
         return;
     };
     let (request, own) = (signed(body), Arc::clone(state));
-    state.auto_create.spawn(async move {
+    state.spawn(async move {
         create(&own, request).await;
-        own.auto_create.release(&names);
+        own.release(&names);
     });
 }
 
@@ -139,7 +150,7 @@ pub(crate) fn as_broker(body: Bytes) -> ForwardRequest {
     }
 }
 
-async fn create(state: &BrokerState, request: ForwardRequest) {
+async fn create(state: &AutoTopicCreationManager, request: ForwardRequest) {
     let timeout = state.config.sockets.request_timeout;
     let body = match state.controllers.forward(request, timeout).await {
         Ok(forwarded) => forwarded.body,
@@ -149,7 +160,7 @@ async fn create(state: &BrokerState, request: ForwardRequest) {
         Ok(response) => {
             log_results(&response);
             let now = state.clock.monotonic();
-            state.auto_create.remember_refusals(&response, now);
+            state.remember_refusals(&response, now);
         }
         Err(error) => warn!(%error, "cannot auto-create topics"),
     }

@@ -22,9 +22,11 @@ use tracing::{info, warn};
 use crate::api::KafkaService;
 use crate::audit::ReplicaAuditService;
 use crate::background::{BackgroundThreads, housekeeping};
+use crate::broker_core::BrokerOptions;
 use crate::broker_metrics::BrokerMetricsExporter;
 use crate::broker_metrics::lag::{self, LeaderLagService};
 use crate::coordinators::group::MovedGroupsService;
+use crate::directory_moves;
 use crate::directory_moves::cordon::{self, CORDONED_KEY};
 use crate::error::BrokerError;
 use crate::executor::threads::join;
@@ -39,7 +41,7 @@ use crate::remote::{self, RemoteLogManager};
 use crate::replica;
 use crate::schema_registry;
 use crate::stage::BrokerStage;
-use crate::state::{BrokerOptions, BrokerState};
+use crate::state::BrokerState;
 
 /// How long a stopping broker waits for its leaderships to be taken over.
 const HANDOVER_MAX: Duration = Duration::from_secs(5);
@@ -145,7 +147,13 @@ impl Broker {
         broker.start_observer(observer);
         broker.start_timers();
         broker.start_background()?;
-        let tiering = remote::run(Arc::clone(&state), broker.stop_tasks.clone());
+        let own = Arc::clone(&state);
+        let on_repaired = Arc::new(move |partition| own.assign_again(partition));
+        let tiering = remote::run(
+            Arc::clone(&state.remote),
+            on_repaired,
+            broker.stop_tasks.clone(),
+        );
         broker.spawn("tiered storage", tiering);
         let preface = broker.start_replication();
         broker.lifecycle_state.beat_now();
@@ -235,9 +243,12 @@ impl Broker {
                 }
             });
         }
-        for coordinator in self.state.coordinators.clone() {
+        for coordinator in self.state.coordinator_runtimes.clone() {
             let name = coordinator.topic().name;
-            let running = coordinator.run(Arc::clone(&self.state), self.stop_tasks.clone());
+            let running = coordinator.run(
+                Arc::clone(&self.state.coordinators),
+                self.stop_tasks.clone(),
+            );
             self.spawn(name, async move {
                 running.await;
                 Ok(())
@@ -271,27 +282,29 @@ impl Broker {
     /// other brokers.
     fn start_replication(&mut self) -> InterBrokerAcceptor {
         let (state, stop) = (Arc::clone(&self.state), self.stop_tasks.clone());
-        let sender = replica::send_to_followers(Arc::clone(&state), stop.clone());
+        let sender = replica::send_to_followers(Arc::clone(&state.replication), stop.clone());
         self.spawn("replication sender", sender);
-        let isrs = replica::keep_isrs(Arc::clone(&state), stop.clone());
+        let isrs = replica::keep_isrs(Arc::clone(&state.replication), stop.clone());
         self.spawn("isr", isrs);
-        let directories = replica::assign_directories(Arc::clone(&state), stop.clone());
+        let directories =
+            directory_moves::assign_directories(Arc::clone(&state.directory_moves), stop.clone());
         self.spawn("directory assignment", directories);
-        let telling = replica::tell_logs(Arc::clone(&state), stop.clone());
+        let telling = replica::tell_logs(Arc::clone(&state.replication), stop.clone());
         self.spawn("log reporting", telling);
-        let reporting = replica::report_load(Arc::clone(&state), stop.clone());
+        let reporting = replica::report_load(Arc::clone(&state.replication), stop.clone());
         self.spawn("load reporting", reporting);
-        let strays = replica::strays::run(Arc::clone(&state), stop.clone());
+        let strays = replica::strays::run(Arc::clone(&state.replication), stop.clone());
         self.spawn("stray logs", strays);
         let config = TransportConfig::bulk();
         let (preface, connections) = InterBrokerAcceptor::pair(Arc::clone(&self.state));
         let (listener, incoming, others) = rpc::replication::listen(&config, connections);
         let listener = listener.serving(Arc::new(BrokerRpcHandler(Arc::clone(&state))));
         let audits = rpc::audit::service(Arc::new(ReplicaAuditService::new(Arc::clone(&state))));
-        let groups =
-            rpc::groups::service(Arc::new(MovedGroupsService::new(Arc::clone(&state.groups))));
+        let groups = rpc::groups::service(Arc::new(MovedGroupsService::new(Arc::clone(
+            &state.coordinators.groups,
+        ))));
         let ends = rpc::lag::service(Arc::new(LeaderLagService(Arc::clone(&state))));
-        let receiver = replica::receive(state, incoming, stop.clone());
+        let receiver = replica::receive(Arc::clone(&state.replication), incoming, stop.clone());
         self.spawn("replication receiver", receiver);
         let stopped = stop.clone();
         self.spawn("replication listener", async move {
@@ -411,7 +424,7 @@ impl Broker {
     /// # Cancel safety
     /// Dropping the future stops the broker without goodbye.
     pub async fn shutdown_within(mut self, patience: Duration) {
-        for coordinator in &self.state.coordinators {
+        for coordinator in &self.state.coordinator_runtimes {
             coordinator.close();
         }
         let is_replaced = matches!(&*self.failure.borrow(), Some(BrokerError::Register(_)));
@@ -469,6 +482,7 @@ fn close(state: &BrokerState, background: Option<&BackgroundThreads>) {
     threads.extend(
         state
             .remote
+            .manager
             .iter()
             .flat_map(|remote| remote.scheduler.stop()),
     );

@@ -14,20 +14,20 @@
 //! # Modules
 //!
 //! A module imports only from the rows below its own, and from the right of itself within its row. The exception is
-//! `state`, which every module may import.
+//! `state`, which the modules in its row import too.
 //!
 //! ```text
 //!  broker
 //!  observer   background   lifecycle
-//!  api
-//!  state
-//!  schema_registry   broker_metrics
+//!  api   audit
+//!  state   schema_registry   broker_metrics   quota
 //!  shares
 //!  remote
-//!  replica   audit   coordinators
-//!  directory_moves
+//!  replica   coordinators
+//!  directory_moves   access   auto_create   producer_state
+//!  broker_core
 //!  partition   peers
-//!  quota   access   auto_create   fetch_session   producer_state   zones
+//!  fetch_session   zones
 //!  metadata_cache   executor   gauges   redirection   local_events   loggers   stage   random   error
 //! ```
 
@@ -37,6 +37,7 @@ mod audit;
 mod auto_create;
 mod background;
 mod broker;
+mod broker_core;
 mod broker_metrics;
 mod coordinators;
 mod directory_moves;
@@ -68,9 +69,9 @@ mod zones;
 pub use access::certificates::check as check_certificates;
 pub use api::{ControllerApis, FORWARDED};
 pub use broker::Broker;
+pub use broker_core::BrokerOptions;
 pub use broker_metrics::ProcessMetrics;
 pub use error::BrokerError;
 pub use lifecycle::liveness::BrokerLiveness;
 pub use loggers::{LOGGER_AUDIT_TARGET, RuntimeLoggerManager};
 pub use stage::BrokerStage;
-pub use state::BrokerOptions;

@@ -10,7 +10,7 @@ use metadata::MetadataImage;
 use parking_lot::Mutex;
 use rustix::process::{Resource, getrlimit};
 
-use crate::state::BrokerState;
+use crate::broker_core::BrokerCore;
 
 const LIMIT_KEY: &str = "raudal.producer.ids.max";
 /// An entry takes up to about 256 bytes, so the default limit is about a quarter of the memory.
@@ -19,7 +19,7 @@ const MEMORY_BYTES_PER_ID: usize = 1024;
 const SAMPLES_MAX: usize = 256;
 const NAME_BYTES_MAX: usize = 256;
 
-impl BrokerState {
+impl BrokerCore {
     /// Applies `raudal.producer.ids.max`.
     pub(crate) fn apply_producer_limit(&self, image: &MetadataImage) {
         let configured = self.with_broker_layers(image, |layers| layers.broker_value(LIMIT_KEY));

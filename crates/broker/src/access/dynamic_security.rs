@@ -16,8 +16,8 @@ use tracing::{info, warn};
 
 use super::certificates;
 use super::logins::PlainUsers;
+use crate::broker_core::BrokerCore;
 use crate::executor::workers::run_blocking;
-use crate::state::BrokerState;
 
 /// Configs that could not be applied are retried at this interval, because a file may be mounted late.
 const RETRY_EVERY: Duration = Duration::from_secs(30);
@@ -109,14 +109,14 @@ impl ListenerSecurity {
         }
     }
 
-    fn wanted(&self, state: &BrokerState) -> SecurityConfigs {
+    fn wanted(&self, state: &BrokerCore) -> SecurityConfigs {
         let mut wanted = configs(&state.config, &state.metadata_cache.routing());
         wanted.retain(|name, _| is_of(&self.listener, name));
         wanted
     }
 
     /// Applies the configs of the current image, if they have changed.
-    pub(crate) async fn catch_up(&mut self, state: &BrokerState) {
+    pub(crate) async fn catch_up(&mut self, state: &BrokerCore) {
         let wanted = self.wanted(state);
         if wanted == self.applied {
             return;
@@ -179,7 +179,7 @@ impl ListenerSecurity {
     ///
     /// # Cancel safety
     /// Dropping the future ends it.
-    pub(crate) async fn follow(mut self, state: Arc<BrokerState>, stop: CancellationToken) {
+    pub(crate) async fn follow(mut self, state: Arc<BrokerCore>, stop: CancellationToken) {
         let mut metadata_cache = state.metadata_cache.offsets();
         let following = async {
             loop {

@@ -29,9 +29,9 @@ use security::token::TokenInformation;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
+use crate::broker_core::BrokerCore;
 use crate::error::BrokerError;
 use crate::random::random;
-use crate::state::BrokerState;
 
 /// A listener's PLAIN users with their passwords.
 pub(crate) type PlainUsers = Arc<Mutex<BTreeMap<String, String>>>;
@@ -61,7 +61,7 @@ pub(crate) fn check(config: &ServerConfig, listener: &ListenerConfig) -> Result<
 
 /// The SASL authenticator for the listener with this name.
 pub(crate) fn gate(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCore>,
     listener: &str,
     logins: &SaslServerConfig,
     passwords: PlainUsers,
@@ -129,7 +129,7 @@ impl Issuer {
     }
 
     /// If the groups claim is unset or misspelled, no token has groups, and their members escape DENY ACLs.
-    fn warn_of_missing_groups(&self, identity: &BearerIdentity, state: &BrokerState) {
+    fn warn_of_missing_groups(&self, identity: &BearerIdentity, state: &BrokerCore) {
         let denies_group =
             |acl: &Acl| acl.permission == Permission::Deny && acl.principal.group_name().is_some();
         if !identity.groups.is_empty() {
@@ -150,7 +150,7 @@ impl Issuer {
 
 /// The users of a listener.
 struct Users {
-    state: Arc<BrokerState>,
+    state: Arc<BrokerCore>,
     passwords: PlainUsers,
     /// The seed for the fake SCRAM credentials of unknown users, while the cluster has no real user.
     secret: [u8; 32],

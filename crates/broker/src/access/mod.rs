@@ -15,7 +15,7 @@ use net::server::ConnectionContext;
 use security::Principal;
 use security::acl::{AuthorizationContext, Authorizer, Operation, ResourceKind};
 
-use crate::state::BrokerState;
+use crate::broker_core::BrokerCore;
 
 static ANONYMOUS: LazyLock<Principal> = LazyLock::new(Principal::anonymous);
 
@@ -47,7 +47,7 @@ impl ClientIdentity {
     /// The authorizer for this client, with the ACLs of `image`.
     pub(crate) fn guard<'a>(
         &'a self,
-        state: &'a BrokerState,
+        state: &'a BrokerCore,
         image: &'a MetadataImage,
     ) -> Authorizer<'a> {
         guard(&state.config, image, self.principal.as_deref(), self.host)
@@ -66,7 +66,7 @@ pub(crate) fn principal(connection: &ConnectionContext) -> &Principal {
 
 /// The authorizer for the client of a connection, with the ACLs of `image`.
 pub(crate) fn guard_of<'a>(
-    state: &'a BrokerState,
+    state: &'a BrokerCore,
     image: &'a MetadataImage,
     connection: &'a ConnectionContext,
 ) -> Authorizer<'a> {
@@ -93,7 +93,7 @@ fn guard<'a>(
 
 /// The topics that the client of this connection may describe; `None` without an authorizer.
 pub(crate) fn topic_filter(
-    state: &BrokerState,
+    state: &BrokerCore,
     connection: &ConnectionContext,
 ) -> Option<Arc<dyn DescribableTopics>> {
     state.config.access.as_ref()?;

@@ -28,8 +28,11 @@ pub(crate) fn handle(
     let shared = Arc::clone(&request);
     let started = ctx.state.client_workers.run(move || {
         response(&shared, |topic, index, path| {
-            let started =
-                start_for_operator(&state, &TopicPartition::new(topic, index), Path::new(path));
+            let started = start_for_operator(
+                &state.directory_moves,
+                &TopicPartition::new(topic, index),
+                Path::new(path),
+            );
             started.err().unwrap_or(ErrorCode::None)
         })
     });

@@ -46,7 +46,7 @@ fn counts(config: &ServerConfig) -> (i32, i16) {
 }
 
 fn begin(ctx: &RequestContext<'_>, names: Vec<Str>, creatable: impl Fn(&Str) -> CreatableTopic) {
-    auto_create::begin(ctx.state, names, creatable, |body| {
+    auto_create::begin(&ctx.state.auto_create, names, creatable, |body| {
         super::forward::on_behalf(ctx, ApiKey::CreateTopics, VERSION, body)
     });
 }

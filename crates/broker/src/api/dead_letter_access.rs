@@ -55,7 +55,8 @@ pub(super) fn check_configs<'a>(
 fn check_target(ctx: &RequestContext<'_>, topic: &str) -> Result<(), (ErrorCode, String)> {
     let operation = if is_write_denied(ctx, topic, |_| true) {
         "write to"
-    } else if dead_letters::would_create(ctx.state, topic) && is_creation_denied(ctx, topic) {
+    } else if dead_letters::would_create(&ctx.state.shares, topic) && is_creation_denied(ctx, topic)
+    {
         "create"
     } else {
         return Ok(());

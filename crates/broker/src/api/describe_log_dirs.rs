@@ -54,7 +54,7 @@ type FutureLogs = BTreeMap<DirectoryId, BTreeMap<TopicPartition, DescribeLogDirs
 /// Moves copy bytes instead of records, so the lag is estimated from the share of the bytes that is left.
 fn future_logs(state: &BrokerState) -> FutureLogs {
     let mut futures = FutureLogs::new();
-    for queued in state.directory_moves.all() {
+    for queued in state.directory_moves.queue.all() {
         if state.is_on_failed_disk(&queued.partition) {
             continue;
         }

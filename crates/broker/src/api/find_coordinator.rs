@@ -33,7 +33,7 @@ const FIRST_VERSION_WITH_SHARE_KEYS: i16 = 6;
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) -> ServiceReply {
     let mut topics = ctx
         .state
-        .coordinators
+        .coordinator_runtimes
         .iter()
         .map(|coordinator| *coordinator.topic());
     let lookup = CoordinatorLookup {
@@ -91,7 +91,7 @@ fn authorize_any(ctx: &RequestContext<'_>, kind: ResourceKind, keys: &[Str]) -> 
 
 fn create_topic_if_needed(ctx: &RequestContext<'_>, topic: &CoordinatorTopic) {
     if ctx.image().topic(topic.name).is_none() && (topic.is_enabled)(&ctx.image()) {
-        topic.start_creation(ctx.state);
+        topic.start_creation(&ctx.state.auto_create);
     }
 }
 

@@ -73,7 +73,10 @@ fn handle_verified(
             _ => None,
         },
     };
-    ctx.state.groups.handle(&caller, request, guard)
+    ctx.state
+        .coordinators
+        .groups
+        .handle(&caller, request, guard)
 }
 
 /// Passes a request to its group. `finish` turns the group's response into the message. It returns `None` for a

@@ -49,7 +49,7 @@ fn transactional(
         timeout_ms: request.transaction_timeout_ms,
         current: (current != ProducerIdAndEpoch::NONE).then_some(current),
     };
-    let asked = ctx.state.transactions.handle(id, init);
+    let asked = ctx.state.coordinators.transactions.handle(id, init);
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
     let (state, id, host) = (
         Arc::clone(ctx.state),
@@ -86,10 +86,10 @@ fn idempotent(ctx: &RequestContext<'_>) -> ServiceReply {
     let state = Arc::clone(ctx.state);
     ctx.respond_later(async move {
         loop {
-            if let Some(id) = state.producer_ids.take() {
+            if let Some(id) = state.coordinators.producer_ids.take() {
                 return granted(ProducerIdAndEpoch::new(id.0, 0));
             }
-            if let Err(error) = state.reserve_producer_ids().await {
+            if let Err(error) = state.coordinators.reserve_producer_ids().await {
                 warn!(%error, "cannot allocate a block of producer ids");
                 return failed(ErrorCode::CoordinatorLoadInProgress);
             }

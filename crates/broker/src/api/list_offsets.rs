@@ -124,9 +124,9 @@ fn search(
     };
     let timeout = match u64::try_from(timeout_ms) {
         Ok(timeout_ms @ 1..) => Duration::from_millis(timeout_ms),
-        _ => remote_read::search_timeout(ctx.state),
+        _ => remote_read::search_timeout(&ctx.state.remote),
     };
-    let deadlines = remote_read::SearchDeadlines::after(ctx.state, timeout);
+    let deadlines = remote_read::SearchDeadlines::after(&ctx.state.remote, timeout);
     let (state, responder) = (Arc::clone(ctx.state), ctx.responder());
     ServiceReply::Later(Box::pin(async move {
         let state = &*state;
@@ -191,9 +191,15 @@ impl Search {
         deadlines: remote_read::SearchDeadlines,
     ) -> SearchResult {
         let log = (&*self.partition, &self.view);
-        let found =
-            remote_read::search(state, log, self.query, self.searched_end, local?, deadlines)
-                .await?;
+        let found = remote_read::search(
+            &state.remote,
+            log,
+            self.query,
+            self.searched_end,
+            local?,
+            deadlines,
+        )
+        .await?;
         // As in Kafka, there is no largest timestamp for `read_committed` while its record is not stable.
         match (
             found.filter(|record| record.offset < self.up_to),

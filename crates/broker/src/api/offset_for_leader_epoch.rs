@@ -67,9 +67,12 @@ pub(crate) fn handle(
         let state = &*state;
         let mut ends = stream::iter(in_bucket)
             .map(|(position, partition, asked)| async move {
-                let end =
-                    remote_read::epoch_end(state, &partition, LeaderEpoch(asked.leader_epoch))
-                        .await?;
+                let end = remote_read::epoch_end(
+                    &state.remote,
+                    &partition,
+                    LeaderEpoch(asked.leader_epoch),
+                )
+                .await?;
                 Some((position, answer(&asked, Ok(end))))
             })
             .buffer_unordered(MANIFEST_LOOKUPS_MAX);
@@ -80,7 +83,7 @@ pub(crate) fn handle(
                 }
             }
         };
-        let _elapsed = timeout(remote_read::fetch_max_wait(state), refining).await;
+        let _elapsed = timeout(remote_read::fetch_max_wait(&state.remote), refining).await;
         response
     })
 }

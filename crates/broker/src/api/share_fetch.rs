@@ -112,7 +112,7 @@ fn begin_fetch(
     let (state, epoch) = (ctx.state, request.share_session_epoch);
     let (session, partitions) = (state.shares.sessions)
         .on_fetch(
-            state,
+            &state.shares,
             (ctx.connection, ctx.client_id()),
             (&key, epoch),
             (&added, &forgotten),
@@ -131,7 +131,7 @@ fn begin_fetch(
         );
     }
     if epoch == ShareSessions::FINAL_EPOCH {
-        state.shares.sessions.close(state, &key);
+        state.shares.sessions.close(&state.shares, &key);
     }
 
     let max_bytes = request.max_bytes.min(state.config.fetching.fetch_max_bytes);
@@ -220,7 +220,7 @@ pub(crate) fn acknowledge(
         }
     }
     if epoch == ShareSessions::FINAL_EPOCH {
-        sessions.close(ctx.state, &session.key);
+        sessions.close(&ctx.state.shares, &session.key);
     }
     let responder = ShareResponder::new(ctx, session);
     ServiceReply::Later(Box::pin(async move {

@@ -19,5 +19,5 @@ pub(crate) fn handle<R: ShareStateApi + 'static>(
     }
     let is_allowed = ctx.authorize_cluster(Operation::ClusterAction);
     let access = (is_allowed.then_some(())).ok_or(ErrorCode::ClusterAuthorizationFailed);
-    ctx.respond_later(request.serve(ctx.state, access))
+    ctx.respond_later(request.serve(&ctx.state.coordinators, access))
 }

@@ -108,7 +108,7 @@ fn keep_house(
         }
         if state.disk_space.is_full() {
             state.disk_space.look(&state.log_dirs.spaces());
-            relieve_full_directories(state);
+            relieve_full_directories(&state.replication);
         }
         state.retry_failed_partitions();
         state.sync_queues.try_again();

@@ -57,7 +57,7 @@ impl BackgroundDeps {
             disk_latencies: Arc::clone(&state.disk_latencies),
             partitions: Arc::clone(&state.partitions),
             metadata_cache: Arc::clone(&state.metadata_cache),
-            clean_offsets: CleanOffsetClient::new(state),
+            clean_offsets: CleanOffsetClient::new(&state.replication),
         })
     }
 }

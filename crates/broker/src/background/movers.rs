@@ -30,12 +30,12 @@ impl ReplicaMoverThreads {
         if dirs.len() < 2 {
             return Ok(started);
         }
-        let mover = Arc::new(ReplicaMover::new(state));
+        let mover = Arc::new(ReplicaMover::new(&state.directory_moves));
         for target in dirs.iter().map(|dir| dir.directory_id) {
             let (state, mover) = (Arc::clone(state), Arc::clone(&mover));
             started.threads.start_essential(on_failure, move |_| {
                 let mut pause = Duration::ZERO;
-                while state.directory_moves.wait(target, pause) {
+                while state.directory_moves.queue.wait(target, pause) {
                     pause = mover.step(target);
                 }
                 Ok(())
@@ -46,13 +46,13 @@ impl ReplicaMoverThreads {
 
     /// Ends the threads after their current steps, and returns them to be joined.
     pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
-        self.state.directory_moves.stop();
+        self.state.directory_moves.queue.stop();
         self.threads.take()
     }
 }
 
 impl Drop for ReplicaMoverThreads {
     fn drop(&mut self) {
-        self.state.directory_moves.stop();
+        self.state.directory_moves.queue.stop();
     }
 }

@@ -107,7 +107,7 @@ pub(crate) fn repair_partition(
         return None;
     }
     let fetcher = RepairFetcher {
-        state,
+        state: &state.replication,
         partition,
         runtime,
         signal,

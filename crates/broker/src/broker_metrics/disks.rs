@@ -37,7 +37,7 @@ pub(super) fn write(
     }
     let log_bytes: u64 = scan.logs().map(|log| log.size_bytes).sum();
     page.one(&names::USED, log_bytes);
-    let strays = state.strays.report();
+    let strays = state.replication.strays.report();
     page.one(&names::STRAY_LOGS, strays.count);
     page.one(&names::STRAY_BYTES, strays.size_bytes);
     let deleted_logs = dirs.iter().map(|(dir, _)| dir.directory_id);

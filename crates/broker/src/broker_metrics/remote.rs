@@ -189,7 +189,7 @@ impl FailureDetector {
 
 /// Records the events, and keeps the write rate recent, also while nobody scrapes.
 pub(super) fn sample(state: &BrokerState) {
-    if let Some(remote) = &state.remote {
+    if let Some(remote) = &state.remote.manager {
         state
             .metrics
             .remote
@@ -199,7 +199,7 @@ pub(super) fn sample(state: &BrokerState) {
 
 /// Writes nothing if the broker has no bucket.
 pub(super) fn write(state: &BrokerState, page: &mut MetricsPage<'_>, topics_max: usize) {
-    let Some(remote) = &state.remote else {
+    let Some(remote) = &state.remote.manager else {
         return;
     };
     let partitions = remote.partition_status();

@@ -19,19 +19,25 @@ pub(super) fn write(
 ) {
     let mut counts = TransactionPhase::ALL.map(|phase| (phase, 0_usize));
     // Ids that are still being loaded are left out.
-    let _is_whole = state.transactions.for_each(|_id, transaction| {
-        if let Some((_, count)) = counts
-            .iter_mut()
-            .find(|(phase, _)| *phase == transaction.phase)
-        {
-            *count += 1;
-        }
-    });
+    let _is_whole = state
+        .coordinators
+        .transactions
+        .for_each(|_id, transaction| {
+            if let Some((_, count)) = counts
+                .iter_mut()
+                .find(|(phase, _)| *phase == transaction.phase)
+            {
+                *count += 1;
+            }
+        });
     let mut samples = page.family(&names::IDS);
     for (phase, count) in counts {
         samples.add(&[phase.name().into()], count);
     }
-    page.one(&names::TIMED_OUT, state.transactions.timed_out_count());
+    page.one(
+        &names::TIMED_OUT,
+        state.coordinators.transactions.timed_out_count(),
+    );
 
     let now_ms = state.clock.wall_ms();
     let led = partitions.iter().filter(|it| it.high_watermark.is_some());

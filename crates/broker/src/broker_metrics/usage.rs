@@ -58,7 +58,11 @@ impl UsageHistory {
 
 fn read_counters(state: &BrokerState) -> UsageCounters {
     let traffic = &state.zones.traffic;
-    let requests = state.remote.as_ref().map(|remote| remote.bucket.stats());
+    let requests = state
+        .remote
+        .manager
+        .as_ref()
+        .map(|remote| remote.bucket.stats());
     let requests = requests.unwrap_or_default();
     UsageCounters {
         produce: traffic.produce.bytes(),

@@ -7,7 +7,7 @@ use metadata::MetadataImage;
 use metadata::feature::RaudalVersion;
 use types::DirectoryId;
 
-use crate::state::BrokerState;
+use crate::broker_core::BrokerCore;
 
 pub(crate) const CORDONED_KEY: &str = "cordoned.log.dirs";
 const ALL: &str = "*";
@@ -22,7 +22,7 @@ fn is_match(entry: &str, log_dir: &Path) -> bool {
 }
 
 /// The online directories that are cordoned. As in Kafka, the key has no effect until the cluster's version has it.
-pub(crate) fn cordoned_ids(state: &BrokerState, image: &MetadataImage) -> Vec<DirectoryId> {
+pub(crate) fn cordoned_ids(state: &BrokerCore, image: &MetadataImage) -> Vec<DirectoryId> {
     let value = state.with_broker_layers(image, |layers| layers.broker_value(CORDONED_KEY));
     let Some(ConfigValue::List(mut entries)) =
         value.filter(|_| RaudalVersion::of(image).has_balancer())

@@ -11,11 +11,11 @@ use storage::FutureLog;
 use tracing::{info, warn};
 use types::DirectoryId;
 
+use super::DirectoryMoveManager;
 use super::cordon::absolute;
 use super::queue::{LocalReplicaMove, MovePhase, MoveRequester};
 use crate::executor::throttler::IoThrottler;
 use crate::local_events;
-use crate::state::BrokerState;
 
 const OPERATOR_RATE_KEY: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 /// How often a waiting move checks its rate limit and the metadata again.
@@ -27,12 +27,12 @@ const STEP_BYTES_MAX: u64 = 8 << 20;
 /// Copies replicas. The mover threads of all directories share it, and with it the rate limits.
 #[derive(Debug)]
 pub(crate) struct ReplicaMover {
-    state: Arc<BrokerState>,
+    state: Arc<DirectoryMoveManager>,
     throttlers: [(MoveRequester, IoThrottler); 2],
 }
 
 impl ReplicaMover {
-    pub(crate) fn new(state: &Arc<BrokerState>) -> Self {
+    pub(crate) fn new(state: &Arc<DirectoryMoveManager>) -> Self {
         let requesters = [MoveRequester::Operator, MoveRequester::Balancer];
         Self {
             state: Arc::clone(state),
@@ -44,7 +44,7 @@ impl ReplicaMover {
     /// Advances each requester's oldest move into `target`. Returns the time until the next step. Blocks for the disks.
     pub(crate) fn step(&self, target: DirectoryId) -> Duration {
         let pauses = self.throttlers.iter().filter_map(|(requester, throttler)| {
-            let queued = self.state.directory_moves.oldest(target, *requester)?;
+            let queued = self.state.queue.oldest(target, *requester)?;
             let mut phase = queued.phase.lock();
             Some(
                 self.advance(&queued, &mut phase, throttler)
@@ -92,9 +92,9 @@ impl ReplicaMover {
         let pause = throttler.pause_for(throttled, rate as f64);
         if is_finished {
             on_moved(state, queued, future);
-            state.directory_moves.end(queued, phase);
+            state.queue.end(queued, phase);
         } else if has_caught_up || after == before {
-            state.directory_moves.on_stalled(queued);
+            state.queue.on_stalled(queued);
             return Ok(POLL_INTERVAL);
         }
         Ok(pause)
@@ -115,7 +115,7 @@ impl ReplicaMover {
 
 /// Creates the future log of a queued move. Ends a move that is no longer needed.
 pub(super) fn begin(
-    state: &BrokerState,
+    state: &DirectoryMoveManager,
     queued: &LocalReplicaMove,
     phase: &mut MovePhase,
 ) -> Result<(), storage::Error> {
@@ -133,7 +133,7 @@ pub(super) fn begin(
     }
     if state.log_dirs.directory_of(name) == Some(queued.target) {
         report_directory(state, queued);
-        state.directory_moves.end(queued, phase);
+        state.queue.end(queued, phase);
         return Ok(());
     }
     *phase = MovePhase::Copying(Box::new(state.log_dirs.begin_move(
@@ -150,17 +150,21 @@ pub(super) fn begin(
 }
 
 /// Ends a move and discards its copy.
-pub(super) fn abort(state: &BrokerState, queued: &LocalReplicaMove, phase: &mut MovePhase) {
+pub(super) fn abort(
+    state: &DirectoryMoveManager,
+    queued: &LocalReplicaMove,
+    phase: &mut MovePhase,
+) {
     if let MovePhase::Copying(future) = phase {
         state.log_dirs.abort_move(future);
         info!(partition = %queued.partition.topic_partition(), "cancelled the move to another log directory");
     }
-    state.directory_moves.end(queued, phase);
+    state.queue.end(queued, phase);
 }
 
 /// Reports why a move has failed, and aborts it.
 pub(super) fn fail(
-    state: &BrokerState,
+    state: &DirectoryMoveManager,
     queued: &LocalReplicaMove,
     phase: &mut MovePhase,
     error: &storage::Error,
@@ -181,7 +185,7 @@ pub(super) fn fail(
     abort(state, queued, phase);
 }
 
-fn is_removed(state: &BrokerState, queued: &LocalReplicaMove) -> bool {
+fn is_removed(state: &DirectoryMoveManager, queued: &LocalReplicaMove) -> bool {
     let (topic_id, index) = queued.partition.key();
     state
         .partitions
@@ -190,7 +194,11 @@ fn is_removed(state: &BrokerState, queued: &LocalReplicaMove) -> bool {
 }
 
 /// A start looks for the traces of a move in the directory that the metadata name.
-fn is_source_assigned(state: &BrokerState, queued: &LocalReplicaMove, future: &FutureLog) -> bool {
+fn is_source_assigned(
+    state: &DirectoryMoveManager,
+    queued: &LocalReplicaMove,
+    future: &FutureLog,
+) -> bool {
     let (topic_id, index) = queued.partition.key();
     state
         .image()
@@ -198,7 +206,7 @@ fn is_source_assigned(state: &BrokerState, queued: &LocalReplicaMove, future: &F
         .is_some_and(|known| known.directory_of(state.node_id()) == future.source())
 }
 
-fn on_moved(state: &BrokerState, queued: &LocalReplicaMove, future: &FutureLog) {
+fn on_moved(state: &DirectoryMoveManager, queued: &LocalReplicaMove, future: &FutureLog) {
     if let Some(sync_queue) = state.sync_queues.of(Some(queued.target)) {
         queued.partition.set_sync_queue(sync_queue);
     }
@@ -218,15 +226,14 @@ fn on_moved(state: &BrokerState, queued: &LocalReplicaMove, future: &FutureLog) 
     ));
 }
 
-fn report_directory(state: &BrokerState, queued: &LocalReplicaMove) {
+fn report_directory(state: &DirectoryMoveManager, queued: &LocalReplicaMove) {
     let pins = queued.requester == MoveRequester::Operator;
     state
-        .replication
-        .directories
+        .assignments
         .add(queued.partition.key(), queued.target, pins);
 }
 
-fn path_of(state: &BrokerState, directory: DirectoryId) -> String {
+fn path_of(state: &DirectoryMoveManager, directory: DirectoryId) -> String {
     let found = state
         .log_dirs
         .status()

@@ -9,11 +9,11 @@ use replication::PartitionKey;
 use storage::FutureLog;
 use types::{DirectoryId, ErrorCode, TopicPartition};
 
+use super::DirectoryMoveManager;
 use super::cordon::{absolute, cordoned_ids};
 use super::mover::{abort, begin, fail};
 use super::queue::MoveRequester;
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
 const OPERATOR_REASON: &str = "requested by an operator";
 /// How long a request waits for the current step of a move.
@@ -24,7 +24,7 @@ const STEP_WAIT_MAX: Duration = Duration::from_secs(10);
 /// # Errors
 /// Kafka's code for this partition of an `AlterReplicaLogDirs` request.
 pub(crate) fn start_for_operator(
-    state: &BrokerState,
+    state: &DirectoryMoveManager,
     name: &TopicPartition,
     path: &Path,
 ) -> Result<(), ErrorCode> {
@@ -56,10 +56,10 @@ pub(crate) fn start_for_operator(
             Some(_) => ErrorCode::ReplicaNotAvailable,
             None => ErrorCode::UnknownTopicOrPartition,
         };
-        state.directory_moves.prefer(name, target);
+        state.queue.prefer(name, target);
         return Err(code);
     };
-    state.directory_moves.take_preference(name);
+    state.queue.take_preference(name);
     if RaudalVersion::of(&image).has_balancer() {
         replace_move(state, &partition, target)
     } else if current == Some(target) {
@@ -70,17 +70,15 @@ pub(crate) fn start_for_operator(
 }
 
 fn replace_move(
-    state: &BrokerState,
+    state: &DirectoryMoveManager,
     partition: &Arc<Partition>,
     target: DirectoryId,
 ) -> Result<(), ErrorCode> {
     loop {
-        let queued = state.directory_moves.get_or_add(
-            partition,
-            target,
-            MoveRequester::Operator,
-            OPERATOR_REASON,
-        );
+        let queued =
+            state
+                .queue
+                .get_or_add(partition, target, MoveRequester::Operator, OPERATOR_REASON);
         let mut phase = queued
             .phase
             .try_lock_for(STEP_WAIT_MAX)
@@ -98,7 +96,11 @@ fn replace_move(
 }
 
 /// Queues a move that an operator requested before a restart, or before the replica was here.
-pub(crate) fn resume_for_operator(state: &BrokerState, name: &TopicPartition, target: DirectoryId) {
+pub(crate) fn resume_for_operator(
+    state: &DirectoryMoveManager,
+    name: &TopicPartition,
+    target: DirectoryId,
+) {
     if RaudalVersion::of(&state.image()).has_balancer()
         && let Some(partition) = state.partitions.get_by_name(&name.topic, name.partition)
         && let Err(code) = replace_move(state, &partition, target)
@@ -109,7 +111,7 @@ pub(crate) fn resume_for_operator(state: &BrokerState, name: &TopicPartition, ta
 
 /// Queues a move, unless the partition is pinned or already moving, or the target accepts no replicas. Does not block.
 pub(crate) fn start_for_balancer(
-    state: &Arc<BrokerState>,
+    state: &Arc<DirectoryMoveManager>,
     (topic_id, index): PartitionKey,
     target: DirectoryId,
     reason: &str,
@@ -127,14 +129,14 @@ pub(crate) fn start_for_balancer(
         && state.log_dirs.directory_of(partition.topic_partition()) != Some(target)
     {
         state
-            .directory_moves
+            .queue
             .get_or_add(&partition, target, MoveRequester::Balancer, reason);
     }
 }
 
 /// All moves, each with its target and the bytes copied so far.
-pub(crate) fn ongoing(state: &BrokerState) -> Vec<(PartitionKey, DirectoryId, u64)> {
-    let moves = state.directory_moves.all();
+pub(crate) fn ongoing(state: &DirectoryMoveManager) -> Vec<(PartitionKey, DirectoryId, u64)> {
+    let moves = state.queue.all();
     moves
         .iter()
         .map(|queued| (queued.partition.key(), queued.target, queued.copied_bytes()))

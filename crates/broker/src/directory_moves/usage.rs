@@ -5,10 +5,10 @@ use std::os::unix::fs::MetadataExt;
 use balance::model::DirectoryModel;
 
 use super::cordon::{absolute, cordoned_ids};
-use crate::state::BrokerState;
+use crate::broker_core::BrokerCore;
 
 /// The online directories with their space. Blocks for the file systems, but visits no log.
-pub(crate) fn directory_models(state: &BrokerState) -> Vec<DirectoryModel> {
+pub(crate) fn directory_models(state: &BrokerCore) -> Vec<DirectoryModel> {
     let cordoned = cordoned_ids(state, &state.image());
     let spaces = state.log_dirs.spaces().into_iter();
     let models = spaces

@@ -110,7 +110,7 @@ impl HealthMonitor {
         {
             let key = (broker.id, broker.epoch);
             let mut peer = former.remove(&key).unwrap_or_default();
-            let is_replication_overdue = state.replication.peers.sample_responses(broker.id);
+            let is_replication_overdue = state.replication.followers.sample_responses(broker.id);
             let is_stalled = peer.is_probe_overdue() || is_replication_overdue;
             peer.add(is_stalled, interval);
             self.peers.insert(key, peer);

@@ -144,7 +144,7 @@ impl BrokerLifecycleState {
         let mut words = self.words.lock();
         HeartbeatState {
             metadata_offset: image.offset(),
-            want_fence: state.wants_fencing(),
+            want_fence: state.replication.wants_fencing(),
             want_shutdown: words.want_shutdown,
             offline_log_dirs: words.offline_log_dirs.clone(),
             cordoned_log_dirs,

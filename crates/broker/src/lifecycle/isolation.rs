@@ -83,7 +83,7 @@ fn redirect_clients(state: &BrokerState) {
     for partition in stuck {
         partition.expire_acks();
     }
-    for coordinator in &state.coordinators {
+    for coordinator in &state.coordinator_runtimes {
         coordinator.redirect_waiting_clients();
     }
 }

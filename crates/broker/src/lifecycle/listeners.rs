@@ -121,13 +121,14 @@ pub(crate) fn serve_all(
         state.metrics.listeners.add(&name, server.counters());
         if let Some(logins) = state.config.logins.get(&name) {
             let plain_users = Arc::clone(&one.security.plain_users);
-            server = server.with_authenticator(logins::gate(state, &name, logins, plain_users));
+            server =
+                server.with_authenticator(logins::gate(&state.core, &name, logins, plain_users));
         } else if let Some(policy) = &state.config.access {
             server = server.with_impersonation(policy.super_users.clone());
         }
         let tls = one.security.acceptor.clone();
         if tls.is_some() || state.config.logins.contains_key(&name) {
-            tasks.spawn(one.security.follow(Arc::clone(state), stop.clone()));
+            tasks.spawn(one.security.follow(Arc::clone(&state.core), stop.clone()));
         }
         if let Some(tls) = tls {
             let shown = Arc::clone(&tls);

@@ -40,10 +40,10 @@ impl InterBrokerHandler for BrokerRpcHandler {
         let state = &self.0;
         match ApiKey::from_wire(request.api_key) {
             Some(ApiKey::AddPartitionsToTxn) => serve(request, |it: AddPartitionsToTxnRequest| {
-                add_batched(state, it, &find_by_id)
+                add_batched(&state.coordinators, it, &find_by_id)
             }),
             Some(ApiKey::WriteTxnMarkers) => serve(request, |it: InterBrokerMarkersRequest| {
-                write_requested(state, it.body, &it.leader_epochs)
+                write_requested(&state.coordinators, it.body, &it.leader_epochs)
             }),
             Some(ApiKey::InitializeShareGroupState) => {
                 serve_share_state::<InitializeShareGroupStateRequest>(state, request)
@@ -61,13 +61,17 @@ impl InterBrokerHandler for BrokerRpcHandler {
                 serve_share_state::<ReadShareGroupStateSummaryRequest>(state, request)
             }
             Some(ApiKey::ListOffsets) => serve(request, |list| {
-                let response = clean_offsets::serve(state, &list);
-                std::future::ready(response.unwrap_or_else(|| serve_list_offsets(state, &list)))
+                let response = clean_offsets::serve(&state.replication, &list);
+                std::future::ready(
+                    response.unwrap_or_else(|| serve_list_offsets(&state.coordinators, &list)),
+                )
             }),
             Some(ApiKey::Fetch) => serve(request, |fetch| {
-                repair_fetch::serve(Arc::clone(state), fetch)
+                repair_fetch::serve(Arc::clone(&state.replication), fetch)
             }),
-            Some(ApiKey::Produce) => serve(request, |produce| serve_produce(state, produce)),
+            Some(ApiKey::Produce) => {
+                serve(request, |produce| serve_produce(&state.shares, produce))
+            }
             None if request.api_key == schema_registry::API_KEY => {
                 Box::pin(schema_registry::for_broker(Arc::clone(state), request.body))
             }
@@ -80,7 +84,9 @@ fn serve_share_state<R: ShareStateApi + 'static>(
     state: &BrokerState,
     request: InterBrokerRequest,
 ) -> InterBrokerResponse {
-    serve(request, |decoded: R| decoded.serve(state, Ok(())))
+    serve(request, |decoded: R| {
+        decoded.serve(&state.coordinators, Ok(()))
+    })
 }
 
 fn serve<R: Message, F>(

@@ -34,7 +34,7 @@ impl BrokerState {
                 self.assign_partition(image, topic, name.partition, context, &mut touched);
             }
         }
-        touched.notify_senders(&self.replication.peers);
+        touched.notify_senders(&self.replication.followers);
         self.recently_lost.on_image(image, self.clock.monotonic());
         self.metadata_cache.route_by_announced();
     }

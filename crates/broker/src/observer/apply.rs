@@ -15,11 +15,10 @@
 
 use std::cell::LazyCell;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use config::MIRROR_SOURCE_CONFIG;
 use config::client_racks::ClientRackSources;
-use config::{ConfigLayers, ConfigValue, MIRROR_SOURCE_CONFIG};
 use metadata::{ChangeKind, ConfigResourceType, MetadataDelta, MetadataImage, TopicImage};
 use rpc::ReplicaDamage;
 use tracing::{error, info, warn};
@@ -28,8 +27,7 @@ use types::{DirectoryId, NodeId, PartitionIndex, TopicId, TopicPartition};
 use crate::directory_moves::cordon::cordoned_ids;
 use crate::directory_moves::resume_for_operator;
 use crate::partition::{
-    BrokerTopicSettings, EpochWrite, LocalPartitionAssignment, Partition, PartitionDeps,
-    ReplicaNodeList, TopicSettings,
+    EpochWrite, LocalPartitionAssignment, Partition, PartitionDeps, ReplicaNodeList, TopicSettings,
 };
 use crate::replica::ChangedPartitions;
 use crate::state::BrokerState;
@@ -49,7 +47,8 @@ impl BrokerState {
     pub(crate) fn apply(&self, image: MetadataImage, delta: &MetadataDelta) {
         let _applying = self.applying.lock();
         let image = Arc::new(image);
-        self.recovery
+        self.replication
+            .recovery
             .update(&self.log_dirs, |state| state.add_brokers(&image));
         let removed = delta
             .topics
@@ -63,7 +62,7 @@ impl BrokerState {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
         if delta.features {
-            for coordinator in &self.coordinators {
+            for coordinator in &self.coordinator_runtimes {
                 coordinator.hold_loads(true);
             }
         }
@@ -79,25 +78,25 @@ impl BrokerState {
         }
         self.publish(image);
         if delta.features {
-            for coordinator in &self.coordinators {
+            for coordinator in &self.coordinator_runtimes {
                 coordinator.hold_loads(false);
             }
         }
         self.peers.forget(delta.brokers.keys());
-        for coordinator in &self.coordinators {
+        for coordinator in &self.coordinator_runtimes {
             coordinator.on_image(delta);
         }
         self.on_brokers(delta);
         for (topic_id, topic) in removed {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
-        touched.notify_senders(&self.replication.peers);
+        touched.notify_senders(&self.replication.followers);
         self.log_dirs.finish_few_deletions();
-        if let Some(remote) = &self.remote {
-            remote.scheduler.on_image(self, &before, delta);
+        if let Some(remote) = &self.remote.manager {
+            remote.scheduler.on_image(&self.remote, &before, delta);
         }
         // Last, because these walk the whole delta, and a failover waits for the rest.
-        self.review_followers(&before, delta);
+        self.replication.review_followers(&before, delta);
         let leaderships = &self.metrics.leaderships;
         leaderships.on_image(self.node_id(), (&before, &self.image()), delta);
     }
@@ -108,7 +107,7 @@ impl BrokerState {
         if delta.brokers.is_empty() {
             return;
         }
-        self.replication.peers.on_brokers(delta.brokers.keys());
+        self.replication.followers.on_brokers(delta.brokers.keys());
         self.replication.isr.add_all();
     }
 
@@ -150,7 +149,7 @@ impl BrokerState {
     }
 
     pub(super) fn tell_coordinators(&self, partition: &Arc<Partition>) {
-        for coordinator in &self.coordinators {
+        for coordinator in &self.coordinator_runtimes {
             coordinator.on_assigned(partition);
         }
     }
@@ -176,7 +175,7 @@ impl BrokerState {
             }
             return;
         }
-        self.unclaimed.take((topic.id(), index));
+        self.replication.unclaimed.take((topic.id(), index));
         let Some(partition) = self.get_or_create(image, topic, index, local, taking_up.settings)
         else {
             return;
@@ -212,7 +211,7 @@ impl BrokerState {
         };
         match partition.assign(assignment) {
             Ok(nodes) => {
-                if self.remote.is_none()
+                if self.remote.manager.is_none()
                     && partition.tiered_state().is_some()
                     && partition.awaits_repair(registration.leader_epoch)
                 {
@@ -238,8 +237,8 @@ impl BrokerState {
         match self.log_dirs.directory_of(name) {
             Some(actual) if actual == assigned => self.log_dirs.confirm_directory(name, assigned),
             Some(actual) => self
-                .replication
-                .directories
+                .directory_moves
+                .assignments
                 .add(partition.key(), actual, false),
             None => {}
         }
@@ -258,8 +257,8 @@ impl BrokerState {
             return false;
         };
         error!(partition = %name, directory = %target, "the replica has moved to a log directory that is not available");
-        self.replication
-            .directories
+        self.directory_moves
+            .assignments
             .add((topic_id, name.partition), target, false);
         true
     }
@@ -270,7 +269,7 @@ impl BrokerState {
         image: &MetadataImage,
         name: &TopicPartition,
     ) -> Option<DirectoryId> {
-        let preferred = self.directory_moves.take_preference(name)?;
+        let preferred = self.directory_moves.queue.take_preference(name)?;
         let mut dirs = self.log_dirs.status().into_iter();
         let is_online = dirs.any(|dir| dir.directory_id == preferred && dir.offline.is_none());
         (is_online && !cordoned_ids(self, image).contains(&preferred)).then_some(preferred)
@@ -385,7 +384,11 @@ impl BrokerState {
         }
         self.partitions.insert(Arc::clone(&partition));
         if let Some(preferred) = preferred {
-            resume_for_operator(self, partition.topic_partition(), preferred);
+            resume_for_operator(
+                &self.directory_moves,
+                partition.topic_partition(),
+                preferred,
+            );
         }
         Some(partition)
     }
@@ -404,12 +407,6 @@ impl BrokerState {
             Some(failed) if !is_new => Err(failed.path.display().to_string()),
             _ => Ok(None),
         }
-    }
-
-    /// Whether the partition serves nothing until the next start. A request that waits for the failed disk may hold
-    /// the partition's locks for good, so they must not be waited for.
-    pub(crate) fn is_on_failed_disk(&self, partition: &Partition) -> bool {
-        self.log_dirs.is_on_failed_disk(partition.topic_partition())
     }
 
     /// The broker stops: requests that wait for records or acknowledgements are answered now.
@@ -436,7 +433,7 @@ impl BrokerState {
             info!(topic = name, count, "replicas deleted");
         }
         self.delete_unclaimed(topic_id);
-        self.strays.on_topic_deleted(topic_id);
+        self.replication.strays.on_topic_deleted(topic_id);
         self.topic_listings.forget(topic_id);
     }
 
@@ -533,39 +530,5 @@ impl BrokerState {
             let replica_count = registration.replication_factor();
             partition.set_min_isr(image.min_insync_replicas(topic.name(), replica_count));
         }
-    }
-
-    /// The topic's configuration in the shapes that partitions need.
-    pub(crate) fn topic_settings(&self, image: &MetadataImage, name: &str) -> Arc<TopicSettings> {
-        let config = self.topic_config(image, name);
-        let of_broker = |layers: &ConfigLayers<'_>| BrokerTopicSettings {
-            has_bucket: self.remote.is_some(),
-            producer_id_expiration: match layers.broker_value("producer.id.expiration.ms") {
-                Some(ConfigValue::Whole(ms)) => {
-                    Duration::from_millis(u64::try_from(ms).unwrap_or(0))
-                }
-                _ => self.config.producers.producer_id_expiration,
-            },
-            checks_compressed: layers.broker_value("raudal.check.compressed.records")
-                != Some(ConfigValue::Boolean(false)),
-            verifies_transactions: layers.broker_value("transaction.partition.verification.enable")
-                != Some(ConfigValue::Boolean(false)),
-        };
-        let of_broker = self.with_broker_layers(image, of_broker);
-        if config.remote.storage_enable && self.remote.is_none() {
-            error!(
-                topic = name,
-                "this broker cannot apply remote.storage.enable; set raudal.remote.url"
-            );
-        }
-        let settings = TopicSettings::new(name, config, &of_broker);
-        if settings.validates_schemas() {
-            self.validator.on_validating_topic();
-        }
-        if settings.compresses_at_custom_level() {
-            self.has_custom_compression_level
-                .store(true, Ordering::Release);
-        }
-        Arc::new(settings)
     }
 }

@@ -20,18 +20,24 @@ use crate::state::BrokerState;
 /// Opens the logs that the image assigns to this broker, creates those that are missing, sets aside
 /// those that belong to no partition of its, and shows the image to requests.
 pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), BrokerError> {
-    state.require_bucket(&image)?;
+    state.remote.require_bucket(&image)?;
     let local = state.node_id();
-    state.recovery.on_start(&state.log_dirs, &image, local);
+    state
+        .replication
+        .recovery
+        .on_start(&state.log_dirs, &image, local);
     if image.is_restore_pending() {
         let wanted = |topic_id, index| wanted_stray(&image, topic_id, index);
         if let Err(error) = state.log_dirs.bring_back_strays(&wanted) {
             error!(%error, "logs that were set aside cannot be opened again");
             // One of them may be the only copy of its partition.
-            state.recovery.update(&state.log_dirs, |recovery| {
-                recovery.loss = Some(ReplicaLoss::Everything);
-                true
-            });
+            state
+                .replication
+                .recovery
+                .update(&state.log_dirs, |recovery| {
+                    recovery.loss = Some(ReplicaLoss::Everything);
+                    true
+                });
         }
     }
     state.apply_broker_configs(&image);
@@ -54,6 +60,7 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
             LogPlacement::Replica(directory) => LoadDecision::OpenIn(directory, config),
             LogPlacement::Candidate => {
                 state
+                    .replication
                     .unclaimed
                     .add((topic.id(), name.partition), name.clone());
                 LoadDecision::Open(config)
@@ -100,7 +107,7 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     let delta = MetadataDelta::between(&MetadataImage::empty(), &image);
     state.apply(image, &delta);
     for (name, target) in &report.interrupted_moves {
-        resume_for_operator(state, name, *target);
+        resume_for_operator(&state.directory_moves, name, *target);
     }
     if state
         .log_dirs

@@ -12,9 +12,9 @@ mod active_partitions;
 mod apply;
 mod guard;
 pub(crate) mod load;
-mod missing;
 mod read_ahead;
 mod retry_failed;
+mod unclaimed;
 
 use std::sync::Arc;
 

@@ -107,7 +107,7 @@ impl BrokerState {
                 }
             }
         }
-        touched.notify_senders(&self.replication.peers);
+        touched.notify_senders(&self.replication.followers);
         // The streams of the new leaders wait for these epochs, and the listeners for their configs.
         self.metadata_cache.wake_watchers();
     }

@@ -1,8 +1,9 @@
 //! Retries failed partitions: see [`crate::partition::failed_partitions`].
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{MetadataImage, PartitionRegistration, TopicImage};
+use metadata::{MetadataImage, TopicImage};
 use replication::PartitionKey;
 use rpc::ReplicaDamage;
 use types::PartitionIndex;
@@ -86,7 +87,22 @@ impl BrokerState {
                 self.failed_partitions.set_damage(key, damage);
             }
         }
-        touched.notify_senders(&self.replication.peers);
+        touched.notify_senders(&self.replication.followers);
+    }
+
+    /// Finds and reports the files that a log has lost while it is in use. Waits for the disk.
+    pub(crate) fn find_lost_files(self: &Arc<Self>, partition: &Partition) {
+        let before = partition.lost();
+        storage::find_lost_files(partition.log());
+        let missing = partition.lost();
+        self.report_damage(partition);
+        if missing != before {
+            self.tell_of_missing(partition, &missing);
+            // Consumers wait for what is missing, so another leader or a repair is requested at once. If all workers are busy,
+            // the next round of housekeeping does it.
+            let state = Arc::clone(self);
+            drop(self.workers.run(move || state.retry_failed_partitions()));
+        }
     }
 
     /// Applies the partition's current assignment once more, after its log was repaired. May wait for the disk.
@@ -96,7 +112,7 @@ impl BrokerState {
         if let Some(topic) = image.topic_by_id(topic_id) {
             self.repeat_assignment(&image, topic, index, &mut touched);
         }
-        touched.notify_senders(&self.replication.peers);
+        touched.notify_senders(&self.replication.followers);
     }
 
     fn repeat_assignment(
@@ -111,20 +127,9 @@ impl BrokerState {
             epoch_write: EpochWrite::AtOnce,
         };
         self.assign_partition(image, topic, index, taking_up, touched);
-        if let Some(remote) = &self.remote {
+        if let Some(remote) = &self.remote.manager {
             remote.scheduler.add([(topic.id(), index)]);
         }
-    }
-
-    pub(super) fn other_in_sync_count(
-        &self,
-        image: &MetadataImage,
-        known: &PartitionRegistration,
-    ) -> usize {
-        let others = known.isr.iter().filter(|node| **node != self.node_id());
-        others
-            .filter(|node| image.is_replica_live(known, **node))
-            .count()
     }
 
     /// Returns whether the partition needs no further retry.

@@ -10,11 +10,7 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use replication::PartitionKey;
-use tracing::{error, warn};
 use types::{TopicId, TopicPartition};
-
-use crate::local_events;
-use crate::state::BrokerState;
 
 /// The unclaimed logs, nearly always none. No other lock is taken while this one is held.
 #[derive(Debug, Default)]
@@ -36,39 +32,9 @@ impl UnclaimedLogs {
     }
 
     /// Removes the partitions of a deleted topic.
-    fn take_topic(&self, topic_id: TopicId) -> Vec<TopicPartition> {
+    pub(crate) fn take_topic(&self, topic_id: TopicId) -> Vec<TopicPartition> {
         let mut all = self.0.lock();
         let taken = all.extract_if(.., |(id, _), _| *id == topic_id);
         taken.map(|(_, name)| name).collect()
-    }
-}
-
-impl BrokerState {
-    /// Sets the local log aside, because another broker leads the partition.
-    pub(crate) fn set_aside_unclaimed(&self, partition: PartitionKey) {
-        let Some(name) = self.unclaimed.take(partition) else {
-            return;
-        };
-        match self.log_dirs.set_aside_stray(&name) {
-            Ok(offsets) => {
-                warn!(
-                    partition = %name, ?offsets,
-                    "stray log set aside: this broker is not a replica of the partition"
-                );
-                if let Some(event) = local_events::set_aside(self.node_id(), &name, &offsets) {
-                    self.events.record(event);
-                }
-            }
-            Err(error) => error!(partition = %name, %error, "cannot set the log aside"),
-        }
-    }
-
-    /// Deletes the unclaimed logs of a deleted topic.
-    pub(crate) fn delete_unclaimed(&self, topic_id: TopicId) {
-        for name in self.unclaimed.take_topic(topic_id) {
-            if let Err(error) = self.log_dirs.delete_log(&name) {
-                warn!(partition = %name, %error, "cannot delete the log");
-            }
-        }
     }
 }

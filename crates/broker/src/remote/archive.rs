@@ -1,7 +1,6 @@
 //! Carries out the steps of a partition's [`tiering::PartitionArchiver`].
 
 use std::convert::Infallible;
-use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::{RemoteGeneration, TieredState, TieringMode};
@@ -17,9 +16,8 @@ use types::{ErrorCode, NodeId, TimestampMs};
 
 use super::scheduler::ArchivedPartition;
 use super::switch_off::SwitchOffDelay;
-use super::{RemoteLogManager, policy};
+use super::{RemoteDeps, RemoteLogManager, RepairHandler, policy};
 use crate::partition::{ArchiveSource, FollowPartitionError, Partition};
-use crate::state::BrokerState;
 
 /// How often the log may change during the uploads of one turn before that is reported.
 const OVERTAKEN_COUNT_MAX: u32 = 3;
@@ -84,9 +82,10 @@ impl Snapshot {
 /// The work on one partition, until nothing is due.
 #[derive(Clone, Copy)]
 pub(super) struct ArchiveTurn<'a> {
-    pub(super) state: &'a Arc<BrokerState>,
+    pub(super) state: &'a RemoteDeps,
     pub(super) remote: &'a RemoteLogManager,
     pub(super) led: &'a ArchivedPartition,
+    pub(super) on_repaired: &'a RepairHandler,
 }
 
 impl<'a> ArchiveTurn<'a> {

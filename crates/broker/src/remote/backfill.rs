@@ -16,9 +16,8 @@ use tracing::{info, warn};
 use types::Offset;
 
 use super::archive::ArchiveError;
-use super::{RemoteLogManager, setting};
+use super::{RemoteDeps, RemoteLogManager, setting};
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
 /// The chunks of 4 MiB that a broker downloads at once.
 const CONCURRENT_CHUNKS: usize = 4;
@@ -31,7 +30,7 @@ pub(crate) struct BackfillQueue {
 
 impl BackfillQueue {
     /// Called when the metadata of a partition have changed.
-    pub(super) fn on_change(&self, state: &BrokerState, key: PartitionKey) {
+    pub(super) fn on_change(&self, state: &RemoteDeps, key: PartitionKey) {
         let partition = state.partitions.get(key.0, key.1);
         let mut replicas = self.replicas.lock();
         if partition.is_some_and(|partition| partition.backfill_pointer().is_some()) {
@@ -47,7 +46,7 @@ impl BackfillQueue {
     }
 }
 
-pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
+pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
     let replicas = &remote.backfills.replicas;
     loop {
         sleep(remote.config.task_interval).await;
@@ -81,7 +80,7 @@ pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
 
 #[derive(Clone, Copy)]
 struct Backfill<'a> {
-    state: &'a BrokerState,
+    state: &'a RemoteDeps,
     remote: &'a RemoteLogManager,
     partition: &'a Arc<Partition>,
 }

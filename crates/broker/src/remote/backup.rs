@@ -10,10 +10,9 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 use types::TimestampMs;
 
-use super::RemoteLogManager;
 use super::upkeep::steward;
+use super::{RemoteDeps, RemoteLogManager};
 use crate::executor::workers::run_blocking;
-use crate::state::BrokerState;
 
 /// A restore falls back to an older backup if the newest is damaged.
 const KEPT_COUNT: usize = 5;
@@ -46,7 +45,7 @@ impl RemoteLogManager {
 }
 
 /// Runs until it is dropped.
-pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
+pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
     let config = &remote.config;
     let mut offsets = state.metadata_cache.offsets();
     // An image that needs no further backup. A new steward has none, because its predecessor may have missed a change.

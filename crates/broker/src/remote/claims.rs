@@ -13,11 +13,10 @@ use tiering::ownership::{OwnershipVerdict, marker_name};
 use tokio::time::{sleep, timeout};
 use tracing::{error, warn};
 
-use super::RemoteLogManager;
 use super::ownership::{BucketLockout, OwnershipCheck, RENEWAL_INTERVAL, committed_marker};
 use super::upkeep::{UpkeepError, steward};
+use super::{RemoteDeps, RemoteLogManager};
 use crate::random::random;
-use crate::state::BrokerState;
 
 /// Older markers are deleted. A listing that overlaps a renewal still finds one of these.
 const KEPT_MARKER_COUNT: usize = 2;
@@ -38,9 +37,9 @@ struct ClaimProgress {
 }
 
 /// Follows the image until it is dropped. It also runs on a broker without a bucket.
-pub(super) async fn run(state: &BrokerState) {
+pub(super) async fn run(state: &RemoteDeps) {
     let mut offsets = state.metadata_cache.offsets();
-    let Some(remote) = &state.remote else {
+    let Some(remote) = &state.manager else {
         loop {
             offsets.mark_unchanged();
             match announce(state, false).await {
@@ -77,7 +76,7 @@ pub(super) async fn run(state: &BrokerState) {
 }
 
 /// With `always`, it also waits until the local image has everything that was committed before the call.
-async fn announce(state: &BrokerState, always: bool) -> Result<(), rpc::Error> {
+async fn announce(state: &RemoteDeps, always: bool) -> Result<(), rpc::Error> {
     let image = Arc::clone(&state.image());
     let own = image.broker(state.node_id());
     let is_possible = image.remote_generation().is_some()
@@ -85,7 +84,7 @@ async fn announce(state: &BrokerState, always: bool) -> Result<(), rpc::Error> {
         && own.is_some_and(|own| own.epoch == state.broker_epoch());
     if is_possible && (always || image.broker_bucket(state.node_id()).is_none()) {
         let url = state
-            .remote
+            .manager
             .as_ref()
             .map(|remote| remote.config.bucket.url.to_string());
         let listener = state.config.listeners.advertised.first();
@@ -104,7 +103,7 @@ impl ClaimProgress {
     /// Returns the time until more is due, unless the metadata change.
     async fn do_due_work(
         &mut self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         remote: &RemoteLogManager,
     ) -> Result<Duration, UpkeepError> {
         remote.ownership.note_first_image(&state.image());
@@ -169,7 +168,7 @@ impl ClaimProgress {
 
 /// Commits a new marker, unless the committed one is not in the bucket yet, and writes it.
 pub(super) async fn mark(
-    state: &BrokerState,
+    state: &RemoteDeps,
     remote: &RemoteLogManager,
     check: &OwnershipCheck,
 ) -> Result<(), UpkeepError> {
@@ -225,7 +224,7 @@ pub(super) async fn mark(
 
 /// Whether a bucket without a current marker may get one: it has the committed objects, or there are none.
 async fn is_own_bucket(
-    state: &BrokerState,
+    state: &RemoteDeps,
     remote: &RemoteLogManager,
     image: &MetadataImage,
     check: &OwnershipCheck,
@@ -282,7 +281,7 @@ async fn is_own_bucket(
 
 /// Seals a generation that another cluster has marked while this one owned it. Both then keep all objects until an operator decides.
 async fn dispute(
-    state: &BrokerState,
+    state: &RemoteDeps,
     remote: &RemoteLogManager,
     check: &OwnershipCheck,
 ) -> Result<(), UpkeepError> {

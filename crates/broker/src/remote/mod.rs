@@ -28,21 +28,37 @@ use config::ConfigValue;
 use config::remote::{BucketProvider, RemoteStorageConfig};
 use config::server::ServerConfig;
 use metadata::{MetadataImage, TieredState, TieringMode};
+use replication::PartitionKey;
 use tiering::PartitionFolder;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 use types::{PartitionIndex, TimestampMs};
 
+use crate::broker_core::{BrokerCore, BrokerOptions, deref_to_core};
 use crate::error::BrokerError;
 use crate::metadata_cache::configs;
 use crate::partition::Partition;
-use crate::state::{BrokerOptions, BrokerState};
+use crate::replica::ReplicationState;
 use scheduler::ArchiveScheduler;
 
 pub(crate) use scheduler::ArchiveStatus;
 pub(crate) use take_over::TakeOverError;
 pub(crate) use upkeep::{UpkeepError, steward};
+
+/// The parts of the broker that tiered storage uses.
+pub(crate) struct RemoteDeps {
+    pub(crate) core: Arc<BrokerCore>,
+    pub(crate) replication: Arc<ReplicationState>,
+    /// `None` if the broker has no bucket.
+    pub(crate) manager: Option<RemoteLogManager>,
+}
+
+deref_to_core!(RemoteDeps);
+
+/// Applies a partition's assignment once more, after its log was repaired. May wait for the disk. It holds the whole
+/// broker, so only tasks may keep it.
+type RepairHandler = Arc<dyn Fn(PartitionKey) + Send + Sync>;
 
 /// The tiered storage of a broker that has a bucket.
 #[derive(Debug)]
@@ -130,7 +146,7 @@ impl RemoteLogManager {
     }
 }
 
-impl BrokerState {
+impl RemoteDeps {
     /// The place of a partition's objects.
     pub(crate) fn remote_folder(
         &self,
@@ -146,7 +162,7 @@ impl BrokerState {
 
     /// Refuses to start without a bucket while this broker has a replica of a tiered topic, as Kafka does.
     pub(crate) fn require_bucket(&self, image: &MetadataImage) -> Result<(), BrokerError> {
-        if self.remote.is_some() || image.remote_generation().is_none() {
+        if self.manager.is_some() || image.remote_generation().is_none() {
             return Ok(());
         }
         let tiered = image.topics().find(|topic| {
@@ -172,15 +188,19 @@ fn setting(config: &ServerConfig, image: &MetadataImage, key: &str) -> u64 {
 
 /// Runs the background work of tiered storage until `stop`.
 pub(crate) async fn run(
-    state: Arc<BrokerState>,
+    state: Arc<RemoteDeps>,
+    on_repaired: RepairHandler,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let claims = Box::pin(claims::run(&state));
-    let Some(remote) = &state.remote else {
+    let Some(remote) = &state.manager else {
         stop.run_until_cancelled(claims).await;
         return Ok(());
     };
-    let work = remote.bucket.runtime().spawn(work(Arc::clone(&state)));
+    let work = remote
+        .bucket
+        .runtime()
+        .spawn(work(Arc::clone(&state), on_repaired));
     let work = async {
         // A controller connection stays on the runtime that first uses it, and ISR changes share it.
         tokio::select! {
@@ -196,12 +216,12 @@ pub(crate) async fn run(
     }
 }
 
-async fn work(state: Arc<BrokerState>) {
-    let Some(remote) = &state.remote else {
+async fn work(state: Arc<RemoteDeps>, on_repaired: RepairHandler) {
+    let Some(remote) = &state.manager else {
         return;
     };
     tokio::join!(
-        scheduler::run(&state, remote),
+        scheduler::run(&state, remote, &on_repaired),
         read::run(&state),
         backfill::run(&state, remote),
         backup::run(&state, remote),

@@ -11,9 +11,8 @@ use tiering::ownership::{GenerationListing, OwnershipVerdict};
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::timeout;
 
-use super::RemoteLogManager;
 use super::upkeep::steward;
-use crate::state::BrokerState;
+use super::{RemoteDeps, RemoteLogManager};
 
 /// An idle owner checks and renews its marker at this interval.
 pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_mins(30);
@@ -137,7 +136,7 @@ impl RemoteLogManager {
     }
 
     /// Whether the broker may write. It lists the bucket unless a recent check has passed.
-    pub(super) async fn owns_bucket(&self, state: &BrokerState) -> Result<bool, bucket::Error> {
+    pub(super) async fn owns_bucket(&self, state: &RemoteDeps) -> Result<bool, bucket::Error> {
         let since = state
             .clock
             .monotonic()
@@ -154,7 +153,7 @@ impl RemoteLogManager {
     }
 
     /// The generation in which the broker may write and delete, or the reason why it may not.
-    pub(super) async fn owned_generation(&self, state: &BrokerState) -> Result<i64, String> {
+    pub(super) async fn owned_generation(&self, state: &RemoteDeps) -> Result<i64, String> {
         let is_owner = self
             .owns_bucket(state)
             .await
@@ -168,7 +167,7 @@ impl RemoteLogManager {
 
     /// How long deletions still wait after the start. A copy at the original's address looks like a restart, and the original
     /// needs this time to dispute the generation.
-    pub(super) fn deletion_hold(&self, state: &BrokerState) -> Option<Duration> {
+    pub(super) fn deletion_hold(&self, state: &RemoteDeps) -> Option<Duration> {
         let delay = self.config.delete_delay.min(self.config.purge_delay);
         let until = self.ownership.started_at
             + delay
@@ -180,7 +179,7 @@ impl RemoteLogManager {
 
     pub(super) async fn list_generation(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         generation: i64,
     ) -> Result<GenerationListing, bucket::Error> {
         let prefix = backup_prefix(state.cluster_id(), generation);
@@ -194,7 +193,7 @@ impl RemoteLogManager {
     /// A check that began at `since` or later.
     pub(super) async fn check_ownership(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         since: Duration,
     ) -> Result<OwnershipCheck, bucket::Error> {
         let _permit = self.ownership.listing_permit.acquire().await;
@@ -239,7 +238,7 @@ impl RemoteLogManager {
 
     fn lockout_after(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         generation: i64,
         verdict: OwnershipVerdict,
     ) -> Option<BucketLockout> {

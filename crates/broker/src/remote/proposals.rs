@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use tracing::debug;
 use types::{ErrorCode, LeaderEpoch, PartitionIndex, TopicId};
 
-use crate::state::BrokerState;
+use super::RemoteDeps;
 
 /// How long a request waits for the controller, and then for the image. Clients time out after 30 s by default.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ impl TieredProposalQueue {
     }
 
     /// Sends the proposals, one request at a time, until it is dropped.
-    pub(super) async fn run(&self, state: &BrokerState) {
+    pub(super) async fn run(&self, state: &RemoteDeps) {
         let Some(mut receiver) = self.receiver.lock().take() else {
             return;
         };
@@ -64,7 +64,7 @@ impl TieredProposalQueue {
     }
 }
 
-impl BrokerState {
+impl RemoteDeps {
     /// Commits the next pointer of a partition that this broker leads, and waits until the local image has the commit.
     ///
     /// # Errors
@@ -79,7 +79,7 @@ impl BrokerState {
         leader_epoch: LeaderEpoch,
         state: TieredState,
     ) -> Result<(), ErrorCode> {
-        let remote = self.remote.as_ref().ok_or(ErrorCode::KafkaStorageError)?;
+        let remote = self.manager.as_ref().ok_or(ErrorCode::KafkaStorageError)?;
         let proposal = TieredStateProposal {
             topic_id,
             partition,

@@ -33,11 +33,11 @@ impl ArchiveTurn<'_> {
         let (epoch, mut backoff) = (self.led.epoch, self.remote.config.retry_backoff);
         loop {
             self.report("repair the log from the bucket", self.try_repair().await);
-            let state = Arc::clone(self.state);
+            let on_repaired = Arc::clone(self.on_repaired);
             let awaits_repair = self.on_disk(move |partition| {
                 // A broker that shuts down has retired the partition, which must not lead again.
                 if partition.awaits_repair(epoch) {
-                    state.assign_again(partition.key());
+                    on_repaired(partition.key());
                 }
                 partition.awaits_repair(epoch)
             });

@@ -9,13 +9,12 @@ use rpc::replication::{ObjectChecksum, ReplicationObject};
 use tiering::names::replication_object_name;
 use tokio::time::timeout;
 
-use super::{RemoteLogManager, replication_sweep};
+use super::{RemoteDeps, RemoteLogManager, replication_sweep};
 use crate::random::random;
 use crate::replica::{ReplicationObjects, SealedObject};
-use crate::state::BrokerState;
 
 /// Writes and sweeps until it is dropped.
-pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
+pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
     let Some(objects) = &state.replication.objects else {
         return;
     };
@@ -30,7 +29,7 @@ pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
 }
 
 struct ObjectUploader<'a> {
-    state: &'a BrokerState,
+    state: &'a RemoteDeps,
     remote: &'a RemoteLogManager,
     objects: &'a ReplicationObjects,
     /// Whether a write has begun since the last sweep.

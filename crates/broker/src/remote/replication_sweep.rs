@@ -9,13 +9,12 @@ use tiering::names::replication_prefix;
 use tokio::time::{Instant, sleep};
 use tracing::debug;
 
-use super::RemoteLogManager;
+use super::{RemoteDeps, RemoteLogManager};
 use crate::replica::ReplicationObjects;
-use crate::state::BrokerState;
 
 /// Runs until it is dropped. The writer sets `has_written` before each write.
 pub(super) async fn run(
-    state: &BrokerState,
+    state: &RemoteDeps,
     remote: &RemoteLogManager,
     objects: &ReplicationObjects,
     has_written: &AtomicBool,
@@ -51,7 +50,7 @@ pub(super) async fn run(
 
 /// Deletes what the last listing has shown, and lists again.
 async fn sweep(
-    state: &BrokerState,
+    state: &RemoteDeps,
     remote: &RemoteLogManager,
     listed: &mut Vec<String>,
     scope: ObjectSweepScope,
@@ -72,7 +71,7 @@ async fn sweep(
     Ok(())
 }
 
-fn prefixes(state: &BrokerState, generation: i64, scope: ObjectSweepScope) -> Vec<String> {
+fn prefixes(state: &RemoteDeps, generation: i64, scope: ObjectSweepScope) -> Vec<String> {
     let prefix = |generation| replication_prefix(state.cluster_id(), generation);
     if scope == ObjectSweepScope::OwnFolder {
         return vec![format!("{}{}", prefix(generation), state.node_id())];

@@ -9,8 +9,7 @@ use tiering::{BrokerRestorePoints, RestorePoint};
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::RemoteLogManager;
-use crate::state::BrokerState;
+use super::{RemoteDeps, RemoteLogManager};
 
 /// How often the object is written while only its times advance.
 const IDLE_INTERVAL: Duration = Duration::from_mins(30);
@@ -19,7 +18,7 @@ impl RemoteLogManager {
     /// Replaces the object. Returns `false` if this broker may not write now, and `true` if the cluster has no such objects.
     pub(crate) async fn write_restore_points(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
     ) -> Result<bool, bucket::Error> {
         let _permit = self.restore_points_permit.acquire().await;
         let Some((generation, points)) = self.restore_points(state) else {
@@ -37,7 +36,7 @@ impl RemoteLogManager {
     }
 
     /// The generation and the points; `None` if there are none, or if `raudal.version` is too low.
-    fn restore_points(&self, state: &BrokerState) -> Option<(i64, BrokerRestorePoints)> {
+    fn restore_points(&self, state: &RemoteDeps) -> Option<(i64, BrokerRestorePoints)> {
         let (led, backup) = (self.scheduler.led(), self.backup_status());
         let now_ms = state.cluster_clock.now_ms();
         let points = led.iter().filter_map(|led| {
@@ -64,7 +63,7 @@ impl RemoteLogManager {
 }
 
 /// Writes the object after uploads and elections, at most once in `raudal.remote.backup.interval.ms`. Runs until it is dropped.
-pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
+pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
     let (mut written, mut written_at) = (None, Duration::ZERO);
     loop {
         sleep(remote.config.backup_interval).await;

@@ -16,11 +16,10 @@ use tokio::time::{MissedTickBehavior, interval};
 use types::{Clock, DirectoryId, LeaderEpoch, Offset, TimestampMs};
 
 use super::archive::{ArchiveError, ArchiveTurn};
-use super::{RemoteLogManager, setting};
+use super::{RemoteDeps, RemoteLogManager, RepairHandler, setting};
 use crate::executor::throttler::IoThrottler;
 use crate::executor::workers::{WorkerPool, WorkerPoolBusy};
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
 const REPAIRS_MAX: usize = 16;
 const DISK_THREADS_MAX: usize = 4;
@@ -140,7 +139,7 @@ impl ArchiveScheduler {
     /// Queues the partitions that a published image has changed.
     pub(crate) fn on_image(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         before: &MetadataImage,
         delta: &MetadataDelta,
     ) {
@@ -154,7 +153,7 @@ impl ArchiveScheduler {
                     .map(|partition| partition.key()),
             );
         }
-        if let Some(remote) = state.remote.as_ref().filter(|_| !delta.tiered.is_empty()) {
+        if let Some(remote) = state.manager.as_ref().filter(|_| !delta.tiered.is_empty()) {
             remote
                 .has_new_commits
                 .store(true, std::sync::atomic::Ordering::Relaxed);
@@ -184,7 +183,8 @@ impl ArchiveScheduler {
 
     fn start_turn(
         &self,
-        state: &Arc<BrokerState>,
+        state: &Arc<RemoteDeps>,
+        on_repaired: &RepairHandler,
         key: PartitionKey,
         turns: &mut JoinSet<Arc<ArchivedPartition>>,
     ) {
@@ -210,12 +210,14 @@ impl ArchiveScheduler {
         entry.is_due_again = entry.turn.is_some();
         let (state, led) = (Arc::clone(state), Arc::clone(&entry.led));
         entry.turn.get_or_insert_with(|| {
+            let on_repaired = Arc::clone(on_repaired);
             turns.spawn(async move {
-                if let Some(remote) = &state.remote {
+                if let Some(remote) = &state.manager {
                     ArchiveTurn {
                         state: &state,
                         remote,
                         led: &led,
+                        on_repaired: &on_repaired,
                     }
                     .run()
                     .await;
@@ -242,7 +244,7 @@ impl ArchiveScheduler {
     }
 
     /// Follows `remote.log.manager.copier.thread.pool.size`, and returns the new number of permits.
-    fn resize(&self, state: &BrokerState, permits: usize) -> usize {
+    fn resize(&self, state: &RemoteDeps, permits: usize) -> usize {
         let wanted = setting(
             &state.config,
             &state.image(),
@@ -258,7 +260,7 @@ impl RemoteLogManager {
     /// Runs a job that may wait for the partition's locks or for its disk.
     pub(super) async fn on_disk<T: Send + 'static>(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         partition: &Arc<Partition>,
         job: impl FnOnce(&Partition) -> T + Send + 'static,
     ) -> Result<T, ArchiveError> {
@@ -277,7 +279,7 @@ impl RemoteLogManager {
 
 /// A new archiver, if this broker is elected for the partition and it uses the bucket. A pointer precedes every write
 /// and is never removed, so an archiver that has written anything lasts for its whole epoch.
-fn elected(state: &BrokerState, (topic_id, index): PartitionKey) -> Option<ArchivedPartition> {
+fn elected(state: &RemoteDeps, (topic_id, index): PartitionKey) -> Option<ArchivedPartition> {
     let image = state.image();
     let generation = image.remote_generation()?.current;
     let registration = image.partition(topic_id, index)?;
@@ -301,7 +303,11 @@ fn elected(state: &BrokerState, (topic_id, index): PartitionKey) -> Option<Archi
     })
 }
 
-pub(super) async fn run(state: &Arc<BrokerState>, remote: &RemoteLogManager) {
+pub(super) async fn run(
+    state: &Arc<RemoteDeps>,
+    remote: &RemoteLogManager,
+    on_repaired: &RepairHandler,
+) {
     let scheduler = &remote.scheduler;
     let (mut turns, mut permits) = (JoinSet::new(), 0);
     let mut ticks = interval(remote.config.task_interval);
@@ -321,7 +327,7 @@ pub(super) async fn run(state: &Arc<BrokerState>, remote: &RemoteLogManager) {
         }
         let due = std::mem::take(&mut *scheduler.due.lock());
         for key in due {
-            scheduler.start_turn(state, key, &mut turns);
+            scheduler.start_turn(state, on_repaired, key, &mut turns);
             remote.backfills.on_change(state, key);
         }
     }

@@ -69,7 +69,7 @@ impl ArchiveTurn<'_> {
     /// After the switch-off, a late message with the start offset from before a download would make a follower delete
     /// what it has downloaded. A follower that has reported in a new session rejects it. Returns whether there were any.
     fn reopen_outdated_sessions(self, own: Offset) -> bool {
-        let (partition, peers) = (&self.led.partition, &self.state.replication.peers);
+        let (partition, peers) = (&self.led.partition, &self.state.replication.followers);
         let closed = partition.close_sessions_starting_after(own);
         for connection in &closed {
             peers

@@ -13,8 +13,7 @@ use types::TimestampMs;
 
 use super::ownership::BucketLockout;
 use super::upkeep::{UpkeepError, steward};
-use super::{RemoteLogManager, claims};
-use crate::state::BrokerState;
+use super::{RemoteDeps, RemoteLogManager, claims};
 
 /// Why a take-over has failed. It can always be repeated.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +34,7 @@ impl RemoteLogManager {
     /// A cluster that is locked out of its own generation begins a new one.
     pub(crate) async fn take_over(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         query: BucketTakeOverQuery,
         cause: v1::Cause,
     ) -> Result<(), TakeOverError> {
@@ -108,7 +107,7 @@ impl RemoteLogManager {
 
     pub(super) async fn seal(
         &self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         generations: &BTreeSet<i64>,
         successor: i64,
     ) -> Result<(), bucket::Error> {

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use tracing::warn;
 
-use super::{RemoteLogManager, policy};
-use crate::state::BrokerState;
+use super::{RemoteDeps, RemoteLogManager, policy};
 
 /// Queues the work on the disks' threads. It visits all replicas, but only while a log directory is full.
-pub(super) fn trim_full_followers(state: &BrokerState, remote: &RemoteLogManager) {
+pub(super) fn trim_full_followers(state: &RemoteDeps, remote: &RemoteLogManager) {
     if !state.log_dirs.is_any_full() || remote.lockout(&state.image()).is_some() {
         return;
     }

@@ -15,8 +15,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 use types::{NodeId, TimestampMs};
 
-use super::RemoteLogManager;
-use crate::state::BrokerState;
+use super::{RemoteDeps, RemoteLogManager};
 
 /// The longest sleep before a purge, so that a change of the wall clock is noticed.
 const SLEEP_MAX: Duration = Duration::from_hours(1);
@@ -29,7 +28,7 @@ pub(crate) enum UpkeepError {
     Bucket(#[from] bucket::Error),
 }
 
-impl BrokerState {
+impl RemoteDeps {
     /// Whether this broker does the cluster-wide work in the bucket. Its lease can return without a new image.
     pub(crate) fn is_remote_steward(&self, image: &MetadataImage) -> bool {
         steward(image) == Some(self.node_id())
@@ -49,7 +48,7 @@ pub(crate) fn steward(image: &MetadataImage) -> Option<NodeId> {
 }
 
 /// Follows the image until it is dropped. It has a timer only while a purge is pending.
-pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
+pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
     let mut offsets = state.metadata_cache.offsets();
     let mut backoff = remote.config.retry_backoff;
     loop {
@@ -75,7 +74,7 @@ pub(super) async fn run(state: &BrokerState, remote: &RemoteLogManager) {
 
 /// Returns the time until the next purge, if one is pending.
 async fn do_due_work(
-    state: &BrokerState,
+    state: &RemoteDeps,
     remote: &RemoteLogManager,
 ) -> Result<Option<Duration>, UpkeepError> {
     let image = Arc::clone(&state.image());
@@ -138,7 +137,7 @@ fn time_until_purge(
 }
 
 async fn purge(
-    state: &BrokerState,
+    state: &RemoteDeps,
     bucket: &BucketClient,
     topic: &DeletedRemoteTopic,
     generation: &RemoteGeneration,

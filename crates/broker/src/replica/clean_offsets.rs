@@ -19,7 +19,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 use types::{NodeId, Offset, PartitionEpoch, PartitionIndex, TopicPartition};
 
-use crate::state::BrokerState;
+use super::ReplicationState;
 
 const VERSION: i16 = 6;
 /// The timestamp with which a `ListOffsets` between brokers asks for the clean offset of one partition. The request has
@@ -36,7 +36,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
 /// Requests the clean offsets of replicas for the cleaner's threads.
 #[derive(Debug)]
 pub(crate) struct CleanOffsetClient {
-    state: Weak<BrokerState>,
+    state: Weak<ReplicationState>,
     runtime: Handle,
     /// The monotonic time at which the backoff of each broker ends.
     retry_at: Mutex<HashMap<NodeId, Duration>>,
@@ -44,7 +44,7 @@ pub(crate) struct CleanOffsetClient {
 
 impl CleanOffsetClient {
     /// The requests will run on the caller's runtime.
-    pub(crate) fn new(state: &Arc<BrokerState>) -> Self {
+    pub(crate) fn new(state: &Arc<ReplicationState>) -> Self {
         Self {
             state: Arc::downgrade(state),
             runtime: Handle::current(),
@@ -86,7 +86,7 @@ impl CleanOffsetClient {
 
     fn call(
         &self,
-        state: &BrokerState,
+        state: &ReplicationState,
         node: NodeId,
         request: &ListOffsetsRequest,
     ) -> Option<ListOffsetsResponse> {
@@ -126,7 +126,7 @@ fn request(partition: &TopicPartition, epoch: PartitionEpoch) -> ListOffsetsRequ
 
 /// Serves another broker's `ListOffsets` if it asks for a clean offset, or about [stray logs](super::strays).
 pub(crate) fn serve(
-    state: &BrokerState,
+    state: &ReplicationState,
     request: &ListOffsetsRequest,
 ) -> Option<ListOffsetsResponse> {
     let topic = request.topics.first()?;
@@ -151,7 +151,7 @@ pub(crate) fn serve(
 }
 
 fn local_progress(
-    state: &BrokerState,
+    state: &ReplicationState,
     topic: &str,
     index: PartitionIndex,
     epoch: PartitionEpoch,

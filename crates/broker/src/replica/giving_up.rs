@@ -10,12 +10,12 @@ use rpc::{AlterPartitionError, Error};
 use tracing::{info, warn};
 use types::{BrokerEpoch, NodeId};
 
+use super::ReplicationState;
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
 /// Takes the replicas in full log directories out of the ISRs that can spare them. They refuse to follow until there is
 /// space, so no preferred election brings them back. Call it about once a second while a directory is full.
-pub(crate) fn relieve_full_directories(state: &BrokerState) {
+pub(crate) fn relieve_full_directories(state: &ReplicationState) {
     // A leader serves no reads while it waits for the controller, which is probably unreachable without a lease.
     if !state.lease.is_valid(&*state.clock, &state.metadata_cache) {
         return;
@@ -28,7 +28,7 @@ pub(crate) fn relieve_full_directories(state: &BrokerState) {
             && is_writable_without(&image, key, &[local])
         {
             if known.leader == Some(local) {
-                state.replication.isr.give_up(key);
+                state.isr.give_up(key);
             } else {
                 partition.reject_leader_session();
             }
@@ -36,7 +36,7 @@ pub(crate) fn relieve_full_directories(state: &BrokerState) {
     }
 }
 
-impl BrokerState {
+impl ReplicationState {
     /// Whether others should do this broker's work: it cannot write, and the cluster does without it.
     ///
     /// One full directory is enough while it has a leader that cannot give up. Fencing moves that leadership and keeps the
@@ -88,7 +88,7 @@ fn is_writable_without(
 /// The request that another replica leads, and that this one leaves the ISR. `None` if this broker does not lead, or if
 /// no other replica could. `replica` is missing if its log could never be opened.
 fn request(
-    state: &BrokerState,
+    state: &ReplicationState,
     image: &MetadataImage,
     (topic_id, index): PartitionKey,
     replica: Option<&Partition>,
@@ -135,7 +135,7 @@ fn request(
 /// Asks once for other leaders of these partitions; `send` takes the request to a controller. Where that changes
 /// nothing, this broker goes on as before.
 pub(crate) async fn give_up<F: Future<Output = Result<Vec<AlterPartitionOutcome>, Error>>>(
-    state: &BrokerState,
+    state: &ReplicationState,
     partitions: &[PartitionKey],
     send: impl FnOnce(Vec<PartitionUpdate>) -> F,
 ) {
@@ -175,7 +175,7 @@ pub(crate) async fn give_up<F: Future<Output = Result<Vec<AlterPartitionOutcome>
 
 /// From here on nothing of the partition is served. It is missing if its log could never be opened.
 fn prepare(
-    state: &BrokerState,
+    state: &ReplicationState,
     key: PartitionKey,
 ) -> Option<(PartitionUpdate, Option<Arc<Partition>>)> {
     let partition = state.partitions.get(key.0, key.1);
@@ -191,7 +191,7 @@ fn prepare(
 }
 
 /// Whether another replica leads by now, which the metadata are about to tell.
-fn is_replaced(state: &BrokerState, answer: &AlterPartitionOutcome) -> bool {
+fn is_replaced(state: &ReplicationState, answer: &AlterPartitionOutcome) -> bool {
     match answer {
         Ok(changed) => changed.leader != Some(state.node_id()),
         Err(error) => matches!(

@@ -21,11 +21,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use types::{BrokerEpoch, ErrorCode, NodeId, PartitionEpoch};
 
+use super::ReplicationState;
 use crate::error::BrokerError;
 use crate::partition::Partition;
 use crate::partition::map::LocalPartitions;
 use crate::replica::giving_up::give_up;
-use crate::state::BrokerState;
 
 /// The interval between two checks for lagging followers.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -51,12 +51,12 @@ struct Asked {
 /// # Errors
 /// None: what fails is tried again.
 pub(crate) async fn keep_isrs(
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let mut looks = interval_at(Instant::now() + CHECK_INTERVAL, CHECK_INTERVAL);
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let isr = &state.replication.isr;
+    let isr = &state.isr;
     let mut turn = 0;
     // Proposals that a controller has refused to look at.
     let mut refused = Vec::new();
@@ -127,17 +127,14 @@ pub(crate) async fn keep_isrs(
 
 /// What should become of the ISRs, and what the controller should know where they stay as they are.
 fn proposals(
-    state: &BrokerState,
+    state: &ReplicationState,
     partitions: &[Arc<Partition>],
     now: Duration,
 ) -> (Vec<Asked>, Vec<PartitionUpdate>) {
     let mut unfit = Vec::new();
     let (image, config) = (state.image(), &state.config);
     let lag_max = config.replication.replica_lag_time_max;
-    let (suspects, sick) = (
-        state.replication.suspects.current(now),
-        image.sick_brokers(),
-    );
+    let (suspects, sick) = (state.suspects.current(now), image.sick_brokers());
     let brokers = image.brokers().map(|broker| broker.id);
     let in_maintenance: Vec<_> = brokers.filter(|id| image.is_in_maintenance(*id)).collect();
     let mut limits = IsrLimits {
@@ -169,7 +166,7 @@ fn proposals(
                 && !(may_have_older_controller
                     && is_spare_and_demoted(&image, partition, known, node))
         };
-        let objects = state.replication.objects.as_ref();
+        let objects = state.objects.as_ref();
         let objects = objects.filter(|_| partition.settings().config.remote.replication_enable);
         let limits = IsrLimits {
             transit_max: objects.map_or(Duration::ZERO, |objects| objects.transit_max()),
@@ -228,7 +225,7 @@ pub(crate) fn unfit_heirs(
 }
 
 /// Tells the controller of [`unfit_heirs`]. Nothing waits for it: the next look tells whether to say it again.
-async fn report(state: &BrokerState, unfit: &[PartitionUpdate], reported: &mut Reported) {
+async fn report(state: &ReplicationState, unfit: &[PartitionUpdate], reported: &mut Reported) {
     let (node, epoch) = (state.node_id(), state.broker_epoch());
     let told = state
         .controllers
@@ -343,7 +340,7 @@ fn update(one: &Asked) -> PartitionUpdate {
 }
 
 fn on_answer(
-    state: &BrokerState,
+    state: &ReplicationState,
     one: &Asked,
     answer: AlterPartitionOutcome,
     changed_count: &AtomicUsize,

@@ -16,12 +16,12 @@ use rpc::replication::{AckReceiver, FrameSender, LeaderFrame, ReplicationStreamE
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
+use super::ReplicationState;
 use super::bucket::{IN_BUCKET_BYTES_MAX, StagedFrames};
 use super::lazy_timer::LazyTimer;
 use super::pacing::run_paced;
 use super::peers::FollowerPeer;
 use crate::partition::{FollowerConnection, Partition};
-use crate::state::BrokerState;
 use led::StreamLeaderPartitions;
 
 /// How much is on its way to a follower at once.
@@ -68,11 +68,11 @@ pub(super) struct LeaderStream {
 
 impl LeaderStream {
     pub(super) fn new(
-        state: Arc<BrokerState>,
+        state: Arc<ReplicationState>,
         peer: Arc<FollowerPeer>,
         connection: FollowerConnection,
     ) -> Self {
-        let objects = state.replication.objects.clone();
+        let objects = state.objects.clone();
         let objects = objects.filter(|_| connection.lane == ReplicationLane::Bucket);
         let limits = if objects.is_some() {
             BUCKET_LIMITS
@@ -239,7 +239,7 @@ mod tests {
     #[tokio::test]
     async fn a_task_that_sleeps_without_a_timer_is_woken_by_a_new_high_watermark() {
         let (broker, follower) = (TestBroker::start().await, NodeId(2));
-        let state = Arc::clone(&broker.state);
+        let state = Arc::clone(&broker.state.replication);
         let epoch = state.image().broker(follower).expect("registered").epoch;
         let (connector, connections) = in_process();
         let config = TransportConfig::bulk();
@@ -265,10 +265,7 @@ mod tests {
         let (frames, mut acks) = dialled.expect("accepted");
         frames.reserve().await.expect("the stream has room");
 
-        let peer = state
-            .replication
-            .peers
-            .lane(follower, ReplicationLane::Live);
+        let peer = state.followers.lane(follower, ReplicationLane::Live);
         let connection = FollowerConnection::new(
             follower,
             epoch,

@@ -16,10 +16,10 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 use types::BrokerEpoch;
 
+use super::ReplicationState;
 use crate::directory_moves;
 use crate::error::BrokerError;
 use crate::executor::workers::run_blocking;
-use crate::state::BrokerState;
 
 /// How long a request may look for a controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -31,7 +31,7 @@ const IDLE_SCAN_INTERVALS: u32 = 30;
 /// # Errors
 /// [`BrokerError::Panicked`]. A failed request is no error, because the controller notices the gap.
 pub(crate) async fn report_load(
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     stop.run_until_cancelled(run(&state))
@@ -39,7 +39,7 @@ pub(crate) async fn report_load(
         .unwrap_or(Ok(()))
 }
 
-async fn run(state: &Arc<BrokerState>) -> Result<(), BrokerError> {
+async fn run(state: &Arc<ReplicationState>) -> Result<(), BrokerError> {
     let mut offsets = state.metadata_cache.offsets();
     let mut sampler = LoadSampler::default();
     loop {
@@ -62,7 +62,7 @@ struct ReportSchedule {
 }
 
 impl ReportSchedule {
-    fn of(state: &BrokerState) -> Self {
+    fn of(state: &ReplicationState) -> Self {
         let image = state.image();
         let has_balancer = RaudalVersion::of(&image).has_balancer();
         let own = image.broker(state.node_id());
@@ -75,13 +75,13 @@ impl ReportSchedule {
     }
 }
 
-pub(super) fn balance_settings(state: &BrokerState, image: &MetadataImage) -> BalanceSettings {
+pub(super) fn balance_settings(state: &ReplicationState, image: &MetadataImage) -> BalanceSettings {
     BalanceSettings::of(image, |key| state.config.properties.get(key))
 }
 
 /// Sends a report, and then a full one if the controller requests it.
 async fn report(
-    state: &Arc<BrokerState>,
+    state: &Arc<ReplicationState>,
     mut sampler: LoadSampler,
 ) -> Result<LoadSampler, BrokerError> {
     let panicked = |_error| BrokerError::Panicked("load reporting");
@@ -93,10 +93,10 @@ async fn report(
         match send(state, &requests).await {
             Ok(response) if response.wants_full => sampler.tracker.request_full(),
             Ok(response) => {
-                state.replication.set_move_inflow(response.inflow);
+                state.set_move_inflow(response.inflow);
                 for order in response.directory_moves {
                     directory_moves::start_for_balancer(
-                        state,
+                        &state.directory_moves,
                         order.partition,
                         order.directory,
                         &order.reason,
@@ -115,7 +115,7 @@ async fn report(
 
 /// Returns the response to the last request, or to the first that was ignored.
 async fn send(
-    state: &BrokerState,
+    state: &ReplicationState,
     requests: &[BrokerLoadReport],
 ) -> Result<LoadReportResponse, rpc::Error> {
     let mut response = LoadReportResponse::default();
@@ -151,10 +151,10 @@ struct BrokerActivity {
 
 impl LoadSampler {
     /// The requests of the next report. May wait for the disk.
-    pub(crate) fn next_report(&mut self, state: &BrokerState) -> Vec<BrokerLoadReport> {
+    pub(crate) fn next_report(&mut self, state: &ReplicationState) -> Vec<BrokerLoadReport> {
         let image = Arc::clone(&state.image());
         let (settings, now) = (balance_settings(state, &image), state.clock.monotonic());
-        let moves = directory_moves::ongoing(state).into_iter();
+        let moves = directory_moves::ongoing(&state.directory_moves).into_iter();
         let moves: HashMap<_, _> = moves
             .map(|(key, target, copied)| (key, (target, copied)))
             .collect();

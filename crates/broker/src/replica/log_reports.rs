@@ -12,9 +12,9 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 use types::{PartitionIndex, TopicPartition};
 
+use super::ReplicationState;
 use crate::error::BrokerError;
 use crate::executor::workers::run_blocking;
-use crate::state::BrokerState;
 
 /// How long a request may look for a controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// # Errors
 /// None: a failed request is retried.
 pub(crate) async fn tell_logs(
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let reporting = async {
@@ -49,7 +49,7 @@ pub(crate) async fn tell_logs(
 }
 
 /// Returns whether there was anything to report.
-async fn report(state: &Arc<BrokerState>) -> bool {
+async fn report(state: &Arc<ReplicationState>) -> bool {
     let collecting = {
         let state = Arc::clone(state);
         run_blocking(move || collect(&state))
@@ -70,7 +70,7 @@ async fn report(state: &Arc<BrokerState>) -> bool {
 }
 
 /// The requests to send. May wait for the disk.
-fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
+fn collect(state: &ReplicationState) -> Vec<BrokerLogReport> {
     let image = {
         // An older image than the one that is being applied would remove the brokers that this one has added.
         let _applying = state.applying.lock();
@@ -99,7 +99,7 @@ fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
     logs.chunks(LOGS_MAX).map(request).collect()
 }
 
-fn inspect_log(state: &BrokerState, topic: &TopicImage, index: PartitionIndex) -> ReportedLog {
+fn inspect_log(state: &ReplicationState, topic: &TopicImage, index: PartitionIndex) -> ReportedLog {
     let name = TopicPartition::new(Arc::clone(topic.name()), index);
     let log_dirs = &state.log_dirs;
     let unopened = |high_watermark| {

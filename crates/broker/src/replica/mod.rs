@@ -12,7 +12,6 @@
 
 mod bucket;
 pub(crate) mod clean_offsets;
-mod directories;
 mod giving_up;
 mod isr;
 mod lazy_timer;
@@ -32,19 +31,22 @@ mod throttle;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use ::bucket::BucketClient;
 use config::remote::BucketReplicationConfig;
-use config::server::BrokerMemoryBudgets;
 use replication::SessionId;
 
-use self::directories::DirectoryQueue;
 use self::isr::IsrQueue;
 use self::peers::FollowerPeers;
+use self::recovery::BrokerRecovery;
+use self::strays::StrayLogState;
 use self::suspects::SuspectFollowers;
 use self::throttle::ReplicationQuotaManager;
+use crate::broker_core::{BrokerCore, deref_to_core};
+use crate::directory_moves::DirectoryMoveManager;
 use crate::partition::TailBudget;
+use crate::partition::unclaimed::UnclaimedLogs;
 
 pub(crate) use self::bucket::{ReplicationObjects, SealedObject};
-pub(crate) use directories::assign_directories;
 #[cfg(test)]
 pub(crate) use giving_up::give_up;
 pub(crate) use giving_up::relieve_full_directories;
@@ -60,10 +62,16 @@ pub(crate) use sender::send_to_followers;
 /// The state that the replication tasks of a broker share.
 #[derive(Debug)]
 pub(crate) struct ReplicationState {
-    pub(crate) peers: FollowerPeers,
+    core: Arc<BrokerCore>,
+    directory_moves: Arc<DirectoryMoveManager>,
+    /// `None` if the broker has no bucket.
+    bucket: Option<BucketClient>,
+    pub(crate) followers: FollowerPeers,
     pub(crate) isr: IsrQueue,
     suspects: SuspectFollowers,
-    pub(crate) directories: DirectoryQueue,
+    pub(crate) recovery: BrokerRecovery,
+    pub(crate) unclaimed: UnclaimedLogs,
+    pub(crate) strays: StrayLogState,
     pub(crate) tail_budget: Arc<TailBudget>,
     /// `None` if the broker has no bucket.
     pub(crate) objects: Option<Arc<ReplicationObjects>>,
@@ -74,18 +82,27 @@ pub(crate) struct ReplicationState {
     next_session: AtomicU64,
 }
 
+deref_to_core!(ReplicationState);
+
 impl ReplicationState {
     pub(crate) fn new(
-        memory: &BrokerMemoryBudgets,
-        bucket: Option<BucketReplicationConfig>,
+        core: &Arc<BrokerCore>,
+        directory_moves: &Arc<DirectoryMoveManager>,
+        bucket: Option<(BucketClient, BucketReplicationConfig)>,
     ) -> Self {
+        let ((bucket, config), memory) = (bucket.unzip(), &core.config.memory);
         Self {
-            peers: FollowerPeers::default(),
+            core: Arc::clone(core),
+            directory_moves: Arc::clone(directory_moves),
+            bucket,
+            followers: FollowerPeers::default(),
             isr: IsrQueue::default(),
             suspects: SuspectFollowers::default(),
-            directories: DirectoryQueue::default(),
+            recovery: BrokerRecovery::default(),
+            unclaimed: UnclaimedLogs::default(),
+            strays: StrayLogState::default(),
             tail_budget: TailBudget::new(memory.replication_bytes),
-            objects: bucket.map(|config| {
+            objects: config.map(|config| {
                 Arc::new(ReplicationObjects::new(
                     config,
                     memory.replication_object_bytes,

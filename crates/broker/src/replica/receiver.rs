@@ -33,13 +33,13 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use types::NodeId;
 
+use super::ReplicationState;
 use crate::error::BrokerError;
 use crate::executor::workers::run_blocking;
 use crate::partition::{FollowPartitionError, LateAcks, Partition};
 use crate::replica::bucket::{DownloadError, ObjectDownloads};
 use crate::replica::lazy_timer::LazyTimer;
 use crate::replica::pacing::run_paced;
-use crate::state::BrokerState;
 use followed::StreamFollowerPartitions;
 
 /// After so many record bytes, or frames, the leader is answered, whatever else has come.
@@ -59,7 +59,7 @@ const REFUSED: &str = "this broker does not take the stream";
 /// # Errors
 /// [`BrokerError::Panicked`].
 pub(crate) async fn receive(
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     mut incoming: mpsc::Receiver<IncomingStream>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
@@ -89,7 +89,7 @@ pub(crate) async fn receive(
     Ok(())
 }
 
-async fn serve(state: Arc<BrokerState>, stream: IncomingStream, stop: CancellationToken) {
+async fn serve(state: Arc<ReplicationState>, stream: IncomingStream, stop: CancellationToken) {
     let (leader, lane) = (stream.hello().leader, stream.hello().lane);
     let leader_broker_epoch = stream.hello().leader_broker_epoch;
     debug!(%leader, ?lane, "leader replicates to this broker");

@@ -19,9 +19,9 @@ use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
 use types::{ErrorCode, LeaderEpoch, NodeId, TopicId};
 
+use super::ReplicationState;
 use crate::executor::threads::StopSignal;
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
 const VERSION: i16 = 18;
 /// A response with this many bytes of records is followed by another part.
@@ -34,7 +34,7 @@ const POLLS_MAX: usize = 40;
 
 /// Fetches pieces of one partition for the repair thread, within the replication quotas.
 pub(crate) struct RepairFetcher<'a> {
-    pub(crate) state: &'a BrokerState,
+    pub(crate) state: &'a ReplicationState,
     pub(crate) partition: &'a Partition,
     pub(crate) runtime: &'a Handle,
     pub(crate) signal: &'a StopSignal,
@@ -91,7 +91,7 @@ impl RepairFetcher<'_> {
     fn fetch_part(&self, source: NodeId, request: &FetchRequest) -> Option<PartitionData> {
         let _context = self.runtime.enter();
         let (state, name) = (self.state, self.partition.topic_partition());
-        let quota = &state.replication.follower_throttle;
+        let quota = &state.follower_throttle;
         loop {
             while let Some(pause) = quota.pause(state, name, state.node_id()) {
                 self.signal.wait(pause).continue_value()?;
@@ -126,11 +126,11 @@ impl RepairFetcher<'_> {
 }
 
 /// Serves a broker that has presented this broker's token. The response is empty unless both have a replica.
-pub(crate) async fn serve(state: Arc<BrokerState>, request: FetchRequest) -> FetchResponse {
+pub(crate) async fn serve(state: Arc<ReplicationState>, request: FetchRequest) -> FetchResponse {
     try_serve(&state, &request).await.unwrap_or_default()
 }
 
-async fn try_serve(state: &BrokerState, request: &FetchRequest) -> Option<FetchResponse> {
+async fn try_serve(state: &ReplicationState, request: &FetchRequest) -> Option<FetchResponse> {
     let topic = request.topics.first()?;
     let (topic_id, wanted) = (TopicId(topic.topic_id), topic.partitions.first()?);
     let caller = NodeId(request.replica_state.replica_id);
@@ -146,10 +146,7 @@ async fn try_serve(state: &BrokerState, request: &FetchRequest) -> Option<FetchR
         return None;
     }
     let partition = state.partitions.get(topic_id, wanted.partition)?;
-    let (quota, name) = (
-        &state.replication.leader_throttle,
-        partition.topic_partition(),
-    );
+    let (quota, name) = (&state.leader_throttle, partition.topic_partition());
     if let Some(pause) = quota.pause(state, name, caller) {
         return Some(FetchResponse {
             throttle_time_ms: i32::try_from(pause.as_millis() + 1).ok()?,

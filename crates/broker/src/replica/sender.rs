@@ -12,12 +12,12 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use types::{BrokerEpoch, ExponentialBackoff};
 
+use super::ReplicationState;
 use super::leader_stream::{LeaderStream, LeaderStreamEnd};
 use super::peers::FollowerPeer;
 use crate::error::BrokerError;
 use crate::partition::FollowerConnection;
 use crate::peers::address_of;
-use crate::state::BrokerState;
 
 /// Between two attempts to connect.
 const BACKOFF: ExponentialBackoff = ExponentialBackoff::from_millis(20, 500);
@@ -29,17 +29,17 @@ const GOOD_AFTER: Duration = Duration::from_secs(1);
 /// # Errors
 /// [`BrokerError::Panicked`].
 pub(crate) async fn send_to_followers(
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let mut tasks = JoinSet::new();
     loop {
-        for peer in state.replication.peers.take_new() {
+        for peer in state.followers.take_new() {
             tasks.spawn(balanced(run(Arc::clone(&state), peer, stop.child_token())));
         }
         tokio::select! {
             () = stop.cancelled() => break,
-            () = state.replication.peers.wakeup.notified() => {}
+            () = state.followers.wakeup.notified() => {}
             Some(ended) = tasks.join_next() => {
                 ended.map_err(|_panic| BrokerError::Panicked("replication sender"))?;
             }
@@ -59,7 +59,7 @@ struct Target {
 
 impl Target {
     /// The follower as the image knows it.
-    fn of(state: &BrokerState, peer: &FollowerPeer) -> Option<Self> {
+    fn of(state: &ReplicationState, peer: &FollowerPeer) -> Option<Self> {
         let image = state.image();
         let broker = image.broker(peer.follower)?;
         Some(Self {
@@ -70,7 +70,7 @@ impl Target {
     }
 }
 
-async fn run(state: Arc<BrokerState>, peer: Arc<FollowerPeer>, stop: CancellationToken) {
+async fn run(state: Arc<ReplicationState>, peer: Arc<FollowerPeer>, stop: CancellationToken) {
     let mut pause = Pause::default();
     loop {
         let target = tokio::select! {
@@ -91,19 +91,19 @@ async fn run(state: Arc<BrokerState>, peer: Arc<FollowerPeer>, stop: Cancellatio
 }
 
 /// Waits until there is something to say to that follower, and a place to say it.
-async fn wait_for_work(state: &BrokerState, peer: &FollowerPeer) -> Target {
+async fn wait_for_work(state: &ReplicationState, peer: &FollowerPeer) -> Target {
     let target = || peer.has_work().then(|| Target::of(state, peer)).flatten();
     peer.wakeup.until(target).await
 }
 
 /// Waits until the image knows another process under the follower's id.
-async fn wait_for_another(state: &BrokerState, peer: &FollowerPeer, target: &Target) {
+async fn wait_for_another(state: &ReplicationState, peer: &FollowerPeer, target: &Target) {
     let is_another = || Target::of(state, peer).is_some_and(|now| now != *target);
     peer.wakeup.until(|| is_another().then_some(())).await;
 }
 
 async fn connect_and_talk(
-    state: &Arc<BrokerState>,
+    state: &Arc<ReplicationState>,
     peer: &Arc<FollowerPeer>,
     target: &Target,
     pause: &mut Pause,

@@ -7,7 +7,7 @@ use metadata::{BROKER_MAINTENANCE, MetadataDelta, MetadataImage};
 use parking_lot::Mutex;
 use types::NodeId;
 
-use crate::state::BrokerState;
+use super::ReplicationState;
 
 /// By default, a broker that hangs for this long is fenced.
 const SUSPICION_TIME: Duration = Duration::from_secs(3);
@@ -35,7 +35,7 @@ impl SuspectFollowers {
     }
 }
 
-impl BrokerState {
+impl ReplicationState {
     /// Notes the followers that have left an ISR, and checks the ISRs of a broker whose maintenance begins.
     pub(crate) fn review_followers(&self, before: &MetadataImage, delta: &MetadataDelta) {
         let (image, now) = (self.image(), self.clock.monotonic());
@@ -48,13 +48,13 @@ impl BrokerState {
                         && current.replicas.contains(node)
                         && image.is_replica_live(current, **node)
                 });
-                removed.for_each(|node| self.replication.suspects.add(*node, now));
+                removed.for_each(|node| self.suspects.add(*node, now));
             }
         }
         if (delta.configs.values()).any(|keys| keys.contains(BROKER_MAINTENANCE)) {
             for (topic, index, known) in image.partitions_of(self.node_id()) {
                 if known.leader == Some(self.node_id()) {
-                    self.replication.isr.watch.add((topic.id(), index));
+                    self.isr.watch.add((topic.id(), index));
                 }
             }
         }

@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::{NodeId, TopicPartition};
 
+use super::ReplicationState;
 use super::load_reports::balance_settings;
-use crate::state::BrokerState;
 
 /// The longest pause at once: the rate may change meanwhile.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -73,7 +73,7 @@ impl ReplicationQuotaManager {
     /// How long the partition's records for `follower` have to wait; `None` if they can be sent now.
     pub(crate) fn pause(
         &self,
-        state: &BrokerState,
+        state: &ReplicationState,
         partition: &TopicPartition,
         follower: NodeId,
     ) -> Option<Duration> {
@@ -96,7 +96,7 @@ impl ReplicationQuotaManager {
     /// Charges bytes that were copied to `follower` to each throttle that applies.
     pub(crate) fn spend(
         &self,
-        state: &BrokerState,
+        state: &ReplicationState,
         partition: &TopicPartition,
         follower: NodeId,
         bytes: usize,
@@ -123,13 +123,13 @@ impl ReplicationQuotaManager {
     /// The throttles that `node` applies to the partition's records for `follower`, with their bytes per second.
     fn limits(
         &self,
-        state: &BrokerState,
+        state: &ReplicationState,
         node: NodeId,
         partition: &TopicPartition,
         follower: NodeId,
     ) -> impl Iterator<Item = (ThrottleKey, u64)> {
         let image = state.image();
-        let inflow = state.replication.move_inflow.load(Ordering::Relaxed);
+        let inflow = state.move_inflow.load(Ordering::Relaxed);
         let operator = self
             .operator_rate(&image, node, partition)
             .map(|rate| (ThrottleKey::Operator, rate));
@@ -141,7 +141,7 @@ impl ReplicationQuotaManager {
     /// The lowest rate among the throttles of `node`, in bytes per second.
     pub(super) fn rate(
         &self,
-        state: &BrokerState,
+        state: &ReplicationState,
         node: NodeId,
         partition: &TopicPartition,
         follower: NodeId,
@@ -171,7 +171,7 @@ impl ReplicationQuotaManager {
 
 /// The configured rate, if one of the balancer's reassignments adds `follower` to the partition.
 fn balancer_rate(
-    state: &BrokerState,
+    state: &ReplicationState,
     image: &MetadataImage,
     partition: &TopicPartition,
     follower: NodeId,

@@ -107,7 +107,7 @@ fn decide(
         }
     };
     let elected_epoch = loaded.elected_epoch;
-    let is_sure = loaded.is_complete() && state.coordinator_deps.has_leader_lease(partition);
+    let is_sure = loaded.is_complete() && state.has_leader_lease(partition);
     if !is_sure && is_patient {
         return Err(RegistryCallError::NotNow);
     }

@@ -38,7 +38,7 @@ pub(super) fn create(state: &Arc<BrokerState>) {
         ..CreatableTopic::default()
     };
     auto_create::begin(
-        state,
+        &state.auto_create,
         vec![Str::from_static(TOPIC)],
         topic,
         auto_create::as_broker,

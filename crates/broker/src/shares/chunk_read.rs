@@ -7,10 +7,10 @@ use delivery::{AbortedRange, ReadSizeEstimate, ShareFetchPlan, ShareLogRead, Sha
 use storage::{AbortedTransaction, ReadError};
 use types::{ErrorCode, Offset};
 
+use super::SharePartitionManager;
 use super::log_chunk::LogChunk;
 use crate::partition::{Partition, PartitionReadView};
 use crate::remote::read::{self as remote_read, RemoteCacheMiss, RemoteReadParams};
-use crate::state::BrokerState;
 
 /// The reads of one attempt to fetch.
 #[derive(Debug)]
@@ -45,7 +45,7 @@ impl ChunkRead {
     /// Reads as far as possible without blocking. Fails if the first read has to wait for a download.
     pub(super) fn run_cached(
         &mut self,
-        state: &BrokerState,
+        state: &SharePartitionManager,
         mut at_hand: Vec<Arc<LogChunk>>,
     ) -> Result<(), RemoteCacheMiss> {
         at_hand.sort_unstable_by_key(|chunk| chunk.offsets.end);
@@ -85,7 +85,7 @@ impl ChunkRead {
     /// Continues on a thread that may block. `None` if the log has changed, and the read has to be planned again.
     pub(crate) fn run_blocking(
         mut self,
-        state: &BrokerState,
+        state: &SharePartitionManager,
     ) -> Result<Option<Vec<Arc<LogChunk>>>, ErrorCode> {
         while self.is_suspended
             && let Some((offset, size)) = self.cursor.next_read(&self.estimate, self.max_bytes)
@@ -165,7 +165,7 @@ impl ChunkRead {
     /// `None` if the read needs a worker: for the disk, for keys, or to report an error.
     fn read_cached(
         &self,
-        state: &BrokerState,
+        state: &SharePartitionManager,
         offset: Offset,
         size: usize,
     ) -> Result<Option<LogChunk>, RemoteCacheMiss> {
@@ -176,9 +176,10 @@ impl ChunkRead {
             min_one_batch: true,
         };
         if self.view.is_remote(offset)
-            && let Some(remote) = remote_read::records(state, &self.partition, &self.view, params)?
+            && let Some(remote) =
+                remote_read::records(&state.remote, &self.partition, &self.view, params)?
         {
-            remote_read::release(state, remote.ends_chunk.then_some(remote.chunk));
+            remote_read::release(&state.remote, remote.ends_chunk.then_some(remote.chunk));
             let aborted = remote.aborted.iter().map(|transaction| AbortedTransaction {
                 producer_id: transaction.producer_id,
                 first_offset: transaction.first_offset,

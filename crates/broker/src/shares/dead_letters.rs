@@ -33,11 +33,11 @@ use types::{ErrorCode, PartitionIndex, TimestampMs};
 
 use self::builder::DeadLetterBuilder;
 use self::source::OriginalReader;
+use super::SharePartitionManager;
 use super::led_partition::LedSharePartition;
 use crate::auto_create;
 use crate::partition::{AckOutcome, CommitWait, PartitionAppendError, PendingAcks};
 use crate::remote::read::RemoteCacheMiss;
-use crate::state::BrokerState;
 
 /// The level of `share.version` that adds dead-letter topics.
 const DEAD_LETTERS_LEVEL: i16 = 2;
@@ -108,7 +108,7 @@ pub(crate) fn are_enabled(image: &MetadataImage) -> bool {
 
 /// Writes the dead letters, and tells the share partition the result. It retries after a failure.
 pub(super) async fn write(
-    state: Arc<BrokerState>,
+    state: Arc<SharePartitionManager>,
     share: Arc<LedSharePartition>,
     ranges: Vec<DeadLetterRange>,
     settings: Arc<ShareGroupSettings>,
@@ -135,7 +135,7 @@ pub(super) async fn write(
 }
 
 async fn write_all(
-    state: &Arc<BrokerState>,
+    state: &Arc<SharePartitionManager>,
     share: &Arc<LedSharePartition>,
     ranges: Vec<DeadLetterRange>,
     settings: &ShareGroupSettings,
@@ -198,7 +198,6 @@ async fn write_all(
             }
         });
         state
-            .shares
             .counters
             .dead_letters
             .add(batch.record_count.unsigned_abs().into());
@@ -208,7 +207,7 @@ async fn write_all(
 
 /// Whether a copy in `topic` might reach a client that is denied the source. This is decided for each batch, because
 /// subscriptions and ACLs change after a group is configured.
-fn is_copy_denied(state: &BrokerState, share: &LedSharePartition, topic: &str) -> bool {
+fn is_copy_denied(state: &SharePartitionManager, share: &LedSharePartition, topic: &str) -> bool {
     let Some(policy) = &state.config.access else {
         return false;
     };
@@ -232,7 +231,7 @@ fn kept_timestamps(target: &TopicConfig, now_ms: TimestampMs) -> RangeInclusive<
 }
 
 fn check_target(
-    state: &BrokerState,
+    state: &SharePartitionManager,
     image: &MetadataImage,
     topic: &str,
 ) -> Result<(), DeadLetterError> {
@@ -248,7 +247,7 @@ fn check_target(
 }
 
 /// Whether the topic is missing, and the first dead letter would create it.
-pub(crate) fn would_create(state: &BrokerState, topic: &str) -> bool {
+pub(crate) fn would_create(state: &SharePartitionManager, topic: &str) -> bool {
     let image = state.image();
     let is_missing = matches!(
         check_target(state, &image, topic),
@@ -260,7 +259,10 @@ pub(crate) fn would_create(state: &BrokerState, topic: &str) -> bool {
 }
 
 /// Creates a missing topic if the broker is configured to, and waits for it for a bounded time.
-async fn create_if_allowed(state: &Arc<BrokerState>, topic: &str) -> Result<(), DeadLetterError> {
+async fn create_if_allowed(
+    state: &Arc<SharePartitionManager>,
+    topic: &str,
+) -> Result<(), DeadLetterError> {
     if !would_create(state, topic) {
         return Ok(());
     }
@@ -275,10 +277,19 @@ async fn create_if_allowed(state: &Arc<BrokerState>, topic: &str) -> Result<(), 
         ..CreatableTopic::default()
     };
     let mut images = state.metadata_cache.offsets();
-    auto_create::begin(state, vec![topic.into()], creatable, auto_create::as_broker);
+    auto_create::begin(
+        &state.coordinators.auto_create,
+        vec![topic.into()],
+        creatable,
+        auto_create::as_broker,
+    );
     let created = async {
         while state.image().topic(topic).is_none() {
-            if let Some(reason) = state.auto_create.refusal(topic, state.clock.monotonic()) {
+            if let Some(reason) = state
+                .coordinators
+                .auto_create
+                .refusal(topic, state.clock.monotonic())
+            {
                 return Err(DeadLetterError::NotCreated(reason));
             }
             let _changed = timeout(REFUSAL_CHECK_INTERVAL, images.changed()).await;
@@ -290,7 +301,7 @@ async fn create_if_allowed(state: &Arc<BrokerState>, topic: &str) -> Result<(), 
 }
 
 async fn produce(
-    state: &Arc<BrokerState>,
+    state: &Arc<SharePartitionManager>,
     topic: &str,
     source: PartitionIndex,
     batch: Bytes,
@@ -346,7 +357,7 @@ async fn produce(
 
 /// Appends dead letters with `acks=all` before it returns. The future waits for the commit.
 pub(crate) fn serve_produce(
-    state: &Arc<BrokerState>,
+    state: &Arc<SharePartitionManager>,
     request: ProduceRequest,
 ) -> impl Future<Output = ProduceResponse> + Send + use<> {
     let mut appended = Vec::new();
@@ -385,7 +396,7 @@ pub(crate) fn serve_produce(
 }
 
 fn append(
-    state: &BrokerState,
+    state: &SharePartitionManager,
     topic: &str,
     data: &PartitionProduceData,
 ) -> Result<oneshot::Receiver<Vec<AckOutcome>>, ErrorCode> {

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use delivery::{AcquireRequest, AcquiredRange, DeliveryTime, ShareFetchPlan, ShareMemberId};
 use types::ErrorCode;
 
+use super::SharePartitionManager;
 use super::chunk_read::ChunkRead;
 use super::led_partition::{FetchWaiter, LedSharePartition};
 use super::log_chunk::LogChunk;
@@ -15,7 +16,6 @@ use super::sessions::ShareSession;
 use crate::fetch_session::FetchWait;
 use crate::partition::PartitionReadView;
 use crate::remote::read::RemoteCacheMiss;
-use crate::state::BrokerState;
 
 /// A larger read is not kept for the next fetch.
 const KEPT_BYTES_MAX: usize = 256 * 1024;
@@ -58,7 +58,7 @@ pub(crate) enum TurnOutcome {
 
 /// A fetch's place in the queue of a share partition. Dropping it passes the turn on.
 pub(crate) struct FetchTurn {
-    state: Arc<BrokerState>,
+    state: Arc<SharePartitionManager>,
     session: Arc<ShareSession>,
     share: Arc<LedSharePartition>,
     /// The fetch joins the queue only if the share partition was verified since then.
@@ -79,7 +79,7 @@ pub(crate) struct FetchTurn {
 
 impl FetchTurn {
     pub(super) const fn new(
-        state: Arc<BrokerState>,
+        state: Arc<SharePartitionManager>,
         session: Arc<ShareSession>,
         share: Arc<LedSharePartition>,
         verified_since: Duration,
@@ -221,7 +221,7 @@ impl FetchTurn {
         // The plan can grow during every read of a worker, and a response that has records does not wait for one.
         let is_urgent = std::mem::take(&mut self.is_from_worker) || !allowance.is_first;
         if let Err(miss) = read.run_cached(state, at_hand) {
-            if state.remote.is_none() {
+            if state.remote.manager.is_none() {
                 return TurnOutcome::Failed(ErrorCode::KafkaStorageError);
             }
             // A failed download gives an empty response too, because members repeat a failed fetch without a pause.
@@ -308,7 +308,7 @@ impl FetchTurn {
             };
         }
         let count: i64 = ranges.iter().map(AcquiredRange::count).sum();
-        state.shares.counters.acquired.add(count.unsigned_abs());
+        state.counters.acquired.add(count.unsigned_abs());
         share.partition.on_fetched(delivered_bytes);
         TurnOutcome::Acquired(AcquiredBatches { ranges, slices })
     }

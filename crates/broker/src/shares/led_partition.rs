@@ -21,12 +21,11 @@ use super::log_chunk::LogChunk;
 use super::reports::EventLimiter;
 use super::sessions::ShareSession;
 use super::settings::CachedSettings;
-use super::{dead_letters, load};
+use super::{SharePartitionManager, dead_letters, load};
 use crate::coordinators::share_state::persister;
 use crate::executor::purgatory::{DelayedOperation, PurgatoryGuard};
 use crate::fetch_session::FetchWait;
 use crate::partition::{Partition, PartitionReadView};
-use crate::state::BrokerState;
 
 /// A share partition that this broker leads.
 pub(crate) struct LedSharePartition {
@@ -37,7 +36,7 @@ pub(crate) struct LedSharePartition {
     leader_epoch: AtomicI32,
     /// The epoch since which this broker has led without a break.
     elected_epoch: LeaderEpoch,
-    broker: Weak<BrokerState>,
+    broker: Weak<SharePartitionManager>,
     /// Runs the work of callers that are outside of a runtime, such as the thread that closes an idle connection.
     runtime: Handle,
     pub(super) phase: Mutex<SharePhase>,
@@ -108,7 +107,7 @@ impl LoadedShare {
     }
 
     /// Follows the group's configuration. Returns whether it has changed.
-    pub(super) fn refresh(&mut self, state: &BrokerState, group: &str) -> bool {
+    pub(super) fn refresh(&mut self, state: &SharePartitionManager, group: &str) -> bool {
         let has_changed = self.settings.refresh(state, group);
         if has_changed {
             self.delivery.configure(self.settings.delivery_config());
@@ -141,7 +140,7 @@ pub(super) struct SessionAttachment(Arc<LedSharePartition>);
 impl SessionAttachment {
     /// Starts loading the share partition, unless it is in memory.
     pub(super) fn new(
-        state: &Arc<BrokerState>,
+        state: &Arc<SharePartitionManager>,
         key: SharePartitionKey,
         partition: Arc<Partition>,
     ) -> Result<Self, ErrorCode> {
@@ -151,7 +150,7 @@ impl SessionAttachment {
         let (Some(elected_epoch), Some(view)) = (elected_epoch, view) else {
             return Err(ErrorCode::NotLeaderOrFollower);
         };
-        let mut partitions = state.shares.partitions.lock();
+        let mut partitions = state.in_memory.lock();
         if let Some(share) = partitions.get(&key) {
             let mut phase = share.phase.lock();
             if phase.unloaded.is_none() {
@@ -200,7 +199,10 @@ impl Drop for SessionAttachment {
 
 impl LedSharePartition {
     /// The log, if this broker has led it ever since the share partition was loaded. Otherwise that is unloaded.
-    pub(super) fn view(self: &Arc<Self>, state: &BrokerState) -> Option<PartitionReadView> {
+    pub(super) fn view(
+        self: &Arc<Self>,
+        state: &SharePartitionManager,
+    ) -> Option<PartitionReadView> {
         let view = self
             .partition
             .readable(LeaderEpoch::NONE)
@@ -232,7 +234,7 @@ impl LedSharePartition {
     /// Applies a member's acknowledgements, and starts their write.
     pub(crate) fn acknowledge(
         self: &Arc<Self>,
-        state: &Arc<BrokerState>,
+        state: &Arc<SharePartitionManager>,
         member: &str,
         batches: &[AcknowledgementBatch<'_>],
         is_renew_ack: bool,
@@ -258,7 +260,7 @@ impl LedSharePartition {
             .delivery
             .acknowledge(member, batches, is_renew_ack, now);
         let pending = outcome.map(|outcome| {
-            let counters = state.shares.counters.acknowledged.iter();
+            let counters = state.counters.acknowledged.iter();
             for (counter, count) in counters
                 .zip(outcome.records)
                 .filter(|(_, count)| *count > 0)
@@ -303,7 +305,7 @@ impl LedSharePartition {
     /// Changes the state, if it is loaded, and starts the work that follows.
     pub(super) fn change(
         self: &Arc<Self>,
-        state: &Arc<BrokerState>,
+        state: &Arc<SharePartitionManager>,
         change: impl FnOnce(&mut LoadedShare),
     ) {
         let mut phase = self.phase.lock();
@@ -317,7 +319,7 @@ impl LedSharePartition {
     /// Carries out what the state asks for after a change, and releases the lock.
     pub(super) fn settle(
         self: &Arc<Self>,
-        state: &Arc<BrokerState>,
+        state: &Arc<SharePartitionManager>,
         mut guard: MutexGuard<'_, SharePhase>,
     ) {
         let phase = &mut *guard;
@@ -372,7 +374,7 @@ impl LedSharePartition {
 
     /// Sets the timer, unless it is set for an earlier time. Nearly all locks end before they expire, so a timer that has
     /// become unnecessary is left to fire.
-    fn schedule(self: &Arc<Self>, state: &BrokerState, loaded: &mut LoadedShare) {
+    fn schedule(self: &Arc<Self>, state: &SharePartitionManager, loaded: &mut LoadedShare) {
         let Some(deadline) = loaded.delivery.next_deadline() else {
             return;
         };
@@ -400,9 +402,9 @@ impl LedSharePartition {
         }
     }
 
-    async fn write(self: Arc<Self>, state: Arc<BrokerState>, write: PartitionData) {
+    async fn write(self: Arc<Self>, state: Arc<SharePartitionManager>, write: PartitionData) {
         let (start_offset, began) = (write.start_offset, state.clock.monotonic());
-        match persister::write(&state, &self.key, write).await {
+        match persister::write(&state.coordinators, &self.key, write).await {
             Ok(()) => {
                 let mut phase = self.phase.lock();
                 phase.verified_at = phase.verified_at.max(began);
@@ -417,7 +419,7 @@ impl LedSharePartition {
     }
 
     /// Unloads the share partition after an error of the share coordinator.
-    pub(super) fn fail(self: &Arc<Self>, state: &BrokerState, code: ErrorCode) {
+    pub(super) fn fail(self: &Arc<Self>, state: &SharePartitionManager, code: ErrorCode) {
         debug!(share_partition = %self.key, ?code, "the share state cannot be read or written");
         let for_clients = match code {
             ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch => {
@@ -434,24 +436,26 @@ impl LedSharePartition {
     }
 
     /// Drops the state, fails the acknowledgements that are not committed, and wakes all fetches.
-    pub(super) fn unload(self: &Arc<Self>, state: &BrokerState, cause: ErrorCode) {
+    pub(super) fn unload(self: &Arc<Self>, state: &SharePartitionManager, cause: ErrorCode) {
         self.unload_locked(state, self.phase.lock(), cause);
     }
 
     fn unload_locked(
         self: &Arc<Self>,
-        state: &BrokerState,
+        state: &SharePartitionManager,
         mut phase: MutexGuard<'_, SharePhase>,
         cause: ErrorCode,
     ) {
         // A successor can be loaded as soon as the lock is released.
         if let Some(loaded) = &phase.loaded {
-            (state.shares.lost_locks).record(&self.key, loaded, state.clock.monotonic());
+            state
+                .lost_locks
+                .record(&self.key, loaded, state.clock.monotonic());
         }
         phase.unloaded.get_or_insert(cause);
         let (loaded, waiters) = (phase.loaded.take(), std::mem::take(&mut phase.waiters));
         drop(phase);
-        state.shares.remove(self);
+        state.remove(self);
         self.verification_ended.notify_waiters();
         let code = if cause == ErrorCode::None {
             ErrorCode::NotLeaderOrFollower
@@ -465,9 +469,13 @@ impl LedSharePartition {
     }
 
     /// Runs work that must not end with the request that has caused it, on the current thread if possible.
-    fn spawn(&self, state: &BrokerState, work: impl Future<Output = ()> + Send + 'static) {
+    fn spawn(
+        &self,
+        state: &SharePartitionManager,
+        work: impl Future<Output = ()> + Send + 'static,
+    ) {
         let runtime = Handle::try_current().unwrap_or_else(|_| self.runtime.clone());
-        runtime.spawn(state.shares.stop.clone().run_until_cancelled_owned(work));
+        runtime.spawn(state.stop.clone().run_until_cancelled_owned(work));
     }
 }
 

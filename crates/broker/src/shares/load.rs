@@ -7,17 +7,17 @@ use config::share::ShareOffsetReset;
 use delivery::{RecordState, SharePartition, StateBatch, StoredShareState};
 use types::{ErrorCode, Offset};
 
+use super::SharePartitionManager;
 use super::led_partition::{LedSharePartition, LoadedShare};
 use super::settings::CachedSettings;
 use crate::coordinators::share_state::persister;
 use crate::remote::read::{self as remote_read, SearchDeadlines, TimestampQuery};
-use crate::state::BrokerState;
 
 /// How often a new leader checks whether its high watermark is known.
 const HIGH_WATERMARK_POLL: Duration = Duration::from_millis(50);
 
 /// Loads a share partition. If that fails, it is unloaded.
-pub(super) async fn load(state: Arc<BrokerState>, share: Arc<LedSharePartition>) {
+pub(super) async fn load(state: Arc<SharePartitionManager>, share: Arc<LedSharePartition>) {
     let loaded = match restore(&state, &share).await {
         Ok(loaded) => loaded,
         Err(code) => return share.fail(&state, code),
@@ -32,10 +32,10 @@ pub(super) async fn load(state: Arc<BrokerState>, share: Arc<LedSharePartition>)
 }
 
 async fn restore(
-    state: &Arc<BrokerState>,
+    state: &Arc<SharePartitionManager>,
     share: &Arc<LedSharePartition>,
 ) -> Result<LoadedShare, ErrorCode> {
-    let read = persister::read(state, &share.key, share.leader_epoch()).await?;
+    let read = persister::read(&state.coordinators, &share.key, share.leader_epoch()).await?;
     let settings = CachedSettings::new(state, &share.key.group);
     let start_offset = match read.start_offset {
         0.. => read.start_offset,
@@ -55,7 +55,9 @@ async fn restore(
     let config = settings.delivery_config();
     let mut delivery = SharePartition::restore(&stored, start_offset, config);
     let now = state.clock.monotonic();
-    (state.shares.lost_locks).apply(share, &mut delivery, read.state_epoch, now);
+    state
+        .lost_locks
+        .apply(share, &mut delivery, read.state_epoch, now);
     delivery.advance_log_start(view.log_start_offset);
     Ok(LoadedShare::new(
         delivery,
@@ -67,7 +69,7 @@ async fn restore(
 
 /// The start offset that `share.auto.offset.reset` selects.
 async fn reset_offset(
-    state: &BrokerState,
+    state: &SharePartitionManager,
     share: &Arc<LedSharePartition>,
     reset: ShareOffsetReset,
 ) -> Result<Offset, ErrorCode> {
@@ -90,12 +92,13 @@ async fn reset_offset(
         (state.client_workers).run_if_wanted(move |_| reader.offset_for_timestamp(timestamp, end));
     let found = async { search.ok()?.await.ok()?.ok() }.await;
     let local = found.ok_or(ErrorCode::NotLeaderOrFollower)?;
-    let deadlines = SearchDeadlines::after(state, remote_read::search_timeout(state));
+    let deadlines =
+        SearchDeadlines::after(&state.remote, remote_read::search_timeout(&state.remote));
     let (log, query) = (
         (&*share.partition, &view),
         TimestampQuery::AtOrAfter(timestamp),
     );
-    let found = remote_read::search(state, log, query, end, local, deadlines).await;
+    let found = remote_read::search(&state.remote, log, query, end, local, deadlines).await;
     // With this code the fetches stay empty, and the next one loads the share partition again.
     let found = found.or(Err(ErrorCode::CoordinatorNotAvailable))?;
     Ok(found.map_or(end, |record| record.offset))
@@ -105,7 +108,7 @@ impl LedSharePartition {
     /// Starts a verification, unless one has begun since `since`. The future waits for its end.
     pub(super) fn verify_since(
         self: Arc<Self>,
-        state: &Arc<BrokerState>,
+        state: &Arc<SharePartitionManager>,
         since: Duration,
     ) -> impl Future<Output = ()> + use<> {
         let mut phase = self.phase.lock();
@@ -133,12 +136,12 @@ impl LedSharePartition {
 /// enough to check for a session that is new to the partition or has paused. Only such sessions wait for the check. A group
 /// that was deleted and created again may repeat a state epoch, so the start offset is compared too.
 pub(super) async fn verify(
-    state: Arc<BrokerState>,
+    state: Arc<SharePartitionManager>,
     share: Arc<LedSharePartition>,
     (state_epoch, stored_start_offset): (i32, Offset),
 ) {
     let began = state.clock.monotonic();
-    let summary = persister::read_summary(&state, &share.key).await;
+    let summary = persister::read_summary(&state.coordinators, &share.key).await;
     let mut phase = share.phase.lock();
     let Some(loaded) = &phase.loaded else {
         return;

@@ -30,11 +30,14 @@ mod settings;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use config::server::ServerConfig;
 use metrics::Counter;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use types::SharePartitionKey;
+
+use crate::broker_core::{BrokerCore, deref_to_core};
+use crate::coordinators::BrokerCoordinators;
+use crate::remote::RemoteDeps;
 
 pub(crate) use chunk_read::ChunkRead;
 pub(crate) use fetch_turn::{AcquiredBatches, FetchAllowance, FetchTurn, TurnOutcome};
@@ -44,12 +47,15 @@ pub(crate) use sessions::{ShareSession, ShareSessions};
 
 /// The share partitions and share sessions of one broker.
 pub(crate) struct SharePartitionManager {
+    core: Arc<BrokerCore>,
+    coordinators: Arc<BrokerCoordinators>,
+    remote: Arc<RemoteDeps>,
     pub(crate) sessions: ShareSessions,
     pub(crate) counters: ShareCounters,
     /// Ends the loads and writes that are under way.
     pub(crate) stop: CancellationToken,
     lost_locks: LostLockTable,
-    partitions: Mutex<HashMap<SharePartitionKey, Arc<LedSharePartition>>>,
+    in_memory: Mutex<HashMap<SharePartitionKey, Arc<LedSharePartition>>>,
 }
 
 /// The totals of all share partitions since the broker started.
@@ -64,33 +70,42 @@ pub(crate) struct ShareCounters {
     pub(crate) dead_letter_failures: Counter,
 }
 
+deref_to_core!(SharePartitionManager);
+
 impl SharePartitionManager {
-    pub(crate) fn new(config: &Arc<ServerConfig>) -> Self {
-        let sessions_max = config.share_groups.group_share_max_share_sessions;
+    pub(crate) fn new(
+        core: &Arc<BrokerCore>,
+        coordinators: &Arc<BrokerCoordinators>,
+        remote: &Arc<RemoteDeps>,
+    ) -> Self {
+        let sessions_max = core.config.share_groups.group_share_max_share_sessions;
         Self {
+            core: Arc::clone(core),
+            coordinators: Arc::clone(coordinators),
+            remote: Arc::clone(remote),
             sessions: ShareSessions::new(usize::try_from(sessions_max).unwrap_or(0)),
             counters: ShareCounters::default(),
             stop: CancellationToken::new(),
             lost_locks: LostLockTable::default(),
-            partitions: Mutex::default(),
+            in_memory: Mutex::default(),
         }
     }
 
     /// The share partition, if it is in memory.
     pub(crate) fn get(&self, key: &SharePartitionKey) -> Option<Arc<LedSharePartition>> {
-        self.partitions.lock().get(key).cloned()
+        self.in_memory.lock().get(key).cloned()
     }
 
     /// All share partitions that are in memory, ordered by key.
     pub(crate) fn all(&self) -> Vec<Arc<LedSharePartition>> {
-        let mut all: Vec<_> = self.partitions.lock().values().cloned().collect();
+        let mut all: Vec<_> = self.in_memory.lock().values().cloned().collect();
         all.sort_unstable_by(|a, b| a.key.cmp(&b.key));
         all
     }
 
     /// Removes a share partition that was unloaded, unless a successor has taken its place.
     fn remove(&self, unloaded: &Arc<LedSharePartition>) {
-        let mut partitions = self.partitions.lock();
+        let mut partitions = self.in_memory.lock();
         if (partitions.get(&unloaded.key)).is_some_and(|current| Arc::ptr_eq(current, unloaded)) {
             partitions.remove(&unloaded.key);
         }

@@ -7,9 +7,9 @@ use security::acl::Acl;
 use serde_json::{Value, json};
 use tracing::warn;
 
+use super::SharePartitionManager;
 use super::led_partition::{LedSharePartition, LoadedShare};
 use crate::local_events;
-use crate::state::BrokerState;
 
 /// A share partition records an event of one kind at most this often.
 const EVENT_INTERVAL: Duration = Duration::from_mins(10);
@@ -34,8 +34,8 @@ pub(super) struct EventLimiter {
 
 impl LedSharePartition {
     /// Reports what has happened since the previous call.
-    pub(super) fn report(&self, state: &BrokerState, loaded: &mut LoadedShare) {
-        let (happened, totals) = (loaded.delivery.take_counters(), &state.shares.counters);
+    pub(super) fn report(&self, state: &SharePartitionManager, loaded: &mut LoadedShare) {
+        let (happened, totals) = (loaded.delivery.take_counters(), &state.counters);
         if loaded.delivery.archiving() == 0 {
             // Removing the group's dead-letter topic ends a series of failures without a write.
             loaded.events.dead_letter_failures = 0;
@@ -47,9 +47,14 @@ impl LedSharePartition {
     }
 
     /// Counts offsets that were deleted before they were finished.
-    pub(super) fn report_loss(&self, state: &BrokerState, loaded: &mut LoadedShare, count: i64) {
+    pub(super) fn report_loss(
+        &self,
+        state: &SharePartitionManager,
+        loaded: &mut LoadedShare,
+        count: i64,
+    ) {
         if count > 0 {
-            state.shares.counters.lost.add(count.unsigned_abs());
+            state.counters.lost.add(count.unsigned_abs());
             let (limiter, now) = (&mut loaded.events, state.clock.monotonic());
             limiter.unreported_loss += count;
             if now >= limiter.next_loss_event {
@@ -68,7 +73,7 @@ impl LedSharePartition {
 
     /// Reports a key that holds most of a full window. The event names an offset, because those who may see events need not
     /// be allowed to read keys.
-    pub(super) fn report_hot_key(&self, state: &BrokerState, loaded: &mut LoadedShare) {
+    pub(super) fn report_hot_key(&self, state: &SharePartitionManager, loaded: &mut LoadedShare) {
         let (delivery, limiter) = (&loaded.delivery, &mut loaded.events);
         let max_locks = delivery.config().max_locks;
         if !delivery.config().order_by_key || delivery.unfinished() < max_locks {
@@ -96,7 +101,7 @@ impl LedSharePartition {
     }
 
     /// This is not an event, because those who may see events need not be allowed to describe ACLs.
-    pub(super) fn report_denied_copy(&self, state: &BrokerState, topic: &str, acl: &Acl) {
+    pub(super) fn report_denied_copy(&self, state: &SharePartitionManager, topic: &str, acl: &Acl) {
         let now = state.clock.monotonic();
         if let Some(loaded) = &mut self.phase.lock().loaded
             && now >= loaded.events.next_denied_copy_warning
@@ -113,11 +118,11 @@ impl LedSharePartition {
 
     pub(super) fn report_dead_letter_failure(
         &self,
-        state: &BrokerState,
+        state: &SharePartitionManager,
         loaded: &mut LoadedShare,
         reason: &str,
     ) {
-        state.shares.counters.dead_letter_failures.increment();
+        state.counters.dead_letter_failures.increment();
         reason.clone_into(&mut loaded.events.dead_letter_error);
         let failures = &mut loaded.events.dead_letter_failures;
         *failures = failures.saturating_add(1);
@@ -148,7 +153,13 @@ impl LedSharePartition {
         is_blocked.then(|| (bounded_name(topic), loaded.events.dead_letter_error.clone()))
     }
 
-    fn record(&self, state: &BrokerState, code: EventCode, message: &str, details: Value) {
+    fn record(
+        &self,
+        state: &SharePartitionManager,
+        code: EventCode,
+        message: &str,
+        details: Value,
+    ) {
         let partition = self.partition.topic_partition();
         (state.events).record(local_events::of_share_partition(
             code,

@@ -13,12 +13,12 @@ use parking_lot::Mutex;
 use security::Principal;
 use types::{ErrorCode, SharePartitionKey};
 
+use super::SharePartitionManager;
 use super::fetch_turn::FetchTurn;
 use super::led_partition::SessionAttachment;
 use super::settings::CachedSettings;
 use crate::access;
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
 /// A member that has not fetched for this long may have left its group, and the group's offsets may have been reset since.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -87,7 +87,7 @@ impl ShareSessions {
     /// Opens or continues the session of a `ShareFetch` request. Returns it with the partitions to fetch from.
     pub(crate) fn on_fetch(
         &self,
-        state: &Arc<BrokerState>,
+        state: &Arc<SharePartitionManager>,
         (connection, client_id): (&ConnectionContext, &str),
         (key, epoch): (&ShareSessionKey, i32),
         (added, forgotten): (&[SessionPartition], &[SessionPartition]),
@@ -106,7 +106,7 @@ impl ShareSessions {
             }),
         });
         if let (Some(_), Some(entry)) = (&opened, &connection.entry) {
-            entry.set_close_listener(Arc::<BrokerState>::downgrade(state));
+            entry.set_close_listener(Arc::<SharePartitionManager>::downgrade(state));
         }
         let mut table = self.0.lock();
         table.check_owner(key, access::principal(connection))?;
@@ -168,13 +168,13 @@ impl ShareSessions {
     }
 
     /// Closes a session at the member's request, and releases its records.
-    pub(crate) fn close(&self, state: &BrokerState, key: &ShareSessionKey) {
+    pub(crate) fn close(&self, state: &SharePartitionManager, key: &ShareSessionKey) {
         self.close_all(state, true, |cache| cache.close(key).into_iter().collect());
     }
 
     fn close_all(
         &self,
-        state: &BrokerState,
+        state: &SharePartitionManager,
         is_requested: bool,
         remove: impl FnOnce(&mut ShareSessionCache) -> Vec<ClosedShareSession>,
     ) {
@@ -187,7 +187,7 @@ impl ShareSessions {
         for (session, partitions) in closed {
             session.end();
             for partition in partitions {
-                if let Some(share) = state.shares.get(&session.key_of(partition)) {
+                if let Some(share) = state.get(&session.key_of(partition)) {
                     share.on_session_closed(&session.key.member, is_requested);
                 }
             }
@@ -195,9 +195,10 @@ impl ShareSessions {
     }
 }
 
-impl ConnectionCloseListener for BrokerState {
+impl ConnectionCloseListener for SharePartitionManager {
     fn on_closed(&self, connection_id: u64) {
-        (self.shares.sessions).close_all(self, false, |cache| cache.disconnect(connection_id));
+        self.sessions
+            .close_all(self, false, |cache| cache.disconnect(connection_id));
     }
 }
 
@@ -215,14 +216,17 @@ impl ShareSession {
     }
 
     /// The group's `share.record.lock.duration.ms`.
-    pub(crate) fn lock_duration(&self, state: &BrokerState) -> Duration {
+    pub(crate) fn lock_duration(&self, state: &SharePartitionManager) -> Duration {
         let mut inner = self.inner.lock();
         inner.settings.refresh(state, &self.key.group);
         inner.settings.current.lock_duration
     }
 
     /// If the session has paused, has its share partitions verified, and returns the waits for that.
-    pub(crate) fn resume(&self, state: &Arc<BrokerState>) -> Vec<impl Future<Output = ()> + use<>> {
+    pub(crate) fn resume(
+        &self,
+        state: &Arc<SharePartitionManager>,
+    ) -> Vec<impl Future<Output = ()> + use<>> {
         let since = state.clock.monotonic().saturating_sub(PAUSE);
         let mut inner = self.inner.lock();
         if inner.last_fetch_end >= since {
@@ -246,7 +250,7 @@ impl ShareSession {
     /// replica, and is called only if the session is not attached yet.
     pub(crate) fn begin_turn(
         self: &Arc<Self>,
-        state: &Arc<BrokerState>,
+        state: &Arc<SharePartitionManager>,
         partition: SessionPartition,
         find: impl FnOnce() -> Result<Arc<Partition>, ErrorCode>,
     ) -> Result<FetchTurn, ErrorCode> {

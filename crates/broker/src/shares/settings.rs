@@ -7,8 +7,7 @@ use config::share::ShareGroupSettings;
 use delivery::DeliveryConfig;
 use metadata::{ConfigResourceType, MetadataImage, MetadataOffset};
 
-use super::dead_letters;
-use crate::state::BrokerState;
+use super::{SharePartitionManager, dead_letters};
 
 /// The settings of one group, and the image that they come from.
 #[derive(Debug)]
@@ -18,7 +17,7 @@ pub(super) struct CachedSettings {
 }
 
 impl CachedSettings {
-    pub(super) fn new(state: &BrokerState, group: &str) -> Self {
+    pub(super) fn new(state: &SharePartitionManager, group: &str) -> Self {
         let image = state.image();
         Self {
             image_offset: image.offset(),
@@ -27,7 +26,7 @@ impl CachedSettings {
     }
 
     /// Follows the newest image. Returns whether the settings have changed.
-    pub(super) fn refresh(&mut self, state: &BrokerState, group: &str) -> bool {
+    pub(super) fn refresh(&mut self, state: &SharePartitionManager, group: &str) -> bool {
         if state.image().offset() == self.image_offset {
             return false;
         }
@@ -51,7 +50,11 @@ impl CachedSettings {
     }
 }
 
-fn resolve(state: &BrokerState, image: &MetadataImage, group: &str) -> ShareGroupSettings {
+fn resolve(
+    state: &SharePartitionManager,
+    image: &MetadataImage,
+    group: &str,
+) -> ShareGroupSettings {
     let own = image.configs_of(ConfigResourceType::Group, group);
     let mut settings = state.with_broker_layers(image, |layers| {
         ShareGroupSettings::of(&ConfigLayers {

@@ -20,7 +20,7 @@ const RATE: (&str, &str) = ("raudal.balance.bytes.per.second", "10000");
 fn next_report(broker: &TestBroker, sampler: &mut LoadSampler) -> BTreeMap<i32, ReplicaLoad> {
     broker.clock.advance(INTERVAL);
     let replicas = sampler
-        .next_report(&broker.state)
+        .next_report(&broker.state.replication)
         .into_iter()
         .flat_map(|request| request.replicas);
     replicas
@@ -132,15 +132,15 @@ async fn the_balancer_throttles_only_the_replicas_that_it_adds_and_allows_for_th
             (&automatic, 3),
         ]
         .map(|(partition, follower)| {
-            throttle.spend(state, partition, NodeId(follower), 4000);
+            throttle.spend(&state.replication, partition, NodeId(follower), 4000);
             throttle
-                .pause(state, partition, NodeId(follower))
+                .pause(&state.replication, partition, NodeId(follower))
                 .map(|pause| pause.as_millis())
         });
         assert_eq!(pauses, [Some(400), None, None, Some(800)]);
         replication.set_move_inflow(30_000);
         assert_eq!(
-            throttle.pause(state, &automatic, NodeId(3)),
+            throttle.pause(&state.replication, &automatic, NodeId(3)),
             Some(Duration::from_millis(200))
         );
     }
@@ -166,9 +166,9 @@ async fn the_throttles_of_operators_the_balancer_and_leaving_brokers_have_separa
     tokio::time::pause();
     let (state, throttle) = (&broker.state, &broker.state.replication.leader_throttle);
     for partition in &moves {
-        throttle.spend(state, partition, NodeId(3), 4000);
+        throttle.spend(&state.replication, partition, NodeId(3), 4000);
     }
-    let pauses = moves.map(|partition| throttle.pause(state, &partition, NodeId(3)));
+    let pauses = moves.map(|partition| throttle.pause(&state.replication, &partition, NodeId(3)));
     assert_eq!(
         pauses,
         [400, 100, 400].map(|ms| Some(Duration::from_millis(ms)))

@@ -83,14 +83,9 @@ async fn with_counters() -> (TestBroker, Counters) {
     let broker = TestBroker::start_changed(&[], |state| {
         let topic =
             CoordinatorTopic::of::<CounterShard>(&state.config, KEY_TYPE, ResourceKind::Group);
-        let runtime = CoordinatorRuntime::new(
-            &state.coordinator_deps,
-            topic,
-            (),
-            CoordinatorHooks::default(),
-        );
+        let runtime = CoordinatorRuntime::new(&state.core, topic, (), CoordinatorHooks::default());
         state
-            .coordinators
+            .coordinator_runtimes
             .push(Arc::clone(counters.insert(runtime)) as _);
     });
     (broker.await, counters.expect("added"))

@@ -54,7 +54,7 @@ async fn started() -> (TestBroker, ReplicaMover) {
         .await
         .produce("t", sequenced(7, 0, 0, &["a", "b"]))
         .await;
-    let mover = ReplicaMover::new(&broker.state);
+    let mover = ReplicaMover::new(&broker.state.directory_moves);
     (broker, mover)
 }
 
@@ -113,7 +113,7 @@ async fn described(broker: &TestBroker) -> Vec<String> {
 
 /// The directories for the controller, and whether they pin.
 fn reported(state: &BrokerState) -> Vec<(DirectoryId, bool)> {
-    let assignments = state.replication.directories.take();
+    let assignments = state.directory_moves.assignments.take();
     assignments
         .iter()
         .map(|assignment| (assignment.directory, assignment.pins))
@@ -168,23 +168,23 @@ async fn alter_replica_log_dirs_moves_a_leader_within_the_rate_limit_and_pins_it
 async fn an_operator_replaces_or_cancels_any_move_and_the_balancer_none() {
     let (broker, mover) = started().await;
     let key = (topic_id("t"), 0);
-    start_for_balancer(&broker.state, key, B, "full");
-    assert_eq!(ongoing(&broker.state), [(key, B, 0)]);
+    start_for_balancer(&broker.state.directory_moves, key, B, "full");
+    assert_eq!(ongoing(&broker.state.directory_moves), [(key, B, 0)]);
     alter(&broker, "t", "/c").await;
-    start_for_balancer(&broker.state, key, B, "full");
-    assert_eq!(ongoing(&broker.state), [(key, C, 0)]);
+    start_for_balancer(&broker.state.directory_moves, key, B, "full");
+    assert_eq!(ongoing(&broker.state.directory_moves), [(key, C, 0)]);
     alter(&broker, "t", "/a").await;
     mover.step(C);
     assert_eq!(described(&broker).await, ["/a/t"]);
     assert_eq!(reported(&broker.state), [(A, true)]);
-    assert_eq!(ongoing(&restarted(&broker, LOG_DIRS.1)), []);
+    assert_eq!(ongoing(&restarted(&broker, LOG_DIRS.1).directory_moves), []);
 }
 
 #[tokio::test]
 async fn the_balancers_move_ignores_the_operators_rate_and_does_not_pin() {
     let (broker, mover) = started().await;
     set(&broker, "", RATE_KEY, "1").await;
-    start_for_balancer(&broker.state, (topic_id("t"), 0), B, "full");
+    start_for_balancer(&broker.state.directory_moves, (topic_id("t"), 0), B, "full");
     mover.step(B);
     assert_eq!(reported(&broker.state), [(B, false)]);
 }
@@ -200,7 +200,10 @@ async fn a_move_ends_only_after_the_metadata_name_its_source_and_lets_others_pas
     for _ in 0..60 {
         mover.step(C);
     }
-    assert_eq!(ongoing(&broker.state), [((topic_id("u"), 0), C, 0)]);
+    assert_eq!(
+        ongoing(&broker.state.directory_moves),
+        [((topic_id("u"), 0), C, 0)]
+    );
     broker.apply(assignment).await;
     mover.step(C);
     assert_eq!(described(&broker).await, ["/c/t", "/c/u"]);
@@ -211,7 +214,7 @@ async fn a_restart_resumes_an_operators_move_and_never_recreates_a_moved_log_in_
     let (broker, mover) = started().await;
     alter(&broker, "t", "/b").await;
     assert_eq!(
-        ongoing(&restarted(&broker, LOG_DIRS.1)),
+        ongoing(&restarted(&broker, LOG_DIRS.1).directory_moves),
         [((topic_id("t"), 0), B, 0)]
     );
     mover.step(B);
@@ -270,7 +273,7 @@ async fn a_cordoned_log_dir_gets_no_replicas_and_the_dynamic_value_replaces_the_
         alter(&broker, "t", "/a").await,
         ErrorCode::InvalidReplicaAssignment
     );
-    start_for_balancer(&broker.state, (id, 0), B, "full");
+    start_for_balancer(&broker.state.directory_moves, (id, 0), B, "full");
     assert_eq!(
         described(&broker).await,
         ["/a cordoned", "/b cordoned", "/c/t"]

@@ -92,7 +92,7 @@ async fn only_a_leader_in_the_full_directory_gives_up_and_it_follows_once_there_
     let other = broker.create_replicated("u", &[1, 2, 3]).await;
     broker.create_replicated("last", &[1]).await;
     fill(&broker, "/a");
-    relieve_full_directories(&broker.state);
+    relieve_full_directories(&broker.state.replication);
     let (state, record) = led_by_two(full);
     let asked = broker.ask(|| Ok(state)).await;
     let topics: Vec<_> = asked.iter().map(|update| update.topic_id).collect();
@@ -128,7 +128,7 @@ async fn a_leader_in_a_full_directory_stays_at_the_min_isr_unless_a_demoted_brok
         ..v1::BrokerChange::default()
     };
     broker.apply(vec![demotion.into()]).await;
-    relieve_full_directories(&broker.state);
+    relieve_full_directories(&broker.state.replication);
     assert_eq!(broker.ask(rejected).await.len(), 1);
     assert!(!replica(&broker, id).is_leadership_suspended());
 }
@@ -143,7 +143,7 @@ async fn only_an_idle_follower_in_the_full_directory_ends_its_session() {
         assert!(follows_two(&broker, id, 0));
     }
     fill(&broker, "/a");
-    relieve_full_directories(&broker.state);
+    relieve_full_directories(&broker.state.replication);
     let has_session = ["t", "u"].map(|name| {
         let offsets = replication::LeaderOffsets {
             high_watermark: 0,

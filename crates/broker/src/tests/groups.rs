@@ -100,7 +100,7 @@ impl TestBroker {
 
     fn pass(&self, seconds: u64) {
         self.clock.advance(Duration::from_secs(seconds));
-        self.state.groups.runtime.wake_timers();
+        self.state.coordinators.groups.runtime.wake_timers();
     }
 
     async fn elect(&self, leader: i32, partition_epoch: i32) {

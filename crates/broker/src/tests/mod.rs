@@ -71,8 +71,9 @@ use types::{
 };
 
 use crate::api::KafkaService;
+use crate::broker_core::BrokerOptions;
 use crate::loggers::RuntimeLoggerManager;
-use crate::state::{BrokerOptions, BrokerState};
+use crate::state::BrokerState;
 
 /// When the tests begin, in wall-clock milliseconds.
 const START_MS: i64 = 1_700_000_000_000;
@@ -134,8 +135,8 @@ impl TestBroker {
             let (state, stop) = (Arc::clone(&state), stop.clone());
             async move { state.timers.get().run(stop).await }
         });
-        for coordinator in state.coordinators.clone() {
-            tokio::spawn(coordinator.run(Arc::clone(&state), stop.clone()));
+        for coordinator in state.coordinator_runtimes.clone() {
+            tokio::spawn(coordinator.run(Arc::clone(&state.coordinators), stop.clone()));
         }
         tokio::spawn(crate::schema_registry::unload_on_resignation(
             Arc::clone(&state),
@@ -203,7 +204,7 @@ impl TestBroker {
     }
 
     fn wants_fencing(&self) -> bool {
-        self.state.wants_fencing()
+        self.state.replication.wants_fencing()
     }
 
     /// A topic with one replica per partition, led here.

@@ -50,7 +50,7 @@ impl TestBroker {
             asked = updates;
             Ok(vec![answer()])
         };
-        give_up(&self.state, &given_up, send).await;
+        give_up(&self.state.replication, &given_up, send).await;
         asked
     }
 
@@ -172,7 +172,7 @@ async fn without_a_controller_a_leader_goes_on_but_tells_nothing_that_may_be_out
     let given_up = broker.state.replication.isr.take_given_up();
     broker.disk.heal();
     let nobody = async |_updates| Err(Error::Malformed("cut off in the middle".to_owned()));
-    give_up(&broker.state, &given_up, nobody).await;
+    give_up(&broker.state.replication, &given_up, nobody).await;
     assert!(!broker.is_valid(), "somebody else may lead");
     broker.keep_house(1).await;
     append(&broker, id).expect("appended");

@@ -63,7 +63,10 @@ impl Node {
 
     fn send(&self) {
         let (state, stop) = (Arc::clone(&self.state), self.stop.clone());
-        tokio::spawn(replica::send_to_followers(state, stop));
+        tokio::spawn(replica::send_to_followers(
+            Arc::clone(&state.replication),
+            stop,
+        ));
     }
 
     pub(super) fn receive(&mut self) {
@@ -71,7 +74,11 @@ impl Node {
         let (listener, incoming, _others) = listen(&TransportConfig::bulk(), connections);
         let listener = listener.serving(Arc::new(BrokerRpcHandler(Arc::clone(&self.state))));
         let (state, stop) = (Arc::clone(&self.state), self.stop.clone());
-        tokio::spawn(replica::receive(state, incoming, stop.clone()));
+        tokio::spawn(replica::receive(
+            Arc::clone(&state.replication),
+            incoming,
+            stop.clone(),
+        ));
         let (state, stopped) = (Arc::clone(&self.state), self.stop.clone());
         tokio::spawn(async move { state.timers.get().run(stopped).await });
         let stopped = stop.clone();

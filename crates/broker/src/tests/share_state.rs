@@ -70,9 +70,14 @@ async fn a_local_write_completes_at_its_first_poll_and_the_api_reports_it() {
     broker.create_topic(SHARE_STATE_TOPIC, 3).await;
     broker.create_topic("t", 1).await;
     let (state, key) = (&broker.state, &key());
-    assert_eq!(persister::initialize(state, key, 1, -1).await, Ok(()));
-    persister::read(state, key, 0).await.expect("initialized");
-    let written = persister::write(state, key, progress(0, 4)).now_or_never();
+    assert_eq!(
+        persister::initialize(&state.coordinators, key, 1, -1).await,
+        Ok(())
+    );
+    persister::read(&state.coordinators, key, 0)
+        .await
+        .expect("initialized");
+    let written = persister::write(&state.coordinators, key, progress(0, 4)).now_or_never();
     assert_eq!(written, Some(Ok(())));
 
     let data = summary::PartitionData {
@@ -107,23 +112,37 @@ async fn a_new_leader_discards_remote_state_beyond_the_end_of_the_previous_epoch
     pair.apply(&[level(9), topic(SHARE_STATE_TOPIC, id), coordinated_by_2])
         .await;
     let (state, key) = (&pair.leader.state, &key());
-    assert_eq!(persister::initialize(state, key, 1, -1).await, Ok(()));
-    persister::read(state, key, 0).await.expect("initialized");
+    assert_eq!(
+        persister::initialize(&state.coordinators, key, 1, -1).await,
+        Ok(())
+    );
+    persister::read(&state.coordinators, key, 0)
+        .await
+        .expect("initialized");
     pair.leader.produce(&batch(&["a", "b", "c"]));
-    assert_eq!(persister::write(state, key, progress(0, 4)).await, Ok(()));
-    let before = persister::read(state, key, 0).await.expect("initialized");
+    assert_eq!(
+        persister::write(&state.coordinators, key, progress(0, 4)).await,
+        Ok(())
+    );
+    let before = persister::read(&state.coordinators, key, 0)
+        .await
+        .expect("initialized");
     assert_eq!((before.start_offset, before.state_batches.len()), (4, 1));
 
     // The log of epoch 2 has other records at the offsets that the state refers to.
     pair.leader.apply(&[elect(key.topic_id, 2, 1)]).await;
     pair.leader.apply(&[elect(key.topic_id, 1, 2)]).await;
     pair.leader.produce(&batch(&["d", "e", "f", "g"]));
-    let after = persister::read(state, key, 2).await.expect("initialized");
+    let after = persister::read(&state.coordinators, key, 2)
+        .await
+        .expect("initialized");
     assert_eq!((after.start_offset, after.state_batches.len()), (3, 0));
-    let late = persister::write(state, key, progress(0, 4)).await;
+    let late = persister::write(&state.coordinators, key, progress(0, 4)).await;
     assert_eq!(late, Err(ErrorCode::FencedLeaderEpoch));
 
-    assert_eq!(persister::delete(state, key).await, Ok(()));
-    let summary = persister::read_summary(state, key).await.expect("served");
+    assert_eq!(persister::delete(&state.coordinators, key).await, Ok(()));
+    let summary = persister::read_summary(&state.coordinators, key)
+        .await
+        .expect("served");
     assert_eq!(summary.start_offset, -1);
 }

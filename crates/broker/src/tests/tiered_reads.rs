@@ -124,6 +124,6 @@ async fn lag_by_time_is_estimated_from_the_pointer() {
         ..TieredState::default()
     };
     let estimates =
-        [0, 125, 200].map(|offset| estimate_timestamp(&broker.state, &pointer, 0, offset));
+        [0, 125, 200].map(|offset| estimate_timestamp(&broker.state.remote, &pointer, 0, offset));
     assert_eq!(estimates, [Some(1000), Some(2000), None]);
 }

@@ -54,7 +54,7 @@ impl TestBroker {
     async fn with_transactions(is_followed: bool) -> (Self, Client) {
         let broker = Self::start().await;
         broker.is_heard(Duration::from_hours(1));
-        broker.state.producer_ids.give(7..100);
+        broker.state.coordinators.producer_ids.give(7..100);
         let level = |name: &str, level| {
             v1::FeatureLevel {
                 name: name.to_owned(),
@@ -397,7 +397,7 @@ async fn a_transaction_that_passes_its_timeout_is_aborted_and_its_producer_fence
     client.add(&["t"]).await;
     assert_eq!(client.write(FIRST, 0, 0).await, 0);
     broker.clock.advance(Duration::from_mins(1));
-    broker.state.transactions.runtime.wake_timers();
+    broker.state.coordinators.transactions.runtime.wake_timers();
     client.has_state("CompleteAbort").await;
     assert_eq!(broker.stable_end(), 2);
     assert_code(client.end(FIRST, 0, true).await, ErrorCode::ProducerFenced);

@@ -84,7 +84,7 @@ fn producer_ids(asking: &Asking) -> Value {
 }
 
 fn stray_logs(asking: &Asking) -> Value {
-    let report = asking.state.strays.report();
+    let report = asking.state.replication.strays.report();
     let kept = report.kept.iter().map(|kept| {
         json!({
             "path": kept.path.display().to_string(),

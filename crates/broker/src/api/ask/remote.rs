@@ -19,7 +19,7 @@ use crate::state::BrokerState;
 const BUCKET_WORK_MAX: Duration = Duration::from_secs(25);
 
 pub(super) fn manager(state: &BrokerState) -> Result<&RemoteLogManager, Refused> {
-    state.remote.as_ref().ok_or_else(|| {
+    state.remote.manager.as_ref().ok_or_else(|| {
         let message = "the broker has no bucket; set raudal.remote.url";
         Refused::new(ErrorCode::InvalidConfig, message)
     })
@@ -38,7 +38,7 @@ pub(super) async fn write_restore_points(asking: Asking) -> Result<(), Refused> 
     asking.require(Operation::Alter, ResourceKind::Cluster, CLUSTER)?;
     let (state, remote) = (&*asking.state, manager(&asking.state)?);
     let write = async {
-        let is_written = remote.write_restore_points(state).await;
+        let is_written = remote.write_restore_points(&state.remote).await;
         let refusal =
             "the broker is locked out of the bucket, or has no contact with the controller";
         (is_written.map_err(storage_error)?.then_some(())).ok_or_else(|| storage_error(refusal))

@@ -112,7 +112,7 @@ pub(super) async fn take_over(asking: Asking, query: BucketTakeOverQuery) -> Res
         &[CLUSTER],
         "asked the controller to take over the bucket",
     );
-    let taken = Box::pin(remote.take_over(&asking.state, query, cause(&asking))).await;
+    let taken = Box::pin(remote.take_over(&asking.state.remote, query, cause(&asking))).await;
     taken.map_err(|error| match error {
         TakeOverError::Refused(reason) => Refused::new(ErrorCode::InvalidRequest, reason),
         TakeOverError::Failed(UpkeepError::Controller(error)) => not_committed(error),
@@ -190,7 +190,10 @@ fn check_policy(asking: &Asking, deleted: &DeletedRemoteTopic, name: &str) -> Re
 }
 
 async fn commit(asking: &Asking, change: RemoteStorageChange) -> Result<(), Refused> {
-    let committed = asking.state.alter_remote_storage(change, cause(asking));
+    let committed = asking
+        .state
+        .remote
+        .alter_remote_storage(change, cause(asking));
     committed.await.map(drop).map_err(not_committed)
 }
 

@@ -57,6 +57,7 @@ pub(super) async fn delete_before(
             }
         };
         match state
+            .remote
             .propose_tiered_state(partition.key(), view.leader_epoch, next)
             .await
         {

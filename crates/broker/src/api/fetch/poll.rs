@@ -153,7 +153,8 @@ impl DelayedFetch {
         loop {
             let awaits_bucket = !misses.is_empty();
             if awaits_bucket && self.remote_due.is_none() {
-                self.remote_due = Some(Instant::now() + remote_read::fetch_max_wait(&self.state));
+                self.remote_due =
+                    Some(Instant::now() + remote_read::fetch_max_wait(&self.state.remote));
             }
             // The first local record may bring the deadline forward.
             let missing_bytes = if awaits_bucket && record_bytes == 0 {
@@ -234,7 +235,7 @@ impl DelayedFetch {
         if round.is_cut_short {
             self.state.response_budget.on_cut_short();
         }
-        remote_read::release(&self.state, round.remote.finished_chunks);
+        remote_read::release(&self.state.remote, round.remote.finished_chunks);
         for seen in &round.seen {
             seen.partition.on_fetched(seen.record_bytes);
         }

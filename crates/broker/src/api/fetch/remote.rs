@@ -56,7 +56,7 @@ impl RemoteFetchProgress {
             up_to,
             min_one_batch: is_first,
         };
-        match read::records(state, partition, view, params) {
+        match read::records(&state.remote, partition, view, params) {
             Ok(Some(found)) => {
                 if found.ends_chunk || is_one_shot {
                     self.finished_chunks.push(found.chunk);

@@ -18,7 +18,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: ListGroupsRequest) -> Se
         .find_map(|it| it.strip_prefix(TOPIC_FILTER_PREFIX))
         .filter(|name| authorizer.authorize(Operation::Describe, ResourceKind::Topic, name))
         .and_then(|name| image.topic(name));
-    let (code, groups) = match ctx.state.groups.list(&request, topic) {
+    let (code, groups) = match ctx.state.coordinators.groups.list(&request, topic) {
         Ok(mut groups) => {
             if topic.is_some()
                 || !authorizer.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER)

@@ -72,7 +72,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: TxnOffsetCommitRequest) 
     }
     let state = Arc::clone(ctx.state);
     ctx.defer(
-        async move { pending.verify(&state).await.pop() },
+        async move { pending.verify(&state.coordinators).await.pop() },
         move |ctx, result| {
             let knows_abortable = ctx.version() >= FIRST_VERSION_WITH_ABORTABLE;
             let guard = result.unwrap_or(Err(VerificationError::Unanswered));

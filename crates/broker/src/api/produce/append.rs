@@ -123,7 +123,7 @@ impl BatchAppender<'_> {
     ) -> Result<PartitionAppendInfo, ProducePartitionError> {
         let (partition, records, version) = (batch.partition, batch.records, self.ctx.version());
         // Validation may have been turned on since the request arrived.
-        if self.ctx.state.validator.is_needed() {
+        if self.ctx.state.has_validating_topic() {
             schema_validation::confirm(batch.validation, &partition, &records)
                 .map_err(|error| failure::of_schema_validation(&partition, error))?;
         }

@@ -24,7 +24,7 @@ pub(super) fn validate_schemas(
     _request: &ProduceRequest,
     mut batches: ResolvedBatches,
 ) -> StageOutcome {
-    if !ctx.state.validator.is_needed() {
+    if !ctx.state.has_validating_topic() {
         return StageOutcome::Ready(batches);
     }
     let (mut budget, mut deferred) = (WorkBudget::new(INLINE_STEPS), Vec::new());

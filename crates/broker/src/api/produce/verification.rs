@@ -59,7 +59,7 @@ pub(super) fn verify_transaction(
     }
     let state = Arc::clone(ctx.state);
     StageOutcome::Deferred(Box::pin(async move {
-        let results = pending.verify(&state).await;
+        let results = pending.verify(&state.coordinators).await;
         for ((index, base_sequence), result) in unverified.into_iter().zip(results) {
             if let Some(Ok(batch)) = batches.get_mut(index) {
                 // The log may still reject a verified batch, and in protocol v1 a producer may begin with any sequence.

@@ -60,7 +60,12 @@ fn apply(
     if let Some(share) =
         share.filter(|_| !batches.is_empty() && ctx.image().topic_by_id(id.0).is_some())
     {
-        return share.acknowledge(ctx.state, &session.key.member, batches, is_renew_ack);
+        return share.acknowledge(
+            &ctx.state.shares,
+            &session.key.member,
+            batches,
+            is_renew_ack,
+        );
     }
     validate_acknowledgements(batches, is_renew_ack)?;
     let partition = lookup::find(ctx.state, &ctx.image(), topic, id.1).map_err(without_message)?;

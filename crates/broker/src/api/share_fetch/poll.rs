@@ -76,7 +76,7 @@ impl DelayedShareFetch {
         if self.partitions.is_empty() {
             return self.partitions;
         }
-        let verifications = self.session.resume(&self.state);
+        let verifications = self.session.resume(&self.state.shares);
         if !verifications.is_empty() {
             let _elapsed = timeout(VERIFICATION_WAIT_MAX, join_all(verifications)).await;
         }
@@ -193,7 +193,7 @@ impl DelayedShareFetch {
         let reading = self
             .state
             .client_workers
-            .run_if_wanted(move |_| read.run_blocking(&state));
+            .run_if_wanted(move |_| read.run_blocking(&state.shares));
         let result = async { reading.ok()?.await.ok() }.await;
         let partition = &mut self.partitions[index];
         match (result, &mut partition.turn) {
@@ -219,7 +219,7 @@ fn turn_of<'a>(
     match &mut partition.turn {
         Some(turn) => Ok(turn),
         vacant => {
-            let turn = session.begin_turn(state, (topic_id, index), || {
+            let turn = session.begin_turn(&state.shares, (topic_id, index), || {
                 let replica = lookup::find(state, &state.image(), TopicRef::Id(topic_id), index)?;
                 replica
                     .readable(LeaderEpoch::NONE)

@@ -169,7 +169,8 @@ impl ShareResponder {
     }
 
     fn lock_duration_ms(&self) -> i32 {
-        i32::try_from(self.session.lock_duration(&self.state).as_millis()).unwrap_or(i32::MAX)
+        i32::try_from(self.session.lock_duration(&self.state.shares).as_millis())
+            .unwrap_or(i32::MAX)
     }
 }
 

@@ -38,7 +38,7 @@ pub(crate) fn partitions(
             ..AddPartitionsToTxnResponse::default()
         });
     }
-    ctx.respond_later(add_batched(ctx.state, request, &find_by_name))
+    ctx.respond_later(add_batched(&ctx.state.coordinators, request, &find_by_name))
 }
 
 fn of_producer(ctx: &RequestContext<'_>, request: AddPartitionsToTxnRequest) -> ServiceReply {
@@ -58,12 +58,15 @@ fn of_producer(ctx: &RequestContext<'_>, request: AddPartitionsToTxnRequest) -> 
     if let Err(code) = authorize_transactional_id(ctx, &addition.id) {
         return ctx.respond(&response(addition.refused(code)));
     }
-    let asked = addition.ask(ctx.state, &|image, topic| match !is_internal_topic(topic)
-        && ctx.authorize_topic(Operation::Write, topic)
-    {
-        true => find_by_name(image, topic),
-        false => Err(ErrorCode::TopicAuthorizationFailed),
-    });
+    let asked = addition.ask(
+        &ctx.state.coordinators,
+        &|image, topic| match !is_internal_topic(topic)
+            && ctx.authorize_topic(Operation::Write, topic)
+        {
+            true => find_by_name(image, topic),
+            false => Err(ErrorCode::TopicAuthorizationFailed),
+        },
+    );
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
     ctx.respond_later(async move {
         let mut topics = asked.await;
@@ -97,6 +100,7 @@ pub(crate) fn offsets(ctx: &RequestContext<'_>, request: AddOffsetsToTxnRequest)
     };
     let asked = ctx
         .state
+        .coordinators
         .transactions
         .handle(&request.transactional_id, add);
     ctx.respond_later(async move {
@@ -115,7 +119,7 @@ fn partition_of_group(
         return Err(ErrorCode::GroupAuthorizationFailed);
     }
     let Some(index) = partition_of(&ctx.image(), group_id).map(|(index, _)| index) else {
-        group::topic(&ctx.state.config).start_creation(ctx.state);
+        group::topic(&ctx.state.config).start_creation(&ctx.state.auto_create);
         return Err(ErrorCode::CoordinatorLoadInProgress);
     };
     Ok(TopicPartition::new(OFFSETS_TOPIC, index))

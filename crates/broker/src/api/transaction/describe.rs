@@ -42,6 +42,7 @@ pub(crate) fn describe(
             _ => {
                 return Either::Left(
                     ctx.state
+                        .coordinators
                         .transactions
                         .handle(id, TransactionRequest::Describe),
                 );
@@ -139,17 +140,20 @@ fn listed(ctx: &RequestContext<'_>, request: &ListTransactionsRequest) -> Listed
     let image = ctx.image();
     let authorizer = ctx.guard(&image);
     let mut states = Vec::new();
-    ctx.state.transactions.for_each(|id, transaction| {
-        if filter.passes(transaction)
-            && authorizer.authorize(Operation::Describe, ResourceKind::TransactionalId, id)
-        {
-            states.push(list_transactions::TransactionState {
-                transactional_id: id.into(),
-                producer_id: transaction.producer.id.0,
-                transaction_state: Str::from_static(transaction.phase.name()),
-            });
-        }
-    })?;
+    ctx.state
+        .coordinators
+        .transactions
+        .for_each(|id, transaction| {
+            if filter.passes(transaction)
+                && authorizer.authorize(Operation::Describe, ResourceKind::TransactionalId, id)
+            {
+                states.push(list_transactions::TransactionState {
+                    transactional_id: id.into(),
+                    producer_id: transaction.producer.id.0,
+                    transaction_state: Str::from_static(transaction.phase.name()),
+                });
+            }
+        })?;
     Ok(states)
 }
 

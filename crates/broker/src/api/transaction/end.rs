@@ -53,6 +53,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: EndTxnRequest) -> Servic
     };
     let asked = ctx
         .state
+        .coordinators
         .transactions
         .handle(&request.transactional_id, end);
     ctx.respond_later(async move { response(asked.await) })
@@ -92,7 +93,7 @@ fn write_and_record(ctx: &RequestContext<'_>, request: WriteTxnMarkersRequest) -
     let by = local_events::author(ctx.principal().as_str(), host, Some(ctx.client_id()));
     let markers = request.markers.iter();
     let results: Vec<bool> = markers.map(|marker| marker.transaction_result).collect();
-    let written = write_requested(ctx.state, request, &[]);
+    let written = write_requested(&ctx.state.coordinators, request, &[]);
     ctx.respond_later(async move {
         let response = written.await;
         for (marker, is_commit) in response.markers.iter().zip(results) {

@@ -129,7 +129,7 @@ pub(super) fn gather(state: &BrokerState, before: Option<&LagMeasurement>) -> La
         }
     };
     let (mut groups, mut share_groups) = (BTreeMap::new(), BTreeMap::new());
-    state.groups.for_each(|summary| {
+    state.coordinators.groups.for_each(|summary| {
         let Some((priority, count)) = chosen.get(summary.id) else {
             return;
         };
@@ -176,20 +176,23 @@ fn choose(
     let groups_max = limit(state.config.metrics.groups_max);
     let mut ranked = BTreeMap::<(Priority, GroupId), usize>::new();
     let states = &mut measurement.states;
-    measurement.loading_count = state.groups.for_each(|summary: GroupSummary<'_>| {
-        *states.entry(summary.state).or_default() += 1;
-        let rank = (Priority::of(summary), Arc::clone(summary.id));
-        let is_earlier = ranked
-            .last_key_value()
-            .is_some_and(|(last, _)| rank < *last);
-        if summary.id.len() <= ID_BYTES_MAX && (ranked.len() < groups_max || is_earlier) {
-            let count = summary.positions(image).count() + summary.share_partitions().count();
-            ranked.insert(rank, count);
-        }
-        if ranked.len() > groups_max {
-            ranked.pop_last();
-        }
-    });
+    measurement.loading_count = state
+        .coordinators
+        .groups
+        .for_each(|summary: GroupSummary<'_>| {
+            *states.entry(summary.state).or_default() += 1;
+            let rank = (Priority::of(summary), Arc::clone(summary.id));
+            let is_earlier = ranked
+                .last_key_value()
+                .is_some_and(|(last, _)| rank < *last);
+            if summary.id.len() <= ID_BYTES_MAX && (ranked.len() < groups_max || is_earlier) {
+                let count = summary.positions(image).count() + summary.share_partitions().count();
+                ranked.insert(rank, count);
+            }
+            if ranked.len() > groups_max {
+                ranked.pop_last();
+            }
+        });
     measurement.groups_left_out = measurement.states.values().sum::<usize>() - ranked.len();
     let mut room = limit(state.config.metrics.offsets_max);
     let mut chosen = BTreeMap::new();

@@ -119,7 +119,7 @@ fn high_watermarks(state: &BrokerState, positions: &[LagPosition]) -> (Vec<End>,
             && offset < reader.log_start_offset()
         {
             ends[index].timestamp_ms =
-                estimate_timestamp(state, pointer, position.partition, offset);
+                estimate_timestamp(&state.remote, pointer, position.partition, offset);
         } else {
             wanted.push(Wanted {
                 index,

@@ -61,7 +61,7 @@ pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<LagMeasureme
         return before;
     }
     // Offsets first: with ends that are read later, a lag is never negative.
-    let (mut measurement, _turn) = match state.groups.has_shards() {
+    let (mut measurement, _turn) = match state.coordinators.groups.has_shards() {
         false => (LagMeasurement::default(), turn),
         true => {
             let state = Arc::clone(state);

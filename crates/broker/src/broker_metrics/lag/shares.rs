@@ -37,7 +37,7 @@ pub(super) async fn measure(
         return Vec::new();
     }
     let reads = stream::iter(groups).map(|(group, partitions)| async move {
-        let lags = share_lag::read(state, &group, &partitions).await;
+        let lags = share_lag::read(&state.coordinators, &group, &partitions).await;
         let image = state.image();
         let known = partitions
             .into_iter()

@@ -11,7 +11,7 @@ use protocol::messages::list_offsets::{
 use tokio::time::timeout;
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 
-use crate::state::BrokerState;
+use crate::coordinators::BrokerCoordinators;
 
 const VERSION: i16 = 6;
 /// The timestamp that asks for the end of a partition.
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The high watermarks of the partitions whose leaders respond with one.
 pub(super) async fn fetch(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     partitions: impl Iterator<Item = (TopicId, PartitionIndex)>,
 ) -> HashMap<(TopicId, PartitionIndex), Offset> {
     fetch_at(state, partitions, LATEST).await
@@ -31,7 +31,7 @@ pub(super) async fn fetch(
 
 /// The log start offset, if the leader responds with it. Version 0.3.0 does not.
 pub(super) async fn fetch_start(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     partition: (TopicId, PartitionIndex),
 ) -> Option<Offset> {
     let mut offsets = fetch_at(state, std::iter::once(partition), EARLIEST).await;
@@ -39,7 +39,7 @@ pub(super) async fn fetch_start(
 }
 
 async fn fetch_at(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     partitions: impl Iterator<Item = (TopicId, PartitionIndex)>,
     timestamp: i64,
 ) -> HashMap<(TopicId, PartitionIndex), Offset> {
@@ -97,7 +97,7 @@ async fn fetch_at(
 }
 
 async fn call(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     leader: NodeId,
     request: ListOffsetsRequest,
 ) -> Option<ListOffsetsResponse> {
@@ -112,7 +112,7 @@ async fn call(
 
 /// Serves another broker's `ListOffsets`, which may ask only for high watermarks and log start offsets.
 pub(crate) fn serve_list_offsets(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     request: &ListOffsetsRequest,
 ) -> ListOffsetsResponse {
     let image = state.image();

@@ -15,7 +15,6 @@ use coordinator::{GroupCaller, GroupRequest, GroupResponse, GroupShard, GroupSum
 use metadata::{MetadataImage, PartitionRegistration, TopicImage};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
 use protocol::records::TxnMarkerEntry;
-use rpc::transport::NodeDialler;
 use security::acl::ResourceKind;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{Semaphore, oneshot};
@@ -23,7 +22,8 @@ use types::{ErrorCode, LeaderEpoch, PartitionIndex};
 
 pub(crate) use self::moving::MovedGroupsService;
 use self::share_operations::ShareOperationQueue;
-use super::runtime::{CoordinatorDeps, CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
+use super::runtime::{CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
+use crate::broker_core::BrokerCore;
 use crate::partition::{Partition, PartitionAppendInfo, VerificationGuard};
 
 /// The key type of group ids in `FindCoordinator`.
@@ -76,14 +76,13 @@ impl GroupReply {
 #[derive(Debug)]
 pub(crate) struct GroupCoordinator {
     pub(crate) runtime: Arc<CoordinatorRuntime<GroupShard>>,
-    dialler: NodeDialler,
     /// Held while moved groups are read for another partition.
     handing_over: Arc<Semaphore>,
     share_operations: Arc<ShareOperationQueue>,
 }
 
 impl GroupCoordinator {
-    pub(crate) fn new(deps: &CoordinatorDeps, dialler: NodeDialler) -> Arc<Self> {
+    pub(crate) fn new(core: &Arc<BrokerCore>) -> Arc<Self> {
         let share_operations = Arc::<ShareOperationQueue>::default();
         let queue = Arc::clone(&share_operations);
         let hooks = CoordinatorHooks::<GroupShard> {
@@ -99,10 +98,9 @@ impl GroupCoordinator {
             ],
             ..CoordinatorHooks::default()
         };
-        let settings = settings::of_file(&deps.config);
+        let settings = settings::of_file(&core.config);
         Arc::new(Self {
-            runtime: CoordinatorRuntime::new(deps, topic(&deps.config), settings, hooks),
-            dialler,
+            runtime: CoordinatorRuntime::new(core, topic(&core.config), settings, hooks),
             handing_over: Arc::new(Semaphore::new(1)),
             share_operations,
         })

@@ -113,7 +113,7 @@ async fn copy(
     let records = match FormerLeader::of(groups, former).ok_or(GroupCopyError::NoLeader(former))? {
         FormerLeader::Here => read_moved(groups, request).await?,
         FormerLeader::At(address, token) => {
-            ask(&groups.dialler.to(address), token, request).await?
+            ask(&groups.runtime.core.dialler.to(address), token, request).await?
         }
     };
     let count = records.len();
@@ -147,15 +147,15 @@ enum FormerLeader {
 
 impl FormerLeader {
     fn of(groups: &GroupCoordinator, partition: PartitionIndex) -> Option<Self> {
-        let image = groups.runtime.deps.metadata_cache.newest();
+        let image = groups.runtime.core.metadata_cache.newest();
         let leader = image.topic(OFFSETS_TOPIC)?.partition(partition)?.leader?;
-        if leader == groups.runtime.deps.config.node_id {
+        if leader == groups.runtime.core.config.node_id {
             return Some(Self::Here);
         }
         let broker = image.broker(leader)?;
         let address = address_of(
             broker,
-            &groups.runtime.deps.config.listeners.inter_broker_name,
+            &groups.runtime.core.config.listeners.inter_broker_name,
         )?;
         Some(Self::At(address, IncarnationToken::of(broker.incarnation)))
     }
@@ -206,10 +206,10 @@ impl MovedGroupsSource for MovedGroupsService {
         Box::pin(async move {
             let own = groups
                 .runtime
-                .deps
+                .core
                 .metadata_cache
                 .newest()
-                .broker(groups.runtime.deps.config.node_id)
+                .broker(groups.runtime.core.config.node_id)
                 .map(|broker| broker.incarnation);
             if own.is_none_or(|incarnation| token != IncarnationToken::of(incarnation)) {
                 return Err(GroupMoveError::NotAllowed);
@@ -244,7 +244,7 @@ async fn read_moved(
             if is_released != Some(true) {
                 return Err("their former partition is being loaded".to_owned());
             }
-            let partitioner = GroupPartitioner::of(&groups.runtime.deps.metadata_cache.newest());
+            let partitioner = GroupPartitioner::of(&groups.runtime.core.metadata_cache.newest());
             let partitioner = partitioner.ok_or("the topic was deleted")?;
             let mut moved = MovedGroupsCollector::new(partitioner, request.partition);
             let end_offset = shard.high_watermark();
@@ -255,7 +255,7 @@ async fn read_moved(
             Ok(moved.into_records())
         }
     };
-    let reading = groups.runtime.deps.workers.run(read);
+    let reading = groups.runtime.core.workers.run(read);
     let reading = reading.map_err(|_busy| not_now("the broker's worker threads are overloaded"))?;
     let records = reading
         .await

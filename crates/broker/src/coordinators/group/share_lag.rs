@@ -8,8 +8,8 @@ use types::{ErrorCode, Offset, PartitionIndex, SharePartitionKey, TopicId};
 
 use super::end_offsets;
 use super::share_operations::CALLS_MAX;
+use crate::coordinators::BrokerCoordinators;
 use crate::coordinators::share_state::persister;
-use crate::state::BrokerState;
 
 /// How far a share group has consumed one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ impl SharePartitionLag {
 
 /// Reads the state of each partition from the share coordinator, and then its end from its leader.
 pub(crate) async fn read(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     group: &GroupId,
     partitions: &[(TopicId, PartitionIndex)],
 ) -> Vec<Result<SharePartitionLag, ErrorCode>> {

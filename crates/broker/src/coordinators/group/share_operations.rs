@@ -15,10 +15,10 @@ use tracing::warn;
 use types::{ErrorCode, Offset, SharePartitionKey, TopicPartition};
 
 use super::end_offsets;
+use crate::coordinators::BrokerCoordinators;
 use crate::coordinators::runtime::ShardHandle;
 use crate::coordinators::share_state::persister;
 use crate::local_events;
-use crate::state::BrokerState;
 
 /// The most concurrent calls to the share coordinator for one operation or one request.
 pub(super) const CALLS_MAX: usize = 256;
@@ -44,7 +44,7 @@ impl ShareOperationQueue {
 }
 
 /// Never returns. The next coordinator repeats the operations that are running when the future is dropped.
-pub(super) async fn run(state: &Arc<BrokerState>) {
+pub(super) async fn run(state: &Arc<BrokerCoordinators>) {
     let queue = &state.groups.share_operations;
     let mut running = FuturesUnordered::new();
     loop {
@@ -61,7 +61,7 @@ pub(super) async fn run(state: &Arc<BrokerState>) {
 }
 
 async fn perform(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     shard: Arc<GroupShardHandle>,
     operation: ShareStateOperation,
 ) {
@@ -108,7 +108,7 @@ async fn perform(
 
 #[derive(Clone, Copy)]
 struct ShareOperationTask<'a> {
-    state: &'a Arc<BrokerState>,
+    state: &'a Arc<BrokerCoordinators>,
     shard: &'a GroupShardHandle,
     operation: &'a ShareStateOperation,
 }
@@ -120,7 +120,7 @@ impl ShareOperationTask<'_> {
         let is_awaited = self.shard.inspect(coordinator, |runtime| {
             (runtime.active_shard()).is_ok_and(|shard| shard.awaits_share_state(self.operation))
         });
-        if is_awaited == Some(true) && coordinator.deps.has_leader_lease(&self.shard.partition) {
+        if is_awaited == Some(true) && coordinator.core.has_leader_lease(&self.shard.partition) {
             Ok(())
         } else {
             Err(ErrorCode::NotCoordinator)

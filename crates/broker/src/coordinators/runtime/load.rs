@@ -76,7 +76,7 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
             self.loads.lock().ready.extend(shards);
             return self.start_loads();
         }
-        let due = self.deps.clock.monotonic() + delay;
+        let due = self.core.clock.monotonic() + delay;
         let shards = shards.into_iter().map(|shard| (due, shard));
         self.loads.lock().delayed.extend(shards);
         self.wake_timers_by(due);
@@ -106,7 +106,7 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
         for _ in 0..wanted {
             let me = self.me.clone();
             let job = move || me.upgrade().map(|runtime| runtime.load_ready());
-            if self.deps.workers.run(job).is_ok() {
+            if self.core.workers.run(job).is_ok() {
                 continue;
             }
             // The broker is stopping, or its workers are overloaded. Retry later, unless another thread drains the queue.
@@ -135,17 +135,17 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
 
     fn load_one(&self, shard: Arc<ShardHandle<S>>) {
         // What a shard stamps with a clock that is behind would expire early.
-        if self.deps.cluster_clock.is_awaited(CLUSTER_TIME_WAIT_MAX) {
+        if self.core.cluster_clock.is_awaited(CLUSTER_TIME_WAIT_MAX) {
             return self.load([shard], CLUSTER_TIME_POLL);
         }
         let (partition, elected_epoch) = (shard.partition.topic_partition(), shard.elected_epoch);
-        let started = self.deps.clock.monotonic();
+        let started = self.core.clock.monotonic();
         // A panic over one log must not keep the others from being loaded.
         let replayed = catch_unwind(AssertUnwindSafe(|| self.replay(&shard)));
         match replayed.unwrap_or(Err(ShardLoadError::Panicked)) {
             Ok(end_offset) => {
                 let took_ms = self
-                    .deps
+                    .core
                     .clock
                     .monotonic()
                     .saturating_sub(started)
@@ -173,9 +173,9 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
         handle.on_high_watermark(listening.high_watermark);
         let (partition, end_offset) =
             (handle.partition.topic_partition(), listening.log_end_offset);
-        let mut shard = S::new(partition.partition, &self.deps.metadata_cache.newest());
+        let mut shard = S::new(partition.partition, &self.core.metadata_cache.newest());
         // This image is not older than the election, and lacks the partitions that are added during the replay.
-        let image = self.deps.metadata_cache.coming();
+        let image = self.core.metadata_cache.coming();
         self.scan(handle, end_offset, |entry| {
             if let Err(error) = shard.replay(entry) {
                 warn!(%partition, %error, "skipping a coordinator record that cannot be decoded");

@@ -33,44 +33,24 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::yield_now;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-use types::{Clock, ErrorCode, NodeId, PartitionIndex};
+use types::{ErrorCode, NodeId, PartitionIndex};
 
 use self::load::LoadQueue;
 pub(crate) use self::load::ShardLoadError;
 pub(crate) use self::shard::ShardHandle;
 pub(crate) use self::writer::{BatchWriteError, batch_of};
-use crate::executor::workers::WorkerPool;
-use crate::metadata_cache::MetadataCache;
-use crate::metadata_cache::cluster_clock::ClusterClock;
-use crate::metadata_cache::lease::MetadataLease;
+use crate::broker_core::BrokerCore;
+use crate::coordinators::BrokerCoordinators;
 use crate::partition::{HighWatermarkListener, Partition, VerificationGuard};
-use crate::state::BrokerState;
 
 /// The timer task wakes up at least this often. Nothing depends on that: it only limits the harm of a lost wakeup.
 const SLEEP_MAX: Duration = Duration::from_mins(1);
 
-/// The parts of the broker that coordinators use.
-#[derive(Clone)]
-pub(crate) struct CoordinatorDeps {
-    pub(crate) config: Arc<ServerConfig>,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) cluster_clock: Arc<ClusterClock>,
-    pub(crate) metadata_cache: Arc<MetadataCache>,
-    pub(crate) lease: Arc<MetadataLease>,
-    pub(crate) workers: Arc<WorkerPool>,
-}
-
-impl CoordinatorDeps {
+impl BrokerCore {
     /// Whether it is certain that no other broker has become the partition's leader.
     pub(crate) fn has_leader_lease(&self, partition: &Partition) -> bool {
         self.lease.is_valid(&*self.clock, &self.metadata_cache)
             && !partition.is_leadership_suspended()
-    }
-}
-
-impl Debug for CoordinatorDeps {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("CoordinatorDeps").finish_non_exhaustive()
     }
 }
 
@@ -132,7 +112,7 @@ impl<S: CoordinatorShard<Response: Send, Settings: Send + Sync> + Send> SharedSh
 
 type ActionHandler<S> =
     Box<dyn Fn(&ShardHandle<S>, <S as CoordinatorShard>::Action<'_>) + Send + Sync>;
-type BackgroundTask = fn(&Arc<BrokerState>) -> BoxFuture<'_, ()>;
+type BackgroundTask = fn(&Arc<BrokerCoordinators>) -> BoxFuture<'_, ()>;
 
 /// What a coordinator may add to its runtime. By default it adds nothing.
 pub(crate) struct CoordinatorHooks<S: SharedShard> {
@@ -141,7 +121,7 @@ pub(crate) struct CoordinatorHooks<S: SharedShard> {
     /// Returns new settings if the delta may have changed them.
     pub(crate) reconfigure:
         fn(&ServerConfig, &MetadataImage, &MetadataDelta) -> Option<S::Settings>,
-    /// Shards see the image that is being applied ([`MetadataCache::coming`]) instead of the published one.
+    /// Shards see the [coming image](crate::metadata_cache::MetadataCache::coming) instead of the published one.
     pub(crate) sees_coming_image: bool,
     /// Loops that run beside the timers until the broker stops.
     pub(crate) tasks: &'static [BackgroundTask],
@@ -158,14 +138,14 @@ impl<S: SharedShard> Default for CoordinatorHooks<S> {
     }
 }
 
-/// A [`CoordinatorRuntime`] without its shard type, as an element of [`BrokerState::coordinators`].
+/// A [`CoordinatorRuntime`] without its shard type, as an element of [`BrokerCoordinators::runtimes`].
 pub(crate) trait AnyCoordinator: Debug + Send + Sync {
     fn topic(&self) -> &CoordinatorTopic;
 
     /// Runs the timers and the background tasks until `stop`.
     fn run(
         self: Arc<Self>,
-        state: Arc<BrokerState>,
+        state: Arc<BrokerCoordinators>,
         stop: CancellationToken,
     ) -> BoxFuture<'static, ()>;
 
@@ -193,7 +173,7 @@ pub(crate) trait AnyCoordinator: Debug + Send + Sync {
 /// All shards of one coordinator on this broker.
 pub(crate) struct CoordinatorRuntime<S: SharedShard> {
     me: Weak<Self>,
-    pub(crate) deps: CoordinatorDeps,
+    pub(crate) core: Arc<BrokerCore>,
     topic: CoordinatorTopic,
     hooks: CoordinatorHooks<S>,
     pub(crate) settings: ArcSwap<S::Settings>,
@@ -218,14 +198,14 @@ impl<S: SharedShard> Debug for CoordinatorRuntime<S> {
 
 impl<S: SharedShard> CoordinatorRuntime<S> {
     pub(crate) fn new(
-        deps: &CoordinatorDeps,
+        core: &Arc<BrokerCore>,
         topic: CoordinatorTopic,
         settings: S::Settings,
         hooks: CoordinatorHooks<S>,
     ) -> Arc<Self> {
         Arc::new_cyclic(|me| Self {
             me: me.clone(),
-            deps: deps.clone(),
+            core: Arc::clone(core),
             topic,
             hooks,
             settings: ArcSwap::from_pointee(settings),
@@ -249,7 +229,7 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
         request: S::Request<'_>,
         guard: VerificationGuard,
     ) -> Result<oneshot::Receiver<S::Response>, ErrorCode> {
-        let index = S::partition_for(&self.deps.metadata_cache.newest(), key);
+        let index = S::partition_for(&self.core.metadata_cache.newest(), key);
         let shard = index.and_then(|index| self.shard(index));
         let shard = shard.ok_or(ErrorCode::NotCoordinator)?;
         let (client, response) = oneshot::channel();
@@ -291,7 +271,7 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
             self.sleeps_until.store(u64::MAX, Ordering::SeqCst);
             self.remove_resigned();
             let next = self.run_due_timers().await;
-            let now = self.deps.clock.monotonic();
+            let now = self.core.clock.monotonic();
             let next = next.map_or(now + SLEEP_MAX, |next| next.min(now + SLEEP_MAX));
             self.sleeps_until.store(nanos(next), Ordering::SeqCst);
             tokio::select! {
@@ -306,7 +286,7 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
 
     /// Returns the next deadline.
     async fn run_due_timers(&self) -> Option<Duration> {
-        let now = self.deps.clock.monotonic();
+        let now = self.core.clock.monotonic();
         let shards = self.shards();
         for shard in &shards {
             if shard.due().is_some_and(|due| due <= now) {
@@ -342,7 +322,7 @@ impl<S: SharedShard> AnyCoordinator for CoordinatorRuntime<S> {
 
     fn run(
         self: Arc<Self>,
-        state: Arc<BrokerState>,
+        state: Arc<BrokerCoordinators>,
         stop: CancellationToken,
     ) -> BoxFuture<'static, ()> {
         Box::pin(async move {
@@ -398,8 +378,8 @@ impl<S: SharedShard> AnyCoordinator for CoordinatorRuntime<S> {
     }
 
     fn on_image(&self, delta: &MetadataDelta) {
-        let image = self.deps.metadata_cache.newest();
-        if let Some(settings) = (self.hooks.reconfigure)(&self.deps.config, &image, delta) {
+        let image = self.core.metadata_cache.newest();
+        if let Some(settings) = (self.hooks.reconfigure)(&self.core.config, &image, delta) {
             self.settings.store(Arc::new(settings));
         }
         if delta.topics.is_empty() && !delta.features {

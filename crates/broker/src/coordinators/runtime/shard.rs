@@ -108,17 +108,17 @@ impl<S: SharedShard> ShardHandle<S> {
             &ShardContext<'_, S::Settings>,
         ) -> T,
     ) -> Option<T> {
-        let deps = &coordinator.deps;
+        let core = &coordinator.core;
         let image = if coordinator.hooks.sees_coming_image {
-            Guard::from_inner(deps.metadata_cache.coming())
+            Guard::from_inner(core.metadata_cache.coming())
         } else {
-            deps.metadata_cache.newest()
+            core.metadata_cache.newest()
         };
         let settings = coordinator.settings.load();
         let cx = ShardContext {
             now: CoordinatorTime {
-                monotonic: deps.clock.monotonic(),
-                wall_ms: deps.cluster_clock.now_ms(),
+                monotonic: core.clock.monotonic(),
+                wall_ms: core.cluster_clock.now_ms(),
             },
             image: &image,
             settings: &**settings,

@@ -6,14 +6,13 @@ use protocol::Str;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 
 use super::CoordinatorTopic;
-use crate::auto_create;
-use crate::state::BrokerState;
+use crate::auto_create::{self, AutoTopicCreationManager};
 
 impl CoordinatorTopic {
     /// Starts to create the topic. It has few replicas in a small cluster, and the controller adds more as brokers join.
     ///
     /// With a configured replication factor of 1 it starts with one replica, and works even if no other can ever catch up.
-    pub(crate) fn start_creation(&self, state: &Arc<BrokerState>) {
+    pub(crate) fn start_creation(&self, state: &Arc<AutoTopicCreationManager>) {
         let segment_bytes = self.segment_bytes.to_string();
         let common = [
             ("compression.type", "producer"),

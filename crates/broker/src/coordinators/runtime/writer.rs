@@ -71,12 +71,12 @@ impl<S: SharedShard> PartitionWriter<S> for BrokerPartitionWriter<'_, S> {
 
     fn has_leader_lease(&mut self) -> bool {
         self.coordinator
-            .deps
+            .core
             .has_leader_lease(&self.shard.partition)
     }
 
     fn is_clock_trusted(&mut self) -> bool {
-        self.coordinator.deps.cluster_clock.is_trusted()
+        self.coordinator.core.cluster_clock.is_trusted()
     }
 
     fn leader_epoch(&mut self) -> Option<LeaderEpoch> {

@@ -17,9 +17,8 @@ use security::acl::ResourceKind;
 use tracing::{debug, warn};
 use types::{ErrorCode, PartitionIndex, SharePartitionKey, Uuid};
 
-use super::runtime::{
-    CoordinatorDeps, CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic, ShardHandle,
-};
+use super::runtime::{CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic, ShardHandle};
+use crate::broker_core::BrokerCore;
 use crate::executor::workers::WorkerPool;
 use crate::partition::{DeleteRecordsError, VerificationGuard};
 
@@ -63,8 +62,8 @@ pub(crate) struct ShareCoordinator {
 }
 
 impl ShareCoordinator {
-    pub(crate) fn new(deps: &CoordinatorDeps) -> Self {
-        let keys = &deps.config.share_coordinator;
+    pub(crate) fn new(core: &Arc<BrokerCore>) -> Self {
+        let keys = &core.config.share_coordinator;
         let updates = keys.share_coordinator_snapshot_update_records_per_snapshot;
         let settings = ShareStateSettings {
             updates_per_snapshot: u32::try_from(updates).unwrap_or(0),
@@ -72,14 +71,14 @@ impl ShareCoordinator {
             prune_interval: keys.share_coordinator_state_topic_prune_interval,
             commit_timeout: keys.share_coordinator_write_timeout,
         };
-        let workers = Arc::clone(&deps.workers);
+        let workers = Arc::clone(&core.workers);
         let hooks = CoordinatorHooks::<ShareStateShard> {
             perform: Some(Box::new(move |shard, action| {
                 perform(&workers, shard, action);
             })),
             ..CoordinatorHooks::default()
         };
-        let runtime = CoordinatorRuntime::new(deps, topic(&deps.config), settings, hooks);
+        let runtime = CoordinatorRuntime::new(core, topic(&core.config), settings, hooks);
         Self { runtime }
     }
 

@@ -22,10 +22,10 @@ use types::{
 };
 
 use super::{remote, service};
+use crate::coordinators::BrokerCoordinators;
 use crate::coordinators::runtime::AnyCoordinator as _;
 use crate::local_events;
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
 /// Longer than a failover, and shorter than the default request timeout of clients.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
@@ -39,7 +39,7 @@ const BACKOFF_MAX: Duration = Duration::from_millis(200);
 /// `FENCED_LEADER_EPOCH` or `FENCED_STATE_EPOCH`, `NOT_LEADER_OR_FOLLOWER` if this broker does not lead in that epoch, or
 /// `INVALID_REQUEST` if the state is not initialized.
 pub(crate) async fn read(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     key: &SharePartitionKey,
     leader_epoch: i32,
 ) -> Result<read_share_group_state::PartitionResult, ErrorCode> {
@@ -100,7 +100,7 @@ fn epoch_end(
 }
 
 /// Where the restores since `stored_epoch` have cut the partition. The local log may start later, and so not show that.
-fn restored_end(state: &BrokerState, key: &SharePartitionKey, stored_epoch: i32) -> Offset {
+fn restored_end(state: &BrokerCoordinators, key: &SharePartitionKey, stored_epoch: i32) -> Offset {
     let image = state.metadata_cache.coming();
     let partition = image.partition(key.topic_id, key.partition);
     (partition.iter().flat_map(|found| &found.restored_ends))
@@ -113,7 +113,7 @@ fn restored_end(state: &BrokerState, key: &SharePartitionKey, stored_epoch: i32)
 /// # Errors
 /// `FENCED_LEADER_EPOCH` or `FENCED_STATE_EPOCH`, or `INVALID_REQUEST` if the state has been deleted.
 pub(crate) async fn write(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     key: &SharePartitionKey,
     data: write_share_group_state::PartitionData,
 ) -> Result<(), ErrorCode> {
@@ -125,7 +125,7 @@ pub(crate) async fn write(
 /// # Errors
 /// `FENCED_STATE_EPOCH` if the stored epoch is higher, or `UNKNOWN_TOPIC_OR_PARTITION`.
 pub(crate) async fn initialize(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     key: &SharePartitionKey,
     state_epoch: i32,
     start_offset: Offset,
@@ -139,7 +139,7 @@ pub(crate) async fn initialize(
 
 /// Deletes the state, if there is any.
 pub(crate) async fn delete(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     key: &SharePartitionKey,
 ) -> Result<(), ErrorCode> {
     call(state, key, ShareStateRequest::Delete).await.map(drop)
@@ -147,7 +147,7 @@ pub(crate) async fn delete(
 
 /// Reads the state without its batches. The start offset is -1 if there is no state.
 pub(crate) async fn read_summary(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     key: &SharePartitionKey,
 ) -> Result<read_share_group_state_summary::PartitionResult, ErrorCode> {
     let stored = call(state, key, ShareStateRequest::ReadSummary).await?;
@@ -155,7 +155,7 @@ pub(crate) async fn read_summary(
 }
 
 async fn call(
-    state: &Arc<BrokerState>,
+    state: &Arc<BrokerCoordinators>,
     key: &SharePartitionKey,
     request: ShareStateRequest,
 ) -> ShareStateResponse {
@@ -195,23 +195,23 @@ async fn call(
     }
 }
 
-fn coordinator_of(state: &BrokerState, name: &str) -> Option<NodeId> {
+fn coordinator_of(state: &BrokerCoordinators, name: &str) -> Option<NodeId> {
     let (topic, image) = (state.share_state.runtime.topic(), state.image());
     (topic.leader_for(&image, name)).filter(|_| (topic.is_enabled)(&image))
 }
 
-fn create_topic_if_missing(state: &Arc<BrokerState>) -> Result<(), ErrorCode> {
+fn create_topic_if_missing(state: &Arc<BrokerCoordinators>) -> Result<(), ErrorCode> {
     let (topic, image) = (state.share_state.runtime.topic(), state.image());
     if !(topic.is_enabled)(&image) {
         return Err(ErrorCode::UnsupportedVersion);
     }
     if image.topic(SHARE_STATE_TOPIC).is_none() {
-        topic.start_creation(state);
+        topic.start_creation(&state.auto_create);
     }
     Ok(())
 }
 
-fn is_retriable(state: &BrokerState, key: &SharePartitionKey, code: ErrorCode) -> bool {
+fn is_retriable(state: &BrokerCoordinators, key: &SharePartitionKey, code: ErrorCode) -> bool {
     match code {
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable

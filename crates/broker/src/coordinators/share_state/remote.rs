@@ -13,14 +13,14 @@ use protocol::messages::{
 use types::{ErrorCode, NodeId, SharePartitionKey};
 
 use super::service::truncation_as_write;
-use crate::state::BrokerState;
+use crate::coordinators::BrokerCoordinators;
 
 /// The version of `WriteShareGroupState` and `ReadShareGroupStateSummary` that has `DeliveryCompleteCount`.
 const VERSION_WITH_COUNT: i16 = 1;
 
 /// The response has those fields of the state that the API carries.
 pub(super) async fn call(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     node: NodeId,
     key: &SharePartitionKey,
     request: &ShareStateRequest,

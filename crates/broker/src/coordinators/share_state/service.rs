@@ -12,7 +12,7 @@ use protocol::messages::{
 use protocol::{Request, Str};
 use types::{ErrorCode, PartitionIndex, SharePartitionKey, TopicId};
 
-use crate::state::BrokerState;
+use crate::coordinators::BrokerCoordinators;
 
 /// Marks a write as a [`ShareStateTruncation`]. Kafka has no such delivery state, and it is never stored.
 const TRUNCATION_MARK: i8 = -1;
@@ -24,7 +24,7 @@ pub(crate) trait ShareStateApi: Request {
     /// Passes each partition to its shard before it returns. If `access` is an error, all partitions get that instead.
     fn serve(
         self,
-        state: &BrokerState,
+        state: &BrokerCoordinators,
         access: Result<(), ErrorCode>,
     ) -> impl Future<Output = Self::Response> + Send + use<Self>;
 }
@@ -39,7 +39,7 @@ macro_rules! share_state_api {
 
             fn serve(
                 self,
-                state: &BrokerState,
+                state: &BrokerCoordinators,
                 access: Result<(), ErrorCode>,
             ) -> impl Future<Output = $api::$response> + Send + use<> {
                 let access = access.and_then(|()| check_enabled(state));
@@ -123,7 +123,7 @@ share_state_api!(
 );
 
 /// The error is retriable, because the caller may have seen a new feature level before this broker.
-fn check_enabled(state: &BrokerState) -> Result<(), ErrorCode> {
+fn check_enabled(state: &BrokerCoordinators) -> Result<(), ErrorCode> {
     let is_enabled = ShareStateShard::is_enabled(&state.image());
     (is_enabled.then_some(())).ok_or(ErrorCode::CoordinatorNotAvailable)
 }

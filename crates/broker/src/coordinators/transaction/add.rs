@@ -13,7 +13,7 @@ use protocol::messages::add_partitions_to_txn::{
 };
 use types::{ErrorCode, PartitionIndex, ProducerIdAndEpoch, TopicId, TopicPartition};
 
-use crate::state::BrokerState;
+use crate::coordinators::BrokerCoordinators;
 
 /// Finds the topic that a request names, or the code that says why not.
 pub(crate) type TopicResolver<'a> =
@@ -63,7 +63,7 @@ impl AddPartitionsParams {
     /// does not exist, nothing is attempted.
     pub(crate) fn ask(
         self,
-        state: &BrokerState,
+        state: &BrokerCoordinators,
         find: TopicResolver<'_>,
     ) -> impl Future<Output = Vec<AddPartitionsToTxnTopicResult>> + Send + use<> {
         let asked = self.partitions(state, find).map(|partitions| {
@@ -108,7 +108,7 @@ impl AddPartitionsParams {
     /// A code for each partition.
     fn partitions(
         &self,
-        state: &BrokerState,
+        state: &BrokerCoordinators,
         find: TopicResolver<'_>,
     ) -> Result<Vec<TopicPartition>, Vec<ErrorCode>> {
         let image = state.image();
@@ -148,7 +148,7 @@ impl AddPartitionsParams {
 
 /// Versions 4 and 5, which brokers send: many transactions at once, and of protocol v2 unless they only verify.
 pub(crate) fn add_batched(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     request: AddPartitionsToTxnRequest,
     find: TopicResolver<'_>,
 ) -> impl Future<Output = AddPartitionsToTxnResponse> + Send + use<> {

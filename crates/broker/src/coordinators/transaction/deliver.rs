@@ -22,9 +22,9 @@ use types::ErrorCode;
 
 use super::marker_request::InterBrokerMarkersRequest;
 use super::markers::write_requested;
+use crate::coordinators::BrokerCoordinators;
 use crate::coordinators::producer_ids::ProducerIdManager;
 use crate::coordinators::runtime::ShardHandle;
-use crate::state::BrokerState;
 
 /// The version of `WriteTxnMarkers` that carries the transaction version.
 const VERSION: i16 = 2;
@@ -69,7 +69,7 @@ impl TransactionOutbox {
 }
 
 /// Never returns. The next coordinator sends again the markers that are in flight when the future is dropped.
-pub(super) async fn deliver_markers(state: &BrokerState) {
+pub(super) async fn deliver_markers(state: &BrokerCoordinators) {
     let transactions = &state.transactions;
     let mut in_flight = FuturesUnordered::new();
     loop {
@@ -93,7 +93,7 @@ pub(super) async fn deliver_markers(state: &BrokerState) {
 
 /// Sends the markers before this returns. The future has a code for each partition, or none.
 fn send(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     markers: &TxnMarkerBatch,
 ) -> impl Future<Output = Vec<ErrorCode>> + Send + use<> {
     let request = InterBrokerMarkersRequest {
@@ -171,7 +171,7 @@ fn warn_if_lasting(markers: &TxnMarkerBatch, codes: &[ErrorCode]) {
     }
 }
 
-pub(super) async fn reserve_producer_ids(state: &BrokerState) {
+pub(super) async fn reserve_producer_ids(state: &BrokerCoordinators) {
     loop {
         state
             .transactions

@@ -13,9 +13,9 @@ use protocol::messages::write_txn_markers::{
 use protocol::records::{EndTxnMarker, Outcome, TxnMarkerEntry};
 use types::{ErrorCode, LeaderEpoch, PartitionIndex, ProducerIdAndEpoch};
 
+use crate::coordinators::BrokerCoordinators;
 use crate::executor::purgatory::PurgatoryGuard;
 use crate::partition::{AckOutcome, CommitWait, Partition, PartitionAppendInfo, PendingAcks};
-use crate::state::BrokerState;
 
 /// How long a marker waits for the in-sync replicas: as long as a follower that has died stays among them, by default.
 /// Then the coordinator sends it once more.
@@ -29,7 +29,7 @@ const COMMIT_MAX: Duration = Duration::from_secs(30);
 /// # Cancel safety
 /// What was appended stays.
 pub(crate) fn write_requested(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     request: WriteTxnMarkersRequest,
     leader_epochs: &[LeaderEpoch],
 ) -> impl Future<Output = WriteTxnMarkersResponse> + Send + use<> {
@@ -93,7 +93,7 @@ fn marker_of(writable: &WritableTxnMarker) -> TxnMarkerEntry {
 type Written = Result<(Arc<Partition>, PartitionAppendInfo), ErrorCode>;
 
 fn append(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     marker: TxnMarkerEntry,
     topic: &str,
     index: PartitionIndex,
@@ -121,7 +121,7 @@ fn append(
 }
 
 fn wait_for_commits(
-    state: &BrokerState,
+    state: &BrokerCoordinators,
     written: Vec<Written>,
 ) -> impl Future<Output = Vec<ErrorCode>> + Send + use<> {
     let (pending, done) = PendingAcks::new(written.iter().flatten().count());

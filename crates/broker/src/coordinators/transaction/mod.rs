@@ -34,7 +34,8 @@ use types::ErrorCode;
 
 use self::deliver::TransactionOutbox;
 use super::producer_ids::ProducerIdManager;
-use super::runtime::{CoordinatorDeps, CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
+use super::runtime::{CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
+use crate::broker_core::BrokerCore;
 use crate::partition::VerificationGuard;
 
 /// The key type of transactional ids in `FindCoordinator`.
@@ -60,8 +61,8 @@ pub(crate) struct TransactionCoordinator {
 }
 
 impl TransactionCoordinator {
-    pub(crate) fn new(deps: &CoordinatorDeps, producer_ids: Arc<ProducerIdManager>) -> Self {
-        let config = &deps.config;
+    pub(crate) fn new(core: &Arc<BrokerCore>, producer_ids: Arc<ProducerIdManager>) -> Self {
+        let config = &core.config;
         let settings = TransactionSettings {
             timeout_max: config.transactions.transaction_max_timeout,
             id_expiration: config.transactions.transactional_id_expiration,
@@ -82,7 +83,7 @@ impl TransactionCoordinator {
             ],
             ..CoordinatorHooks::default()
         };
-        let runtime = CoordinatorRuntime::new(deps, topic(config), settings, hooks);
+        let runtime = CoordinatorRuntime::new(core, topic(config), settings, hooks);
         Self { runtime, outbox }
     }
 
@@ -119,7 +120,7 @@ impl TransactionCoordinator {
     ) -> Result<(), ErrorCode> {
         let mut error = (self.runtime.is_closed()).then_some(ErrorCode::CoordinatorNotAvailable);
         for handle in self.runtime.shards() {
-            if !self.runtime.deps.has_leader_lease(&handle.partition) {
+            if !self.runtime.core.has_leader_lease(&handle.partition) {
                 error = Some(ErrorCode::CoordinatorNotAvailable);
             }
             handle.inspect(&self.runtime, |runtime| match runtime.active_shard() {

@@ -16,8 +16,8 @@ use tokio::time::{sleep, timeout};
 use types::{ErrorCode, NodeId, ProducerIdAndEpoch};
 
 use super::add::{add_batched, find_by_id, topic_by_id};
+use crate::coordinators::BrokerCoordinators;
 use crate::partition::{Partition, UnverifiedPartition, VerificationGuard};
-use crate::state::BrokerState;
 
 /// The newest version of `AddPartitionsToTxn`.
 const VERSION: i16 = 5;
@@ -89,7 +89,7 @@ impl PendingVerification {
     /// The partitions may have been added. They then get a marker without having records.
     pub(crate) async fn verify(
         &self,
-        state: &BrokerState,
+        state: &BrokerCoordinators,
     ) -> Vec<Result<VerificationGuard, VerificationError>> {
         let attempts = async {
             loop {
@@ -119,7 +119,7 @@ impl PendingVerification {
     }
 
     /// Returns `None` after a retriable error.
-    async fn try_verify(&self, state: &BrokerState) -> Option<Vec<ErrorCode>> {
+    async fn try_verify(&self, state: &BrokerCoordinators) -> Option<Vec<ErrorCode>> {
         let (coordinator, request) = (self.coordinator(state)?, self.request());
         let response = match coordinator == state.node_id() {
             true => add_batched(state, request, &find_by_id).await,
@@ -148,7 +148,7 @@ impl PendingVerification {
     }
 
     /// `None` also if a marker shows that there is a newer coordinator than this broker knows of.
-    fn coordinator(&self, state: &BrokerState) -> Option<NodeId> {
+    fn coordinator(&self, state: &BrokerCoordinators) -> Option<NodeId> {
         let image = state.image();
         let partition = registration_of(&image, &self.id)?;
         let is_newest = |(_, unverified): &(_, UnverifiedPartition)| {

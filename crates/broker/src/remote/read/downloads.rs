@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::{RemoteCacheKey, RemoteLogReader, setting};
-use crate::state::BrokerState;
+use crate::remote::RemoteDeps;
 
 /// How often a blocked queue is checked, because time alone ends the rate limit and the protection of cached entries.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(10);
@@ -21,8 +21,8 @@ const FAILURE_DURATION_MIN: Duration = Duration::from_secs(2);
 ///
 /// # Cancel safety
 /// The running downloads are aborted, and remote reads make no further progress.
-pub(in crate::remote) async fn run(state: &BrokerState) {
-    let Some(reader) = state.remote.as_ref().map(|remote| &remote.reader) else {
+pub(in crate::remote) async fn run(state: &RemoteDeps) {
+    let Some(reader) = state.manager.as_ref().map(|remote| &remote.reader) else {
         return;
     };
     let mut running = JoinSet::new();
@@ -113,7 +113,7 @@ struct FailureLog {
 }
 
 impl FailureLog {
-    fn record(&mut self, state: &BrokerState, key: RemoteCacheKey, error: &bucket::Error) {
+    fn record(&mut self, state: &RemoteDeps, key: RemoteCacheKey, error: &bucket::Error) {
         self.unlogged_count += 1;
         if self.logged_at.is_some_and(|at| at.elapsed() < LOG_INTERVAL) {
             return;

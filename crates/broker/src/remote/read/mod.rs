@@ -28,7 +28,7 @@ use tiering::{RemoteManifest, RemoteSegmentIndex};
 use tokio::sync::{Notify, Semaphore};
 
 use super::setting;
-use crate::state::BrokerState;
+use crate::remote::RemoteDeps;
 use buffers::ChunkBufferPool;
 use cache::RemoteCache;
 use chunk::VerifiedChunk;
@@ -100,8 +100,8 @@ pub(super) const fn manifest_budget(cache_bytes: usize) -> usize {
 }
 
 /// Lets the cache evict chunks that a reader has finished.
-pub(crate) fn release(state: &BrokerState, chunks: impl IntoIterator<Item = RemoteCacheKey>) {
-    if let Some(remote) = &state.remote {
+pub(crate) fn release(state: &RemoteDeps, chunks: impl IntoIterator<Item = RemoteCacheKey>) {
+    if let Some(remote) = &state.manager {
         for key in chunks {
             remote.reader.chunks.release(key);
         }
@@ -109,7 +109,7 @@ pub(crate) fn release(state: &BrokerState, chunks: impl IntoIterator<Item = Remo
 }
 
 /// How long a request waits for the bucket if it can also be answered without.
-pub(crate) fn fetch_max_wait(state: &BrokerState) -> Duration {
+pub(crate) fn fetch_max_wait(state: &RemoteDeps) -> Duration {
     Duration::from_millis(setting(
         &state.config,
         &state.image(),
@@ -118,7 +118,7 @@ pub(crate) fn fetch_max_wait(state: &BrokerState) -> Duration {
 }
 
 /// How long a search waits for the bucket, unless its request has a timeout.
-pub(crate) fn search_timeout(state: &BrokerState) -> Duration {
+pub(crate) fn search_timeout(state: &RemoteDeps) -> Duration {
     let key = "remote.list.offsets.request.timeout.ms";
     Duration::from_millis(setting(&state.config, &state.image(), key))
 }

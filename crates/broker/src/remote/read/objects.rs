@@ -12,7 +12,7 @@ use types::PartitionIndex;
 use super::cache::CacheAccess;
 use super::chunk::{ChunkDownload, VerifiedChunk};
 use super::{RemoteCacheKey, RemoteCacheMiss, RemoteLogReader};
-use crate::state::BrokerState;
+use crate::remote::RemoteDeps;
 
 /// The objects that a pointer leads to.
 #[derive(Clone, Copy)]
@@ -28,11 +28,11 @@ pub(super) struct PartitionObjects<'a> {
 impl<'a> PartitionObjects<'a> {
     /// `None` if this broker has no bucket, or the pointer has no records.
     pub(super) fn new(
-        state: &'a BrokerState,
+        state: &'a RemoteDeps,
         pointer: &'a TieredState,
         index: PartitionIndex,
     ) -> Option<Self> {
-        let remote = state.remote.as_ref()?;
+        let remote = state.manager.as_ref()?;
         Some(Self {
             reader: &remote.reader,
             pointer,

@@ -12,7 +12,7 @@ use super::chunk::VerifiedChunk;
 use super::objects::PartitionObjects;
 use super::{RemoteCacheKey, RemoteCacheMiss};
 use crate::partition::{Partition, PartitionReadView};
-use crate::state::BrokerState;
+use crate::remote::RemoteDeps;
 
 /// How many chunks are downloaded ahead of a reader.
 const READ_AHEAD_CHUNKS: usize = 4;
@@ -45,7 +45,7 @@ pub(crate) struct RemoteRecords {
 /// # Errors
 /// The records are not in memory.
 pub(crate) fn records(
-    state: &BrokerState,
+    state: &RemoteDeps,
     partition: &Partition,
     view: &PartitionReadView,
     params: RemoteReadParams,
@@ -72,7 +72,7 @@ pub(crate) fn records(
 /// The timestamp at an offset in the bucket, without any request. It is exact if the chunk is cached, as it is for an
 /// active consumer. Otherwise it is interpolated between the times of the oldest and the newest remote segment.
 pub(crate) fn estimate_timestamp(
-    state: &BrokerState,
+    state: &RemoteDeps,
     pointer: &TieredState,
     index: PartitionIndex,
     offset: Offset,

@@ -16,7 +16,7 @@ use super::objects::PartitionObjects;
 use super::records::segments_in;
 use super::{RemoteCacheMiss, fetch_max_wait};
 use crate::partition::{DECOMPRESSED_BYTES_MAX, EpochEnd, Partition, PartitionReadView};
-use crate::state::BrokerState;
+use crate::remote::RemoteDeps;
 
 /// The record that a search looks for.
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +36,7 @@ pub(crate) struct SearchDeadlines {
 }
 
 impl SearchDeadlines {
-    pub(crate) fn after(state: &BrokerState, timeout: Duration) -> Self {
+    pub(crate) fn after(state: &RemoteDeps, timeout: Duration) -> Self {
         let now = Instant::now();
         Self {
             required: now + timeout,
@@ -53,7 +53,7 @@ impl SearchDeadlines {
 /// # Cancel safety
 /// Cancel-safe.
 pub(crate) async fn search(
-    state: &BrokerState,
+    state: &RemoteDeps,
     (partition, view): (&Partition, &PartitionReadView),
     query: TimestampQuery,
     up_to: Offset,
@@ -94,7 +94,7 @@ pub(crate) async fn search(
 /// # Cancel safety
 /// Cancel-safe.
 pub(crate) async fn epoch_end(
-    state: &BrokerState,
+    state: &RemoteDeps,
     partition: &Partition,
     epoch: LeaderEpoch,
 ) -> Option<EpochEnd> {
@@ -173,7 +173,7 @@ impl TimestampSearch {
 
     async fn run(
         mut self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         objects: PartitionObjects<'_>,
     ) -> Result<Option<TimestampOffset>, ErrorCode> {
         let manifest = load_manifest(objects).await?;
@@ -188,7 +188,7 @@ impl TimestampSearch {
 
     async fn search_segment(
         &mut self,
-        state: &BrokerState,
+        state: &RemoteDeps,
         objects: PartitionObjects<'_>,
         segment: &RemoteSegment,
     ) -> Result<(), ErrorCode> {

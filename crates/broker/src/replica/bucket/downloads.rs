@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use types::NodeId;
 
 use super::objects::BudgetedBuffer;
-use crate::state::BrokerState;
+use crate::replica::ReplicationState;
 
 /// Further frames stay in the stream's window.
 const WAITING_FRAMES_MAX: usize = 64;
@@ -52,7 +52,7 @@ impl ObjectDownloads {
     /// Returns the frame if it can be applied now.
     pub(in crate::replica) fn intercept(
         &mut self,
-        state: &Arc<BrokerState>,
+        state: &Arc<ReplicationState>,
         leader: NodeId,
         mut frame: LeaderFrame,
     ) -> Option<LeaderFrame> {
@@ -84,12 +84,12 @@ impl ObjectDownloads {
 }
 
 async fn download(
-    state: &BrokerState,
+    state: &ReplicationState,
     leader: NodeId,
     object: ReplicationObject,
 ) -> Result<Bytes, DownloadError> {
-    let (remote, objects) = (state.remote.as_ref(), state.replication.objects.as_ref());
-    let (remote, objects) = remote.zip(objects).ok_or(DownloadError::NoBucket)?;
+    let (bucket, objects) = (state.bucket.as_ref(), state.objects.as_ref());
+    let (bucket, objects) = bucket.zip(objects).ok_or(DownloadError::NoBucket)?;
     let name = replication_object_name(state.cluster_id(), object.generation, leader, object.id);
     let read = async {
         let memory = objects.reserve_download(object.bytes).await;
@@ -99,13 +99,10 @@ async fn download(
         };
         // The copy and the checksum run on the bucket's threads.
         let (receiver, range) = ((buffer, ObjectChecksum::of(&[])), 0..object.bytes.into());
-        let read =
-            remote
-                .bucket
-                .stream_range(&name, range, receiver, |(buffer, checksum), piece| {
-                    buffer.contents.extend_from_slice(&piece);
-                    checksum.extend(&piece);
-                });
+        let read = bucket.stream_range(&name, range, receiver, |(buffer, checksum), piece| {
+            buffer.contents.extend_from_slice(&piece);
+            checksum.extend(&piece);
+        });
         Ok::<_, DownloadError>(read.await?)
     };
     match timeout(objects.config.timeout, read).await {

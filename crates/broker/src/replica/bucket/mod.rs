@@ -16,7 +16,7 @@ use replication::ReplicationLane;
 use types::NodeId;
 
 use crate::partition::Partition;
-use crate::state::BrokerState;
+use crate::replica::ReplicationState;
 use crate::zones::ZoneRelation;
 
 pub(super) use downloads::{DownloadError, ObjectDownloads};
@@ -28,12 +28,12 @@ pub(super) use staged_frames::{IN_BUCKET_BYTES_MAX, StagedFrames};
 /// A follower outside the ISR does not hold back the high watermark, so it could never reach it through the bucket.
 /// A sick one is sent the bytes, so that its stalls need no allowance for the bucket's delay.
 pub(super) fn live_lane(
-    state: &BrokerState,
+    state: &ReplicationState,
     partition: &Partition,
     follower: NodeId,
     zone: ZoneRelation,
 ) -> ReplicationLane {
-    let uses_bucket = state.replication.objects.is_some()
+    let uses_bucket = state.objects.is_some()
         && partition.settings().config.remote.replication_enable
         && zone != ZoneRelation::Same
         && partition.has_in_isr(follower)
@@ -45,7 +45,7 @@ pub(super) fn live_lane(
     }
 }
 
-pub(super) fn zone_of(state: &BrokerState, broker: NodeId) -> ZoneRelation {
+pub(super) fn zone_of(state: &ReplicationState, broker: NodeId) -> ZoneRelation {
     let image = state.image();
     let rack = image.broker(broker).and_then(|known| known.rack.as_deref());
     state.zones.relation_to(rack)

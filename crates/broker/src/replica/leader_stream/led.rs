@@ -23,8 +23,8 @@ use types::Offset;
 
 use super::LIMITS;
 use crate::partition::{FollowerConnection, Partition, RepairableGaps, ReplicationPayload};
+use crate::replica::ReplicationState;
 use crate::replica::bucket::{live_lane, zone_of};
-use crate::state::BrokerState;
 use crate::zones::ZoneRelation;
 
 /// Reads of files in one turn of the connection's task. Each may have to open its file first, which takes 200 µs from the
@@ -46,7 +46,7 @@ struct Reading {
 
 /// One connection's access to the partitions that this broker leads.
 pub(super) struct StreamLeaderPartitions {
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     connection: FollowerConnection,
     zone: ZoneRelation,
     reading: Option<Reading>,
@@ -57,7 +57,7 @@ pub(super) struct StreamLeaderPartitions {
 }
 
 impl StreamLeaderPartitions {
-    pub(super) fn new(state: Arc<BrokerState>, connection: FollowerConnection) -> Self {
+    pub(super) fn new(state: Arc<ReplicationState>, connection: FollowerConnection) -> Self {
         Self {
             zone: zone_of(&state, connection.follower),
             state,
@@ -195,7 +195,7 @@ impl StreamLeaderPartitions {
         if self.connection.lane == ReplicationLane::CatchUp
             && partition.is_catching_up(self.connection.follower)
         {
-            self.state.replication.leader_throttle.spend(
+            self.state.leader_throttle.spend(
                 &self.state,
                 partition.topic_partition(),
                 self.connection.follower,
@@ -252,13 +252,13 @@ impl LedPartitions for StreamLeaderPartitions {
 
     fn open(&mut self, partition: &Arc<Partition>, handle: u32) -> Option<OpenedPartition> {
         if let Some(lane) = self.other_live_lane(partition) {
-            let peers = &self.state.replication.peers;
+            let peers = &self.state.followers;
             peers
                 .lane(self.connection.follower, lane)
                 .touch(Arc::clone(partition));
             return None;
         }
-        let session = self.state.replication.session_id();
+        let session = self.state.session_id();
         let opening = partition.open_stream(&self.connection, session, handle);
         let OpenDecision::Open(leader_epoch) = opening else {
             return None;
@@ -342,7 +342,7 @@ impl LedPartitions for StreamLeaderPartitions {
     ) -> Result<(), AckError> {
         let follower = self.connection.follower;
         match partition.on_ack(follower, session, acked) {
-            Ok(true) => self.state.replication.isr.add(partition),
+            Ok(true) => self.state.isr.add(partition),
             Ok(false) => {}
             Err(error) => {
                 let partition = partition.topic_partition();
@@ -367,7 +367,7 @@ impl LedPartitions for StreamLeaderPartitions {
             FollowerRejection::Storage => {
                 debug!(partition = %name, %follower, %reason, "replication to a follower pauses");
                 if partition.on_write_failure(follower, session) {
-                    self.state.replication.isr.add(partition);
+                    self.state.isr.add(partition);
                 }
             }
             _ => debug!(partition = %name, %follower, %reason, "follower refuses"),
@@ -428,7 +428,7 @@ impl LedPartitions for StreamLeaderPartitions {
         if self.connection.lane == ReplicationLane::CatchUp {
             partition.on_caught_up(self.connection.follower);
         }
-        let peers = &self.state.replication.peers;
+        let peers = &self.state.followers;
         let lane = self.connection.lane.other();
         peers.lane(self.connection.follower, lane).touch(partition);
     }
@@ -439,8 +439,8 @@ impl LedPartitions for StreamLeaderPartitions {
             return None;
         }
         let quotas = [
-            (&state.replication.leader_throttle, state.node_id()),
-            (&state.replication.follower_throttle, follower),
+            (&state.leader_throttle, state.node_id()),
+            (&state.follower_throttle, follower),
         ];
         let name = partition.topic_partition();
         let rates = quotas
@@ -454,7 +454,7 @@ impl LedPartitions for StreamLeaderPartitions {
     }
 
     fn held_back(&mut self, partition: &Arc<Partition>) -> Option<Duration> {
-        self.state.replication.leader_throttle.pause(
+        self.state.leader_throttle.pause(
             &self.state,
             partition.topic_partition(),
             self.connection.follower,

@@ -10,7 +10,7 @@ use replication::LeaderStatus;
 use rpc::replication::{IncarnationToken, StreamHello};
 use types::{BrokerEpoch, NodeId};
 
-use crate::state::BrokerState;
+use crate::replica::ReplicationState;
 
 /// Streams at once. Each leader has up to three; more are leftovers of broken connections.
 const STREAMS_MAX: usize = 1024;
@@ -44,7 +44,7 @@ impl StreamAdmissionError {
 
 /// Whether a caller may open a stream beside `stream_count` others.
 pub(super) fn check(
-    state: &BrokerState,
+    state: &ReplicationState,
     hello: &StreamHello,
     stream_count: usize,
 ) -> Result<(), StreamAdmissionError> {

@@ -13,14 +13,14 @@ use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 
 use super::admission::standing;
 use crate::partition::{AckRoute, FollowPartitionError, LateAcks, Partition};
-use crate::state::BrokerState;
+use crate::replica::ReplicationState;
 
 /// How long a replica that is out of sync waits before it checks its disk's backlog again.
 const SYNC_BACKLOG_PAUSE: Duration = Duration::from_millis(50);
 
 /// One connection's access to the local replicas.
 pub(super) struct StreamFollowerPartitions {
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     leader: NodeId,
     /// Which process of it sends.
     leader_broker_epoch: BrokerEpoch,
@@ -29,7 +29,7 @@ pub(super) struct StreamFollowerPartitions {
 
 impl StreamFollowerPartitions {
     pub(super) fn new(
-        state: Arc<BrokerState>,
+        state: Arc<ReplicationState>,
         (leader, leader_broker_epoch): (NodeId, BrokerEpoch),
         late_acks: Arc<LateAcks>,
     ) -> Self {
@@ -41,7 +41,7 @@ impl StreamFollowerPartitions {
         }
     }
 
-    pub(super) fn state(&self) -> &Arc<BrokerState> {
+    pub(super) fn state(&self) -> &Arc<ReplicationState> {
         &self.state
     }
 
@@ -100,7 +100,7 @@ impl FollowedPartitions for StreamFollowerPartitions {
             partition.on_failed_read();
             return Err(OpenFailure::Refused(FollowerRejection::Storage));
         }
-        let session = self.state.replication.session_id();
+        let session = self.state.session_id();
         let route = AckRoute::new(&self.late_acks, handle);
         let opened = partition.open_as_follower(session, self.leader, leader_epoch, route);
         match opened {
@@ -156,10 +156,7 @@ impl FollowedPartitions for StreamFollowerPartitions {
             {
                 return Err(SYNC_BACKLOG_PAUSE);
             }
-            let (throttle, name) = (
-                &state.replication.follower_throttle,
-                partition.topic_partition(),
-            );
+            let (throttle, name) = (&state.follower_throttle, partition.topic_partition());
             if let Some(pause) = throttle.pause(state, name, node) {
                 return Err(pause);
             }

@@ -25,7 +25,7 @@ use tracing::{info, warn};
 use types::TopicId;
 
 use crate::error::BrokerError;
-use crate::state::BrokerState;
+use crate::replica::ReplicationState;
 pub(crate) use query::serve;
 use verdict::{StrayKeepReason, StrayVerdict};
 
@@ -99,7 +99,7 @@ type WatchedStrays = BTreeMap<PathBuf, WatchedStray>;
 
 /// Runs rounds until the broker stops.
 pub(crate) async fn run(
-    state: Arc<BrokerState>,
+    state: Arc<ReplicationState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let rounds = async {
@@ -121,7 +121,7 @@ pub(crate) async fn run(
 }
 
 /// `None` if no stray is to be deleted.
-fn delay(state: &BrokerState) -> Option<Duration> {
+fn delay(state: &ReplicationState) -> Option<Duration> {
     let value = state.with_broker_layers(&state.image(), |layers| {
         DELAY_KEYS
             .iter()
@@ -135,7 +135,7 @@ fn delay(state: &BrokerState) -> Option<Duration> {
 
 /// Returns the strays that are left, or `None` if no worker thread is available.
 async fn round(
-    state: &Arc<BrokerState>,
+    state: &Arc<ReplicationState>,
     earlier: Arc<WatchedStrays>,
     delay: Option<Duration>,
 ) -> Option<WatchedStrays> {
@@ -156,7 +156,7 @@ async fn round(
 }
 
 /// The time before which the records of the stray's topic have outlived `retention.ms`.
-fn expired_before_ms(state: &BrokerState, stray: &StrayLog) -> Option<types::TimestampMs> {
+fn expired_before_ms(state: &ReplicationState, stray: &StrayLog) -> Option<types::TimestampMs> {
     let image = state.image();
     let topic = image.topic_by_id(stray.topic_id?)?;
     let config = &state.topic_settings(&image, topic.name()).log;
@@ -166,7 +166,7 @@ fn expired_before_ms(state: &BrokerState, stray: &StrayLog) -> Option<types::Tim
 
 /// Deletes the strays whose delay is over, and publishes the report. Blocks for the disk.
 fn carry_out(
-    state: &BrokerState,
+    state: &ReplicationState,
     judged: Vec<(StrayLog, StrayVerdict)>,
     earlier: &WatchedStrays,
     delay: Option<Duration>,
@@ -217,7 +217,7 @@ fn carry_out(
     left
 }
 
-fn try_to_delete(state: &BrokerState, stray: &StrayLog, proof: &str) -> bool {
+fn try_to_delete(state: &ReplicationState, stray: &StrayLog, proof: &str) -> bool {
     let (path, size_bytes) = (stray.path.display(), stray.size_bytes);
     let deleted = state.log_dirs.delete_stray(stray);
     match &deleted {

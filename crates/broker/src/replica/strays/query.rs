@@ -22,7 +22,7 @@ use storage::{StrayContents, StrayLog};
 use types::{ErrorCode, LeaderEpoch, NodeId, PartitionIndex, TopicId};
 
 use super::verdict::StrayEvidence;
-use crate::state::BrokerState;
+use crate::replica::ReplicationState;
 
 const VERSION: i16 = 6;
 /// The timestamp that marks the request.
@@ -36,7 +36,7 @@ type Subject = (TopicId, PartitionIndex, LeaderEpoch);
 
 /// The evidence about each stray, in their order.
 pub(super) async fn gather(
-    state: &BrokerState,
+    state: &ReplicationState,
     image: &MetadataImage,
     strays: &[StrayLog],
 ) -> Vec<StrayEvidence> {
@@ -107,7 +107,7 @@ fn is_topic_deleted(response: &ListOffsetsPartitionResponse) -> bool {
 
 /// The responses of one broker that say something.
 async fn ask(
-    state: &BrokerState,
+    state: &ReplicationState,
     node: NodeId,
     subjects: Vec<Subject>,
 ) -> Vec<(Subject, ListOffsetsPartitionResponse)> {
@@ -151,7 +151,7 @@ fn request(subjects: &[Subject]) -> ListOffsetsRequest {
 
 /// Serves another broker's `ListOffsets` if it asks about stray logs.
 pub(crate) fn serve(
-    state: &BrokerState,
+    state: &ReplicationState,
     request: &ListOffsetsRequest,
 ) -> Option<ListOffsetsResponse> {
     let mut topics = Vec::new();
@@ -186,7 +186,7 @@ pub(crate) fn serve(
 /// `None` unless this broker leads the partition with all its records, and all replicas are in sync. A single replica is
 /// not enough, because it may have damage that has not been found yet.
 fn describe_epoch(
-    state: &BrokerState,
+    state: &ReplicationState,
     (topic_id, index, epoch): Subject,
 ) -> Option<ListOffsetsPartitionResponse> {
     let image = state.image();

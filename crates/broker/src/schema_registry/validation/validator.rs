@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -39,7 +38,6 @@ impl CachedValidationSchema {
 /// The broker's schema validator. Its lock is held only for a lookup.
 #[derive(Debug)]
 pub(crate) struct RecordSchemaValidator {
-    is_needed: AtomicBool,
     known: RwLock<Remembered>,
     pub(super) threads: WorkerPool,
     /// For batches that have used up their budget on [`RecordSchemaValidator::threads`].
@@ -55,7 +53,6 @@ struct Remembered {
 impl Default for RecordSchemaValidator {
     fn default() -> Self {
         Self {
-            is_needed: AtomicBool::new(false),
             known: RwLock::default(),
             threads: WorkerPool::new("validator", THREADS_MAX, JOBS_MAX),
             costly_thread: WorkerPool::new("validator-slow", 1, JOBS_MAX),
@@ -64,16 +61,6 @@ impl Default for RecordSchemaValidator {
 }
 
 impl RecordSchemaValidator {
-    /// Whether a topic on this broker has ever had validation. Until then `Produce` pays only for this check.
-    pub(crate) fn is_needed(&self) -> bool {
-        self.is_needed.load(Ordering::Acquire)
-    }
-
-    /// Must be called before a partition gets settings with validation.
-    pub(crate) fn on_validating_topic(&self) {
-        self.is_needed.store(true, Ordering::Release);
-    }
-
     /// Has its threads end, and returns them to be waited for.
     pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
         let mut threads = self.threads.stop();

@@ -12,8 +12,8 @@ use types::{Offset, TimestampMs};
 
 use super::DeadLetterError;
 use super::source::{OriginalReader, OriginalRecord, SourceLookup};
+use crate::shares::SharePartitionManager;
 use crate::shares::led_partition::LedSharePartition;
-use crate::state::BrokerState;
 
 /// A batch is closed at this size, even if the topic takes larger ones.
 const BATCH_BYTES: usize = 1024 * 1024;
@@ -22,7 +22,7 @@ const COPY_HEADER: &str = "__dlq.errors.copy";
 
 /// Turns ranges of offsets into batches of dead letters. It reads the log, so it runs on a worker.
 pub(super) struct DeadLetterBuilder {
-    pub(super) state: Arc<BrokerState>,
+    pub(super) state: Arc<SharePartitionManager>,
     pub(super) share: Arc<LedSharePartition>,
     /// What is left, in ascending order.
     pub(super) ranges: VecDeque<DeadLetterRange>,

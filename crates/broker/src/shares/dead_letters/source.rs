@@ -8,7 +8,7 @@ use types::{LeaderEpoch, Offset, TimestampMs};
 use super::DeadLetterError;
 use crate::partition::{DECOMPRESSED_BYTES_MAX, Partition};
 use crate::remote::read::{self as remote_read, RemoteReadParams};
-use crate::state::BrokerState;
+use crate::shares::SharePartitionManager;
 
 /// What the source partition has at an offset.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ pub(super) struct OriginalReader {
 impl OriginalReader {
     pub(super) fn get(
         &mut self,
-        state: &BrokerState,
+        state: &SharePartitionManager,
         partition: &Partition,
         offset: Offset,
     ) -> Result<SourceLookup, DeadLetterError> {
@@ -70,7 +70,7 @@ impl OriginalReader {
     /// Loads the batch at or after the offset, or returns why there is none.
     fn read_batch(
         &mut self,
-        state: &BrokerState,
+        state: &SharePartitionManager,
         partition: &Partition,
         offset: Offset,
     ) -> Result<Option<SourceLookup>, DeadLetterError> {
@@ -87,7 +87,7 @@ impl OriginalReader {
                 up_to,
                 min_one_batch: true,
             };
-            let found = remote_read::records(state, partition, &view, params);
+            let found = remote_read::records(&state.remote, partition, &view, params);
             let Some(found) = found.map_err(DeadLetterError::NotDownloaded)? else {
                 return Ok(Some(SourceLookup::Compacted));
             };

@@ -86,7 +86,7 @@ async fn a_broker_that_leaves_sends_groups_away_before_it_gives_up_leading() {
     request.member_id = client.member_id("g").await.into();
     let mut sent = client.connection.send(&request, 9).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
-    broker.state.groups.runtime.close();
+    broker.state.coordinators.groups.runtime.close();
     let answer = timeout(TIMEOUT, sent).await.expect("in time");
     assert_code(
         answer.expect("answered").error_code,
@@ -155,7 +155,7 @@ async fn after_a_panic_groups_are_reloaded() {
     let broker = TestBroker::with_groups().await;
     let client = broker.client().await;
     assert_eq!(client.commit(5).await, 0);
-    let runtime = &broker.state.groups.runtime;
+    let runtime = &broker.state.coordinators.groups.runtime;
     let shard = runtime.shard(0).expect("led here");
     let result: Option<()> = shard.with_runtime(runtime, |_, _, _| panic!("on purpose"));
     assert!(result.is_none());

@@ -40,7 +40,7 @@ pub(in crate::api::ask) async fn answer(
     let audit = ObjectAudit {
         state,
         bucket,
-        folder: state.remote_folder(&pointer, query.partition),
+        folder: state.remote.remote_folder(&pointer, query.partition),
         partition,
         pointer,
         until: Instant::now() + STEP_TIME,

@@ -24,7 +24,7 @@ const REPAIRING: &str = "unavailable until the leader has repaired its log from 
 
 pub(in crate::api::ask) async fn of_broker(asking: Asking) -> Result<RemoteBrokerStatus, Refused> {
     asking.require(Operation::Describe, ResourceKind::Cluster, CLUSTER)?;
-    if asking.state.remote.is_none() {
+    if asking.state.remote.manager.is_none() {
         let image = asking.state.image();
         let wants_bucket = image.remote_generation().is_some()
             && image.topics().any(|topic| {

@@ -144,7 +144,7 @@ async fn add_offsets(
         wanted.extend(keys.filter(|key| initialized.binary_search(key).is_ok()));
     }
     let (id, wanted) = (GroupId::from(&*group.group_id), Vec::from_iter(wanted));
-    let results = share_lag::read(state, &id, &wanted).await;
+    let results = share_lag::read(&state.coordinators, &id, &wanted).await;
     // Clients retry this only as the error of the whole group.
     if results.contains(&Err(ErrorCode::CoordinatorNotAvailable)) {
         group.error_code = ErrorCode::CoordinatorNotAvailable.to_wire();

@@ -15,8 +15,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 use types::DirectoryId;
 
+use super::DirectoryMoveManager;
 use crate::error::BrokerError;
-use crate::state::BrokerState;
 
 /// How long a request may look for a controller before it is made again.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,11 +28,11 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// # Errors
 /// None: what fails is tried again.
 pub(crate) async fn assign_directories(
-    state: Arc<BrokerState>,
+    state: Arc<DirectoryMoveManager>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     loop {
-        let assignments = state.replication.directories.take();
+        let assignments = state.assignments.take();
         for some in assignments.chunks(ASSIGNMENTS_MAX) {
             tokio::select! {
                 () = stop.cancelled() => return Ok(()),
@@ -41,12 +41,12 @@ pub(crate) async fn assign_directories(
         }
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
-            () = state.replication.directories.news.notified() => {}
+            () = state.assignments.news.notified() => {}
         }
     }
 }
 
-async fn assign(state: &BrokerState, assignments: &[DirectoryAssignment]) {
+async fn assign(state: &DirectoryMoveManager, assignments: &[DirectoryAssignment]) {
     loop {
         let (node, epoch) = (state.node_id(), state.broker_epoch());
         let answers = state

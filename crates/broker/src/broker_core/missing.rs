@@ -1,7 +1,6 @@
 //! Replicas that lack records because files were removed or are damaged: see [`crate::partition`]'s `missing`.
 
 use std::ops::Range;
-use std::sync::Arc;
 
 use events::EventCode;
 use metadata::feature::RaudalVersion;
@@ -10,13 +9,13 @@ use rpc::ReplicaDamage;
 use tracing::{error, warn};
 use types::{ErrorCode, Offset};
 
+use super::BrokerCore;
 use crate::local_events;
 use crate::partition::Partition;
-use crate::state::BrokerState;
 
-impl BrokerState {
+impl BrokerCore {
     /// Names what a replica lacks, and looks after it from now on.
-    pub(super) fn tell_of_missing(&self, partition: &Partition, missing: &[Range<Offset>]) {
+    pub(crate) fn tell_of_missing(&self, partition: &Partition, missing: &[Range<Offset>]) {
         if !missing.is_empty() {
             let message = "files of this replica are gone, with the records at these offsets; put them back, or see \
                            whether another replica has them";
@@ -91,7 +90,7 @@ impl BrokerState {
 
     /// Whether this replica may start again with an empty log: another broker leads, and it cannot be elected. Metadata
     /// from before this process registered prove neither.
-    pub(super) fn may_rebuild(&self, image: &MetadataImage, known: &PartitionRegistration) -> bool {
+    pub(crate) fn may_rebuild(&self, image: &MetadataImage, known: &PartitionRegistration) -> bool {
         let local = self.node_id();
         known.leader.is_some()
             && !known.isr.contains(&local)
@@ -102,18 +101,14 @@ impl BrokerState {
             && self.lease.is_valid(&*self.clock, &self.metadata_cache)
     }
 
-    /// Finds and reports the files that a log has lost while it is in use. Waits for the disk.
-    pub(crate) fn find_lost_files(self: &Arc<Self>, partition: &Partition) {
-        let before = partition.lost();
-        storage::find_lost_files(partition.log());
-        let missing = partition.lost();
-        self.report_damage(partition);
-        if missing != before {
-            self.tell_of_missing(partition, &missing);
-            // Consumers wait for what is missing, so another leader or a repair is requested at once. If all workers are busy,
-            // the next round of housekeeping does it.
-            let state = Arc::clone(self);
-            drop(self.workers.run(move || state.retry_failed_partitions()));
-        }
+    pub(crate) fn other_in_sync_count(
+        &self,
+        image: &MetadataImage,
+        known: &PartitionRegistration,
+    ) -> usize {
+        let others = known.isr.iter().filter(|node| **node != self.node_id());
+        others
+            .filter(|node| image.is_replica_live(known, **node))
+            .count()
     }
 }
