@@ -10,11 +10,10 @@ use anyhow::Result;
 use super::repo::Repo;
 use super::source::product_code;
 
-/// `BrokerState` owns every part of the broker, and every part may use it.
-const SHARED_STATE: (&str, &str) = ("broker", "state");
-
 /// The cycles that remain: the crate, and exactly the modules in the cycle.
 const ALLOWED: &[(&str, &str)] = &[
+    // `BrokerState` owns these parts, and they use it. Its other parts take `BrokerCore` and what else they need.
+    ("broker", "broker_metrics quota schema_registry state"),
     // The public API ties these together: a producer runs transactions, a transaction commits a group's offsets, a
     // group member uses `Admin`, and `Admin` decodes the protocols of groups and transactions.
     ("client", "admin consumer group producer transaction"),
@@ -50,8 +49,7 @@ pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
 
 /// `sources` maps paths below `src/` to their product code.
 fn check_crate(name: &str, sources: &BTreeMap<&str, String>) -> Vec<String> {
-    let mut graph = import_graph(sources);
-    graph.retain(|module, _| (name, module.as_str()) != SHARED_STATE);
+    let graph = import_graph(sources);
     let is_folder = |module: &&str| {
         let prefix = format!("{module}/");
         sources.keys().any(|file| file.starts_with(&prefix))
@@ -233,14 +231,27 @@ mod tests {
     }
 
     #[test]
-    fn only_the_broker_may_have_cycles_through_its_state() {
-        let files = [
-            ("lib.rs", "mod api; mod state;"),
-            ("api/mod.rs", "use crate::state;"),
-            ("state.rs", "use crate::api;"),
-        ];
-        assert!(complaints("broker", &files).is_empty());
-        assert_eq!(complaints("example", &files).len(), 1);
+    fn no_further_part_of_the_broker_may_import_its_state() {
+        let with_replica = |code| {
+            let files = [
+                (
+                    "lib.rs",
+                    "mod broker_metrics; mod quota; mod replica; mod schema_registry; mod state;",
+                ),
+                (
+                    "state.rs",
+                    "use crate::{broker_metrics, quota, replica, schema_registry};",
+                ),
+                ("broker_metrics/mod.rs", "use crate::state;"),
+                ("quota.rs", "use crate::state;"),
+                ("schema_registry/mod.rs", "use crate::state;"),
+                ("replica/mod.rs", code),
+            ];
+            complaints("broker", &files).concat()
+        };
+        assert_eq!(with_replica(""), "");
+        assert!(with_replica("use crate::state;").contains("replica/mod.rs imports state"));
+        assert!(with_replica("use crate::quota;").contains("replica/mod.rs imports quota"));
     }
 
     #[test]
