@@ -27,6 +27,9 @@ const COPIED_CRATES: &[&str] = &[
     "types",
 ];
 
+/// A test of `storage` includes a file from here by a relative path.
+const FIXTURES: &str = "crates/protocol/tests/kafka_batches";
+
 fn source_dirs() -> impl Iterator<Item = String> {
     COPIED_CRATES
         .iter()
@@ -52,7 +55,7 @@ pub(super) fn mutated_files(root: &Path, mutants: &[Mutant]) -> Result<BTreeMap<
 /// Brings the copy up to date. Unchanged files keep their time, so that cargo compiles only what changed.
 pub(super) fn write(root: &Path, mutants: &[Mutant]) -> Result<()> {
     let mut files = BTreeMap::new();
-    for dir in source_dirs() {
+    for dir in source_dirs().chain([FIXTURES.to_owned()]) {
         for file in list(&root.join(dir))? {
             files.insert(file.strip_prefix(root)?.to_owned(), fs::read(&file)?);
         }

@@ -9,7 +9,7 @@ pub fn enable(name: &str, table: &str) -> bool {
     table.contains(&format!("\n\n{name}\n")) && ENABLED.set(name.to_owned()).is_ok()
 }
 
-/// Whether this process runs the mutant.
+/// Whether this process runs the mutant. A test program gets its name from `MUTANT`.
 pub fn is(name: &str) -> bool {
-    ENABLED.get().is_some_and(|enabled| enabled == name)
+    ENABLED.get_or_init(|| std::env::var("MUTANT").unwrap_or_default()) == name
 }
