@@ -17,6 +17,7 @@ mod scenarios;
 mod search;
 mod seeds;
 mod share_group;
+mod shrink;
 mod tiered_topic;
 mod topic;
 mod trace;
@@ -41,6 +42,9 @@ struct SimulationArgs {
     /// Print the logs of all nodes; `RUST_LOG` selects them
     #[arg(long)]
     trace: bool,
+    /// Repeat a failing seed with fewer and fewer faults, and print those that its violation needs
+    #[arg(long, conflicts_with_all = ["scenario", "runs", "trace"])]
+    shrink: bool,
     /// Enable this deliberate bug; see `cargo xtask mutants`
     #[arg(long, value_name = "NAME")]
     mutant: Option<String>,
@@ -75,6 +79,9 @@ fn main() -> Result<()> {
             .checked_add(runs)
             .context("the last seed is too large")?;
         return seeds::run(args.seed..end, &args.seeds);
+    }
+    if args.shrink {
+        return shrink::run(args.seed);
     }
     if args.trace {
         trace::start()?;

@@ -1,7 +1,7 @@
 //! Runs many seeds, each in a child process.
 
 use std::ops::Range;
-use std::process::Command;
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -106,16 +106,10 @@ impl SeedTotals {
 /// Returns the simulated time of a run that passes, and prints the output of one that fails.
 fn run_child(seed: u64) -> Result<Option<Duration>> {
     let command = command_for(seed);
-    // This path names the running program even after a build has replaced its file.
-    let output = Command::new("/proc/self/exe")
-        .args(command.iter().skip(1))
-        .output()
-        .context("cannot start a simulation")?;
-    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    if !output.status.success() {
+    let (status, text) = output_of(&command)?;
+    if !status.success() {
         println!(
-            "seed {seed} failed ({})\n{text}repeat it with: {} --trace\n",
-            output.status,
+            "seed {seed} failed ({status})\n{text}repeat it with: {} --trace\n",
             command.join(" ")
         );
         return Ok(None);
@@ -132,13 +126,24 @@ fn run_child(seed: u64) -> Result<Option<Duration>> {
     })?)))
 }
 
-/// The command line of this process, with one seed in place of the range.
-fn command_for(seed: u64) -> Vec<String> {
+/// Runs a command line of this program.
+pub(crate) fn output_of(command: &[String]) -> Result<(ExitStatus, String)> {
+    // This path names the running program even after a build has replaced its file.
+    let output = Command::new("/proc/self/exe")
+        .args(command.iter().skip(1))
+        .output()
+        .context("cannot start a simulation")?;
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    Ok((output.status, text))
+}
+
+/// The command line of this process, changed so that it simulates this one seed.
+pub(crate) fn command_for(seed: u64) -> Vec<String> {
     let (mut words, mut command) = (std::env::args(), Vec::new());
     while let Some(word) = words.next() {
         match word.split('=').next() {
             Some("--seed" | "--runs" | "--jobs") if !word.contains('=') => drop(words.next()),
-            Some("--seed" | "--runs" | "--jobs" | "--keep-going") => {}
+            Some("--seed" | "--runs" | "--jobs" | "--keep-going" | "--shrink") => {}
             _ => command.push(word),
         }
     }

@@ -1,5 +1,8 @@
 //! Runs each scenario and a few seeds of the random search, and proves that a seed repeats exactly.
 
+#[path = "../src/shrink/omission.rs"]
+mod omission;
+
 use std::process::{Command, ExitCode};
 
 use libtest_mimic::{Arguments, Failed, Trial};
@@ -28,6 +31,14 @@ fn main() -> ExitCode {
         Trial::test(
             "a_search_stops_at_a_failure_and_prints_its_command",
             a_search_stops_at_a_failure_and_prints_its_command,
+        ),
+        Trial::test(
+            "omitted_faults_leave_the_others_unchanged",
+            omitted_faults_leave_the_others_unchanged,
+        ),
+        Trial::test(
+            "shrinking_keeps_only_the_faults_that_a_failure_needs",
+            shrinking_keeps_only_the_faults_that_a_failure_needs,
         ),
     ]);
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
@@ -81,6 +92,47 @@ fn a_search_stops_at_a_failure_and_prints_its_command() -> Result<(), Failed> {
         "failed: [5]",
     ] {
         assert!(text.contains(expected), "{text}");
+    }
+    Ok(())
+}
+
+fn omitted_faults_leave_the_others_unchanged() -> Result<(), Failed> {
+    // The name of each fault, with its kind and node.
+    let faults = |options| -> Result<Vec<String>, Failed> {
+        let output = simulate(&format!(
+            "--workloads unreplicated --faults pause,delay --overlap 6{options}"
+        ))?;
+        let fault = |line: &str| {
+            let (name, rest) = line.strip_prefix("fault ")?.split_once(" at ")?;
+            Some(format!(
+                "{name}{}",
+                rest.split_once(':')?.1.split_once(" for ")?.0
+            ))
+        };
+        Ok(output.lines().filter_map(fault).collect())
+    };
+    let (mut expected, remaining) = (faults("")?, faults(" --without 2.1")?);
+    assert_eq!(
+        expected
+            .extract_if(.., |fault| fault.starts_with("2.1 "))
+            .count(),
+        1
+    );
+    assert!(!remaining.is_empty());
+    assert_eq!(remaining, expected);
+    Ok(())
+}
+
+fn shrinking_keeps_only_the_faults_that_a_failure_needs() -> Result<(), Failed> {
+    let without =
+        |omitted: &[u8]| -> Vec<u8> { (0..7).filter(|fault| !omitted.contains(fault)).collect() };
+    for bits in 0..1_u8 << 7 {
+        let needed: Vec<u8> = (0..7).filter(|fault| bits & (1 << fault) != 0).collect();
+        let omitted = omission::find(without(&[]), |omitted| -> Result<_, Failed> {
+            let fails = !needed.iter().any(|fault| omitted.contains(fault));
+            Ok(fails.then(|| without(omitted)))
+        })?;
+        assert_eq!(without(&omitted), needed);
     }
     Ok(())
 }

@@ -5,15 +5,18 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use futures_util::future::join_all;
+use rand::rngs::StdRng;
 use rand::seq::IteratorRandom as _;
+use rand::{Rng, RngExt as _, SeedableRng as _};
 use rustix::io::Errno;
 use simos::{LinkFault, SimulatedHost};
 use storage::disk::fault::{DiskFault, DiskOperation};
 use tokio::time::sleep;
 use tracing::info;
 
-use super::choose;
+use super::choose_with;
 use super::damage::damage_closed_segments;
+use super::schedule::{FaultSchedule, FaultSequence};
 use super::supervisor::NodeSupervisor;
 use crate::cluster::{BROKER_PORT, CONTROLLER_PORT, MOVED_CONTROLLER_PORT, SimCluster, rack_of};
 use crate::disk::DiskLatency;
@@ -150,43 +153,61 @@ impl<'a> RandomFaultInjector<'a> {
             supervisor,
             kinds,
             has_racks,
-            fragile_node: random_node(cluster),
+            fragile_node: random_node(&mut rand::rng(), cluster),
         }
     }
 
     /// Runs several sequences of random faults at once. All faults have ended when it returns.
-    pub(super) async fn inject_overlapping(&self, period: Duration) {
+    pub(super) async fn inject_overlapping(&self, schedule: &FaultSchedule<'_>, period: Duration) {
         let end = simos::now() + period;
-        let sequence = async || {
+        let mut sequences = vec![schedule.sequence()];
+        let count = sequences[0].random.random_range(1..=OVERLAPPING_COUNT_MAX);
+        sequences.resize_with(count, || schedule.sequence());
+        join_all(sequences.iter_mut().map(async |sequence| {
             while simos::now() < end {
-                let kind = choose(self.kinds);
-                let node = if kind.is_destructive() {
-                    self.fragile_node
-                } else {
-                    random_node(self.cluster)
-                };
-                sleep(up_to_ms(2000)).await;
-                // A server rightly exits if it cannot even format its new disk.
-                if kind == FaultKind::FullDisk && node.has_replaced_disk.get() {
-                    continue;
-                }
-                // Some faults are shorter than a broker's session, and some are longer.
-                let duration =
-                    up_to_ms(choose(&[500, 5000, 10_000])).min(end.saturating_sub(simos::now()));
-                if self.has_racks && kind.can_affect_rack() && rand::random_ratio(1, 3) {
-                    let nodes = self.cluster.nodes.iter();
-                    let rack = nodes.filter(|other| rack_of(other.id) == rack_of(node.id));
-                    join_all(rack.map(|member| self.inject(kind, member, duration))).await;
-                } else {
-                    self.inject(kind, node, duration).await;
-                }
+                self.inject_next(sequence, end).await;
             }
-        };
-        join_all((0..rand::random_range(1..=OVERLAPPING_COUNT_MAX)).map(|_| sequence())).await;
+        }))
+        .await;
     }
 
-    /// Applies the fault, and ends it after `duration`.
-    pub(super) async fn inject(&self, kind: FaultKind, node: &SimulatedNode, duration: Duration) {
+    async fn inject_next(&self, sequence: &mut FaultSequence<'_>, end: Duration) {
+        let random = &mut sequence.random;
+        let mut kind = choose_with(random, self.kinds);
+        let node = if kind.is_destructive() {
+            self.fragile_node
+        } else {
+            random_node(random, self.cluster)
+        };
+        sleep(up_to_ms(random, &[2000])).await;
+        // A server rightly exits if it cannot even format its new disk.
+        if kind == FaultKind::FullDisk && node.has_replaced_disk.get() {
+            kind = FaultKind::None;
+        }
+        // Some faults are shorter than a broker's session, and some are longer.
+        let duration = up_to_ms(random, &[500, 5000, 10_000]).min(end.saturating_sub(simos::now()));
+        let is_rack = self.has_racks && kind.can_affect_rack() && random.random_ratio(1, 3);
+        let scope = if is_rack { "the rack of node" } else { "node" };
+        let description = format!("{kind} of {scope} {} for {duration:.1?}", node.id);
+        let Some(seed) = sequence.begin(description) else {
+            return sleep(duration).await;
+        };
+        let affected = self.cluster.nodes.iter().filter(|other| {
+            other.id == node.id || (is_rack && rack_of(other.id) == rack_of(node.id))
+        });
+        let seeded = affected.zip(0..).map(|(node, index)| (node, seed ^ index));
+        join_all(seeded.map(|(node, seed)| self.inject(kind, node, duration, seed))).await;
+    }
+
+    /// Applies the fault, and ends it after `duration`. The seed decides its details, such as the links that break.
+    pub(super) async fn inject(
+        &self,
+        kind: FaultKind,
+        node: &SimulatedNode,
+        duration: Duration,
+        seed: u64,
+    ) {
+        let random = &mut StdRng::seed_from_u64(seed);
         info!("{kind} of node {} begins", node.id);
         match kind {
             FaultKind::None => sleep(duration).await,
@@ -202,7 +223,7 @@ impl<'a> RandomFaultInjector<'a> {
                     self.take_down(
                         node,
                         SimulatedNode::cut_power,
-                        duration.mul_f32(rand::random()),
+                        duration.mul_f32(random.random()),
                     )
                 };
                 join_all(self.cluster.nodes.iter().map(outage)).await;
@@ -211,10 +232,17 @@ impl<'a> RandomFaultInjector<'a> {
                 self.take_down(node, |node| node.replace_disk(empty_disk()), duration)
                     .await;
             }
-            FaultKind::Cut => self.break_links(node, LinkFault::Cut, duration).await,
-            FaultKind::OneWayCut => self.break_links(node, LinkFault::OneWayCut, duration).await,
+            FaultKind::Cut => {
+                self.break_links(random, node, LinkFault::Cut, duration)
+                    .await
+            }
+            FaultKind::OneWayCut => {
+                self.break_links(random, node, LinkFault::OneWayCut, duration)
+                    .await
+            }
             FaultKind::BlockedPort => {
                 self.break_links(
+                    random,
                     node,
                     |from, to| LinkFault::BlockedPort(from, to, BROKER_PORT),
                     duration,
@@ -225,20 +253,20 @@ impl<'a> RandomFaultInjector<'a> {
                 apply_link_faults(&[LinkFault::OneWayCut(node.host, CLIENTS)], duration).await;
                 node.host.reset_connections(CLIENTS);
             }
-            FaultKind::QuorumLoss => self.separate_controllers(duration).await,
+            FaultKind::QuorumLoss => self.separate_controllers(random, duration).await,
             FaultKind::Reset => self
                 .hosts()
                 .chain([CLIENTS])
                 .for_each(|other| node.host.reset_connections(other)),
             FaultKind::Delay => {
-                self.break_links(
-                    node,
-                    |from, to| LinkFault::Delay(from, to, up_to_ms(choose(&[100, 3000]))),
-                    duration,
-                )
-                .await;
+                let delay = up_to_ms(random, &[100, 3000]);
+                let fault = |from, to| LinkFault::Delay(from, to, delay);
+                self.break_links(random, node, fault, duration).await;
             }
-            FaultKind::SlowDisk => delay_disk(node, up_to_ms(1000), up_to_ms(50), duration).await,
+            FaultKind::SlowDisk => {
+                let (sync, other) = (up_to_ms(random, &[1000]), up_to_ms(random, &[50]));
+                delay_disk(node, sync, other, duration).await;
+            }
             FaultKind::HangingSync => {
                 delay_disk(node, Duration::MAX, Duration::ZERO, duration).await;
             }
@@ -246,22 +274,22 @@ impl<'a> RandomFaultInjector<'a> {
                 delay_disk(node, Duration::MAX, Duration::MAX, duration).await;
             }
             FaultKind::FullDisk => fill_disk(node, duration).await,
-            FaultKind::FailingDisk => self.fail_disk(node, duration).await,
+            FaultKind::FailingDisk => self.fail_disk(random, node, duration).await,
             FaultKind::FlippedBit | FaultKind::TruncatedSegment | FaultKind::MissingSegment => {
-                self.damage(kind, node, duration).await;
+                self.damage(random, kind, node, duration).await;
             }
             FaultKind::ClockJump => {
-                let offset_ms = choose(CLOCK_JUMPS_MS) * choose(&[1, -1]);
+                let offset_ms = choose_with(random, CLOCK_JUMPS_MS) * choose_with(random, &[1, -1]);
                 info!("the clock is off by {offset_ms} ms");
                 node.host.set_clock_offset_ms(offset_ms);
                 sleep(duration).await;
                 node.host.set_clock_offset_ms(0);
             }
-            FaultKind::Clone => self.run_clone(node, duration).await,
+            FaultKind::Clone => self.run_clone(random, node, duration).await,
             FaultKind::Move => {
                 self.cluster.move_controllers();
                 let outage = |node| {
-                    self.take_down(node, SimulatedNode::kill, duration.mul_f32(rand::random()))
+                    self.take_down(node, SimulatedNode::kill, duration.mul_f32(random.random()))
                 };
                 join_all(self.cluster.nodes.iter().map(outage)).await;
             }
@@ -274,9 +302,9 @@ impl<'a> RandomFaultInjector<'a> {
         self.supervisor.keep_down(node, sleep(duration)).await;
     }
 
-    async fn run_clone(&self, node: &SimulatedNode, duration: Duration) {
+    async fn run_clone(&self, random: &mut StdRng, node: &SimulatedNode, duration: Duration) {
         let clone = self.cluster.copy(&self.cluster.controller_ids);
-        if rand::random() {
+        if random.random() {
             clone.node(node.id).start();
         } else {
             clone.nodes.iter().for_each(SimulatedNode::start);
@@ -294,15 +322,16 @@ impl<'a> RandomFaultInjector<'a> {
 
     async fn break_links(
         &self,
+        random: &mut StdRng,
         node: &SimulatedNode,
-        fault: fn(SimulatedHost, SimulatedHost) -> LinkFault,
+        fault: impl Fn(SimulatedHost, SimulatedHost) -> LinkFault,
         duration: Duration,
     ) {
         let mut peers: Vec<_> = self.hosts().filter(|&host| host != node.host).collect();
-        if rand::random() {
-            peers = vec![choose(&peers)];
+        if random.random() {
+            peers = vec![choose_with(random, &peers)];
         }
-        let is_outgoing = rand::random();
+        let is_outgoing = random.random();
         let directed = |peer| {
             if is_outgoing {
                 fault(node.host, peer)
@@ -318,14 +347,14 @@ impl<'a> RandomFaultInjector<'a> {
     }
 
     /// In half of the cases, the other nodes cannot reach the controllers either.
-    async fn separate_controllers(&self, duration: Duration) {
+    async fn separate_controllers(&self, random: &mut StdRng, duration: Duration) {
         let controllers: Vec<_> = self
             .cluster
             .controller_ids
             .iter()
             .map(|&id| self.cluster.node(id).host)
             .collect();
-        let callers = if rand::random() {
+        let callers = if random.random() {
             self.hosts().collect()
         } else {
             controllers.clone()
@@ -340,15 +369,21 @@ impl<'a> RandomFaultInjector<'a> {
         apply_link_faults(&faults, duration).await;
     }
 
-    async fn fail_disk(&self, node: &SimulatedNode, duration: Duration) {
+    async fn fail_disk(&self, random: &mut StdRng, node: &SimulatedNode, duration: Duration) {
         let files = node.disk().files;
-        let operation = choose(&[
-            DiskOperation::Write,
-            DiskOperation::Sync,
-            DiskOperation::SyncDir,
-            DiskOperation::SyncFileSystem,
-        ]);
-        let (skipped, failed) = (rand::random_range(0..5), choose(&[1, u64::MAX]));
+        let operation = choose_with(
+            random,
+            &[
+                DiskOperation::Write,
+                DiskOperation::Sync,
+                DiskOperation::SyncDir,
+                DiskOperation::SyncFileSystem,
+            ],
+        );
+        let (skipped, failed) = (
+            random.random_range(0..5),
+            choose_with(random, &[1, u64::MAX]),
+        );
         info!("after {skipped} calls of {operation:?}, {failed} fail");
         self.supervisor.allow_failure(node);
         files.plan(
@@ -362,11 +397,17 @@ impl<'a> RandomFaultInjector<'a> {
     }
 
     /// Bits flip while the server runs. Files shrink or vanish while it is down, as in the repair of a file system.
-    async fn damage(&self, kind: FaultKind, node: &SimulatedNode, duration: Duration) {
+    async fn damage(
+        &self,
+        random: &mut StdRng,
+        kind: FaultKind,
+        node: &SimulatedNode,
+        duration: Duration,
+    ) {
         let outage = async {
             match kind {
                 FaultKind::FlippedBit => {}
-                _ if rand::random() => node.kill(),
+                _ if random.random() => node.kill(),
                 _ => node.stop().await,
             }
             damage_closed_segments(&node.disk(), kind);
@@ -409,14 +450,16 @@ async fn fill_disk(node: &SimulatedNode, duration: Duration) {
     disk.set_free_bytes(None);
 }
 
-fn random_node(cluster: &SimCluster) -> &SimulatedNode {
+fn random_node<'a>(random: &mut impl Rng, cluster: &'a SimCluster) -> &'a SimulatedNode {
     cluster
         .nodes
         .iter()
-        .choose(&mut rand::rng())
+        .choose(random)
         .expect("a cluster has nodes")
 }
 
-fn up_to_ms(limit_ms: u64) -> Duration {
-    Duration::from_millis(rand::random_range(0..=limit_ms))
+/// A random duration up to one of the limits.
+fn up_to_ms(random: &mut StdRng, limits_ms: &[u64]) -> Duration {
+    let limit_ms = choose_with(random, limits_ms);
+    Duration::from_millis(random.random_range(0..=limit_ms))
 }

@@ -9,6 +9,7 @@ mod damage;
 mod faults;
 mod mirroring;
 mod plan;
+mod schedule;
 mod supervisor;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use futures_util::future::try_join_all;
 use rand::seq::IndexedRandom as _;
+use rand::{Rng, RngExt as _};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::info;
@@ -27,6 +29,7 @@ use crate::workloads::{AnyWorkload, TolerableFault};
 use faults::{FaultKind, RandomFaultInjector};
 pub(crate) use plan::SearchArgs;
 use plan::SearchPlan;
+use schedule::{FaultSchedule, FaultSequence};
 use supervisor::NodeSupervisor;
 
 const OUTAGE_MAX: Duration = Duration::from_secs(10);
@@ -36,8 +39,9 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 const STEP_TIMEOUT: Duration = Duration::from_secs(600);
 
 pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
+    let schedule = FaultSchedule::new(&args.without);
     if args.mirror {
-        return Box::pin(mirroring::run()).await;
+        return Box::pin(mirroring::run(&schedule)).await;
     }
     let plan = SearchPlan::draw(args);
     println!("{plan}");
@@ -61,6 +65,7 @@ pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
         cluster: &cluster,
         injector: RandomFaultInjector::new(&cluster, &supervisor, &plan.faults, plan.has_racks),
         plan: &plan,
+        schedule: &schedule,
         workloads,
     };
     tokio::select! {
@@ -72,6 +77,7 @@ pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
 struct SearchRun<'a> {
     cluster: &'a SimCluster,
     plan: &'a SearchPlan,
+    schedule: &'a FaultSchedule<'a>,
     injector: RandomFaultInjector<'a>,
     workloads: Vec<(&'static str, Box<dyn AnyWorkload>)>,
 }
@@ -102,6 +108,7 @@ impl SearchRun<'_> {
     }
 
     async fn inject_faults(&self) {
+        let mut sequence = self.schedule.sequence();
         let tolerable = self
             .plan
             .faults
@@ -109,29 +116,41 @@ impl SearchRun<'_> {
             .filter_map(|&kind| Some((kind, kind.tolerable_as()?)));
         let mut tolerable = tolerable
             .collect::<Vec<_>>()
-            .choose(&mut rand::rng())
+            .choose(&mut sequence.random)
             .copied();
         // The other order takes longer, because the cluster has to recover twice.
-        if let Some((kind, fault)) = tolerable.take_if(|_| rand::random_bool(0.8)) {
-            self.demand_progress(kind, fault).await;
+        if let Some((kind, fault)) = tolerable.take_if(|_| sequence.random.random_bool(0.8)) {
+            self.demand_progress(&mut sequence, kind, fault).await;
         }
         self.wait_for_progress().await;
-        self.injector.inject_overlapping(self.plan.overlap).await;
+        self.injector
+            .inject_overlapping(self.schedule, self.plan.overlap)
+            .await;
         if let Some((kind, fault)) = tolerable {
-            self.demand_progress(kind, fault).await;
+            self.demand_progress(&mut sequence, kind, fault).await;
         }
         self.wait_for_progress().await;
     }
 
-    async fn demand_progress(&self, kind: FaultKind, fault: TolerableFault) {
+    async fn demand_progress(
+        &self,
+        sequence: &mut FaultSequence<'_>,
+        kind: FaultKind,
+        fault: TolerableFault,
+    ) {
         self.cluster.wait_for_recovery().await;
         self.wait_for_progress().await;
         let guarantee = match fault {
             TolerableFault::SickBroker => "R12",
             TolerableFault::NoQuorum => "M6",
         };
-        info!("{guarantee} demands progress during the next fault");
-        let broker = self.cluster.node(choose(&self.cluster.broker_ids));
+        let broker = self
+            .cluster
+            .node(choose_with(&mut sequence.random, &self.cluster.broker_ids));
+        let description = format!("{kind} of node {}, with progress by {guarantee}", broker.id);
+        let Some(seed) = sequence.begin(description) else {
+            return;
+        };
         let watching = async {
             let mut latest = BTreeMap::new();
             loop {
@@ -150,7 +169,7 @@ impl SearchRun<'_> {
             }
         };
         tokio::select! {
-            () = self.injector.inject(kind, broker, TOLERABLE_FAULT_DURATION) => {}
+            () = self.injector.inject(kind, broker, TOLERABLE_FAULT_DURATION, seed) => {}
             () = watching => {}
         }
     }
@@ -189,7 +208,9 @@ async fn step<T>(workload: &str, action: &str, work: impl Future<Output = Result
 }
 
 pub(crate) fn choose<T: Copy>(options: &[T]) -> T {
-    *options
-        .choose(&mut rand::rng())
-        .expect("at least one option")
+    choose_with(&mut rand::rng(), options)
+}
+
+fn choose_with<T: Copy>(random: &mut impl Rng, options: &[T]) -> T {
+    *options.choose(random).expect("at least one option")
 }

@@ -64,6 +64,14 @@ pub(crate) struct SearchArgs {
     )]
     #[arg(value_parser = clap::value_parser!(u64).range(..=120))]
     overlap: u64,
+    /// Leave out these faults, such as 1.1,2.3
+    #[arg(
+        long,
+        value_name = "FAULTS",
+        value_delimiter = ',',
+        conflicts_with = "scenario"
+    )]
+    pub(super) without: Vec<String>,
 }
 
 #[derive(Debug)]

@@ -24,6 +24,7 @@ use tokio::time::sleep;
 use tracing::info;
 
 use super::faults::RandomFaultInjector;
+use super::schedule::FaultSchedule;
 use super::supervisor::NodeSupervisor;
 use crate::bucket::SimulatedBucket;
 use crate::mirrored_clusters::{MirroredCluster, flows};
@@ -34,7 +35,7 @@ use history::RecordHistory;
 use plan::{MirrorSearchPlan, TIERED, TopicPlan};
 use processes::MirrorProcesses;
 
-pub(super) async fn run() -> Result<()> {
+pub(super) async fn run(schedule: &FaultSchedule<'_>) -> Result<()> {
     let plan = MirrorSearchPlan::draw();
     println!("{plan:?}");
     let [a, b] = &plan.clusters;
@@ -47,6 +48,7 @@ pub(super) async fn run() -> Result<()> {
         .map(|side| NodeSupervisor::new(&side.cluster));
     let search = MirrorSearch {
         plan: &plan,
+        schedule,
         injectors: [0, 1].map(|side| {
             let (cluster, faults) = (&clusters[side].cluster, &plan.clusters[side].faults);
             RandomFaultInjector::new(cluster, &supervisors[side], faults, false)
@@ -68,6 +70,7 @@ pub(super) async fn run() -> Result<()> {
 /// The arrays have cluster A and its outgoing flow first. An index into them is called a side.
 struct MirrorSearch<'a> {
     plan: &'a MirrorSearchPlan,
+    schedule: &'a FaultSchedule<'a>,
     clusters: &'a [MirroredCluster; 2],
     supervisors: &'a [NodeSupervisor<'a>; 2],
     injectors: [RandomFaultInjector<'a>; 2],
@@ -139,8 +142,8 @@ impl MirrorSearch<'_> {
     async fn inject_faults(&self, period: Duration) {
         info!("faults begin");
         tokio::join!(
-            Box::pin(self.injectors[0].inject_overlapping(period)),
-            Box::pin(self.injectors[1].inject_overlapping(period)),
+            Box::pin(self.injectors[0].inject_overlapping(self.schedule, period)),
+            Box::pin(self.injectors[1].inject_overlapping(self.schedule, period)),
             Box::pin(self.mirrors.disturb(period)),
         );
         info!("faults end");
