@@ -22,6 +22,7 @@ mod moves;
 mod open_transactions;
 mod outages;
 mod producer_state;
+mod quorum;
 mod recovery;
 mod repair;
 mod replicas;
@@ -54,6 +55,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         under_load::ALL,
         open_transactions::ALL,
         producer_state::ALL,
+        quorum::ALL,
         repair::ALL,
         outages::ALL,
         replicas::ALL,

@@ -78,6 +78,7 @@ impl Run {
         let calls = self.random.random_range(0..80);
         match self.random.random_range(0..4) {
             0 => {
+                self.disk.set_keeps_lost(self.random.random());
                 let error = DiskFault::Error(io::ErrorKind::Other);
                 self.disk
                     .plan(Some(DiskOperation::Sync), calls / 4, 1, error);
