@@ -41,6 +41,17 @@ impl<S: CoordinatorShard> TestPartition<S> {
     pub(crate) fn end(&self) -> Offset {
         Offset::try_from(self.log.len() + self.markers.len()).expect("a short log")
     }
+
+    /// Removes the records and markers from `end` on.
+    pub(crate) fn truncate_to(&mut self, end: Offset) {
+        while self.end() > end {
+            let length = self.log.len();
+            if self.markers.pop_if(|marker| marker.0 == length).is_none() {
+                self.log.pop();
+            }
+        }
+        (self.transactional).retain(|(index, _)| *index < self.log.len());
+    }
 }
 
 impl<S: CoordinatorShard> PartitionWriter<S> for TestPartition<S> {

@@ -1,5 +1,6 @@
 //! A group shard in its runtime, on an in-memory partition.
 
+mod histories;
 mod transactions;
 
 use bytes::Bytes;

@@ -1,6 +1,7 @@
 //! A transaction shard on an in-memory partition.
 
 mod epochs;
+mod histories;
 mod life;
 mod records;
 
@@ -191,6 +192,19 @@ impl Scene {
         self.owner.elect_another_leader();
         self.broker().sent.clear();
         self.load();
+    }
+
+    /// Moves producer 1 to this epoch, through a record in the log and a failover.
+    fn set_epoch(&mut self, epoch: i16) {
+        let mut transaction = self.table().get(ID).cloned();
+        transaction.as_mut().expect("known").producer = producer(1, epoch);
+        let record = TransactionRecord {
+            id: ID.into(),
+            transaction,
+        };
+        (self.owner.partition.log).push(record.encode(2).expect("short"));
+        self.fail_over();
+        self.commit_all();
     }
 
     fn change_leaders(&mut self, leaders: &[Option<i32>]) {

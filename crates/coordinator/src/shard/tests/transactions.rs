@@ -6,8 +6,37 @@ use protocol::records::{EndTxnMarker, Outcome};
 
 use super::*;
 
-const UNSTABLE: (i64, i16) = (-1, 88);
-const NONE: (i64, i16) = (-1, 0);
+pub(super) const UNSTABLE: (i64, i16) = (-1, 88);
+pub(super) const NONE: (i64, i16) = (-1, 0);
+
+/// A commit of that offset, in the producer's transaction if there is one.
+pub(super) fn commit_of(producer: Option<i64>, offset: i64) -> GroupRequest {
+    let GroupRequest::OffsetCommit(mut commit) = commit() else {
+        unreachable!()
+    };
+    commit.topics[0].partitions[0].committed_offset = offset;
+    match producer.map(|id| ProducerIdAndEpoch::new(id, 0)) {
+        Some(producer) => GroupRequest::TxnOffsetCommit { producer, commit },
+        None => GroupRequest::OffsetCommit(commit),
+    }
+}
+
+pub(super) fn fetch_of(require_stable: bool) -> GroupRequest {
+    let topic = OffsetFetchRequestTopics {
+        name: "t".into(),
+        partition_indexes: vec![0],
+        ..OffsetFetchRequestTopics::default()
+    };
+    let group = OffsetFetchRequestGroup {
+        group_id: "g".into(),
+        topics: Some(vec![topic]),
+        ..OffsetFetchRequestGroup::default()
+    };
+    GroupRequest::OffsetFetch {
+        group,
+        require_stable,
+    }
+}
 
 impl Scene {
     fn answer_to(&mut self, request: &GroupRequest) -> GroupResponse {
@@ -20,23 +49,15 @@ impl Scene {
             .expect("answered")
     }
 
-    /// Commits that offset, in the producer's transaction if there is one.
     fn write(&mut self, producer: Option<i64>, offset: i64) -> i16 {
-        let GroupRequest::OffsetCommit(mut commit) = commit() else {
-            unreachable!()
-        };
-        commit.topics[0].partitions[0].committed_offset = offset;
-        let request = match producer.map(|id| ProducerIdAndEpoch::new(id, 0)) {
-            Some(producer) => GroupRequest::TxnOffsetCommit { producer, commit },
-            None => GroupRequest::OffsetCommit(commit),
-        };
+        let request = commit_of(producer, offset);
         let GroupResponse::OffsetCommit(answer) = self.answer_to(&request) else {
             unreachable!()
         };
         answer.topics[0].partitions[0].error_code
     }
 
-    fn end(&mut self, producer: i64, outcome: Outcome) -> Result<(), ErrorCode> {
+    pub(super) fn end(&mut self, producer: i64, outcome: Outcome) -> Result<(), ErrorCode> {
         let marker = TxnMarkerEntry {
             producer: ProducerIdAndEpoch::new(producer, 0),
             end: EndTxnMarker {
@@ -61,20 +82,7 @@ impl Scene {
     }
 
     fn read(&mut self, require_stable: bool) -> (i64, i16) {
-        let topic = OffsetFetchRequestTopics {
-            name: "t".into(),
-            partition_indexes: vec![0],
-            ..OffsetFetchRequestTopics::default()
-        };
-        let group = OffsetFetchRequestGroup {
-            group_id: "g".into(),
-            topics: Some(vec![topic]),
-            ..OffsetFetchRequestGroup::default()
-        };
-        let request = GroupRequest::OffsetFetch {
-            group,
-            require_stable,
-        };
+        let request = fetch_of(require_stable);
         let GroupResponse::OffsetFetch(answer) = self.answer_to(&request) else {
             unreachable!()
         };

@@ -10,19 +10,7 @@ const LAST: i16 = i16::MAX - 1;
 /// Producer 1 has an open transaction in its last epoch.
 fn in_last_epoch(level: i32) -> Scene {
     let mut scene = Scene::open(level);
-    let mut transaction = scene.table().get(ID).cloned();
-    transaction.as_mut().expect("known").producer = producer(1, LAST);
-    let record = TransactionRecord {
-        id: ID.into(),
-        transaction,
-    };
-    scene
-        .owner
-        .partition
-        .log
-        .push(record.encode(2).expect("short"));
-    scene.fail_over();
-    scene.commit_all();
+    scene.set_epoch(LAST);
     scene
 }
 
