@@ -1,7 +1,9 @@
 //! Transactions and snapshots. The log's tests cover sequence numbers.
 
-use protocol::records::{BatchBuilder, Compression, Outcome};
-use types::LeaderEpoch;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use protocol::records::{BatchBuilder, Compression, Outcome, TxnMarkerEntry};
+use types::{LeaderEpoch, ProducerIdAndEpoch};
 
 use super::*;
 
@@ -111,4 +113,68 @@ fn implausible_snapshots_are_refused() {
     let mut other = bytes;
     other[1] = 2;
     assert_eq!(error(&other, 11), snapshot::SnapshotError::Version(2));
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Step {
+    Write,
+    End,
+    /// A copy of the producer's last marker arrives, or of one that is this many transactions older.
+    RepeatMarker(i16),
+    /// All producers have been silent for longer than `producer.id.expiration.ms`.
+    Expire,
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        3 => Just(Step::Write),
+        2 => Just(Step::End),
+        2 => (0..2_i16).prop_map(Step::RepeatMarker),
+        1 => Just(Step::Expire),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(64) })]
+
+    /// In transaction protocol v2, a marker has the epoch of the next transaction. A coordinator repeats it until it
+    /// gets a response, so the copy must be accepted unless that transaction has begun (KAFKA-19999).
+    #[test]
+    fn transactions_end_at_their_own_marker_despite_retries_and_producer_expiry(
+        steps in prop::collection::vec((0..3_i64, step()), 1..60),
+    ) {
+        let mut producers = ProducerStateManager::default();
+        // Each producer's epoch, and the first offset of its open transaction.
+        let mut model = HashMap::<i64, (i16, Option<Offset>)>::new();
+        for (offset, (id, step)) in (0..).zip(steps) {
+            let (epoch, first_offset) = model.entry(id).or_insert((2, None));
+            let mut append_marker = |epoch| {
+                let producer = ProducerIdAndEpoch::new(id, epoch);
+                let checked = producers.check_marker(TxnMarkerEntry { producer, end: ABORT, bumps_epoch: true });
+                let mut header = marker(id, offset);
+                header.producer_epoch = producer.epoch;
+                let aborted = checked.ok().map(|()| producers.on_marker(&header, ABORT, 0));
+                aborted.map(|aborted| aborted.map(|aborted| aborted.first_offset))
+            };
+            match step {
+                Step::Write => {
+                    let mut header = header(id, 0, offset, true);
+                    header.producer_epoch = ProducerEpoch(*epoch);
+                    producers.on_batch(&header, 0);
+                    first_offset.get_or_insert(offset);
+                }
+                Step::End => {
+                    *epoch += 1;
+                    prop_assert_eq!(append_marker(*epoch), Some(first_offset.take()));
+                }
+                Step::RepeatMarker(0) if first_offset.is_none() => {
+                    prop_assert_eq!(append_marker(*epoch), Some(None), "a retry is rejected");
+                }
+                Step::RepeatMarker(age) => prop_assert_eq!(append_marker(*epoch - age).flatten(), None),
+                Step::Expire => producers.expire(1_000_000, 10),
+            }
+            let oldest = model.values().filter_map(|(_, first_offset)| *first_offset).min();
+            prop_assert_eq!(producers.first_unstable_offset(offset + 1), oldest);
+        }
+    }
 }

@@ -254,6 +254,14 @@ proptest! {
         world.run(&Step::Replicate(1000));
         world.check(&world.bench.log, 200);
         world.check(&world.follower().log, 200);
+        // A marker is removed only after its delete horizon, which few histories reach.
+        if is_compacted {
+            let round = [Step::Write(0, 'z'), Step::Roll, Step::Replicate(1), Step::Clean];
+            for step in [&round; 3].into_iter().flatten() {
+                world.run(step);
+            }
+            world.check(&world.follower().log, 200);
+        }
     }
 }
 
