@@ -105,6 +105,32 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
+/// Half of the histories begin with live brokers, the ELR and a minimum ISR of 2, which random events seldom reach.
+fn history() -> impl Strategy<Value = Vec<Event>> {
+    let mut start = vec![
+        Event::Elr { on: true },
+        Event::MinIsr {
+            topic: None,
+            value: Some(2),
+        },
+    ];
+    for broker in 1..=BROKERS {
+        start.push(Event::Register {
+            broker,
+            restart: 0,
+            disks: 3,
+        });
+        start.push(Event::Liveness {
+            broker,
+            fenced: Some(false),
+            shutdown: None,
+        });
+    }
+    let start = prop_oneof![Just(Vec::new()), Just(start)];
+    (start, proptest::collection::vec(event(), 1..60))
+        .prop_map(|(start, rest)| [start, rest].concat())
+}
+
 /// The records of an event in a cluster with that image. `step` makes ids unique.
 fn records(image: &MetadataImage, step: u8, event: &Event) -> Vec<MetadataRecord> {
     match event {
@@ -371,7 +397,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(192))]
 
     #[test]
-    fn any_history_keeps_the_invariants(events in proptest::collection::vec(event(), 1..60)) {
+    fn any_history_keeps_the_invariants(events in history()) {
         let mut image = MetadataImage::empty();
         let mut log: Vec<Vec<MetadataRecord>> = Vec::new();
         let mut images = vec![image.clone()];
