@@ -62,6 +62,8 @@ mod led_partitions;
 mod messages;
 mod object_sweep;
 mod progress;
+#[cfg(test)]
+mod properties;
 mod receiver;
 mod replica;
 mod sender;

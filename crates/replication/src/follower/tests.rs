@@ -123,23 +123,23 @@ fn an_epoch_beyond_this_log_is_refused() {
 
 /// A log as the epoch of each record, and epochs that were begun without one.
 #[derive(Clone, Debug, Default)]
-struct Log {
-    records: Vec<i32>,
+pub(crate) struct Log {
+    pub(crate) records: Vec<i32>,
     epochs: Vec<(i32, Offset)>,
 }
 
 impl Log {
-    fn end(&self) -> Offset {
+    pub(crate) fn end(&self) -> Offset {
         i64::try_from(self.records.len()).expect("short")
     }
 
-    fn begin(&mut self, epoch: i32) {
+    pub(crate) fn begin(&mut self, epoch: i32) {
         let end = self.end();
         self.epochs.retain(|(e, start)| *e < epoch && *start < end);
         self.epochs.push((epoch, end));
     }
 
-    fn append(&mut self, epoch: i32) {
+    pub(crate) fn append(&mut self, epoch: i32) {
         if self
             .epochs
             .last()
@@ -150,17 +150,17 @@ impl Log {
         self.records.push(epoch);
     }
 
-    fn cut(&mut self, end: Offset) {
+    pub(crate) fn cut(&mut self, end: Offset) {
         self.records
             .truncate(usize::try_from(end).expect("not negative"));
         self.epochs.retain(|(_, start)| *start < end);
     }
 
-    fn history(&self) -> Epochs {
+    pub(crate) fn history(&self) -> Epochs {
         Epochs(self.epochs.clone(), self.end())
     }
 
-    fn position(&self) -> LogExtent {
+    pub(crate) fn position(&self) -> LogExtent {
         LogExtent {
             log_start_offset: 0,
             log_end_offset: self.end(),
