@@ -5,6 +5,7 @@ mod balancer;
 mod brokers;
 mod excluded_brokers;
 mod histories;
+mod late_proposals;
 mod partitions;
 mod placement;
 mod remote_storage;
