@@ -6,9 +6,10 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use client::admin::QuorumReplica;
 use client::{Admin, Client};
+use storage::disk::Disk as _;
 use tokio::time::sleep;
 
-use crate::cluster::{SimCluster, client_config};
+use crate::cluster::{CONTROLLER_PORT, SimCluster, client_config};
 use crate::node::{LOG_DIR, SimulatedNode, empty_disk};
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
@@ -16,6 +17,7 @@ use crate::violation::{check, within};
 scenarios![
     safe_shutdown_stops_two_nodes_one_after_the_other,
     a_new_disk_serves_as_a_broker_and_observer_until_it_may_vote,
+    a_controller_that_is_formatted_to_join_founds_no_second_quorum,
     the_client_rejects_another_broker_at_an_advertised_address,
 ];
 
@@ -77,6 +79,50 @@ async fn a_new_disk_serves_as_a_broker_and_observer_until_it_may_vote() -> Resul
         Ok(())
     })
     .await;
+    Ok(())
+}
+
+/// The configuration of a cluster's first controller often names only that one, long after others were added.
+async fn a_controller_that_is_formatted_to_join_founds_no_second_quorum() -> Result<()> {
+    let cluster = SimCluster::start("").await;
+    TrackedTopic::create(&cluster, "orders", &[2, 3], "").await?;
+    let (node, directory) = (cluster.node(1), Path::new(LOG_DIR));
+    let identity = node
+        .disk()
+        .files
+        .contents(&directory.join("meta.properties"));
+    let identity = String::from_utf8(identity.context("the disk is not formatted")?)?;
+    let identity = identity.replace(&directory_id(node)?, "bmV3LWRpcmVjdG9yeS1pZA");
+    // `raudal format --no-initial-controllers` writes these files.
+    let files = empty_disk();
+    files.create_dir(directory)?;
+    for (name, text) in [
+        ("meta.properties", &*identity),
+        ("quorum.new", ""),
+        ("quorum.voters", ""),
+    ] {
+        files.replace(&directory.join(name), text.as_bytes(), true)?;
+    }
+    node.replace_disk(files);
+    let voters = format!("1@{}:{CONTROLLER_PORT}", node.host.address());
+    node.properties
+        .borrow_mut()
+        .set("controller.quorum.voters", voters);
+    node.start();
+    sleep(Duration::from_secs(5)).await;
+    ensure!(node.exit_error().is_none(), "{:?}", node.exit_error());
+    let config = client::Config {
+        api_timeout: Duration::from_secs(3),
+        ..client_config(cluster.bootstrap()[..1].to_vec())
+    };
+    if let Ok(client) = Client::connect(config).await {
+        let topics = client.all_topics_from(node.id).await?.topics.clone();
+        check!(
+            "M2",
+            topics.contains_key("orders"),
+            "node 1 serves an empty cluster"
+        );
+    }
     Ok(())
 }
 

@@ -13,13 +13,14 @@ use crate::cluster::{SimCluster, pairs};
 use crate::load::identical_log;
 use crate::node::{LOG_DIR, SimulatedNode};
 use crate::topic::{TrackedTopic, only_result};
-use crate::violation::check;
+use crate::violation::{check, within};
 
 scenarios![
     a_power_loss_is_remembered_across_a_failed_start,
     a_failed_sync_is_remembered_across_a_restart,
     a_clean_shutdown_counts_until_the_next_registration,
     brokers_start_on_full_disks,
+    the_last_in_sync_replica_leads_on_a_disk_that_stays_full,
     a_segment_that_was_emptied_during_a_stop_loses_no_record,
     a_returning_broker_drops_the_log_of_a_recreated_topic,
     the_clean_shutdown_of_an_old_disk_snapshot_does_not_count,
@@ -82,6 +83,25 @@ async fn brokers_start_on_full_disks() -> Result<()> {
             .plan(Some(DiskOperation::Write), 0, u64::MAX, full);
     }
     cluster.node(3).start();
+    orders.check_records("R11").await;
+    Ok(())
+}
+
+/// It cannot write its leader epoch. Only a follower that has fetched its records can relieve it.
+async fn the_last_in_sync_replica_leads_on_a_disk_that_stays_full() -> Result<()> {
+    let (cluster, orders) = start_with_records("min.insync.replicas=1").await?;
+    cluster.node(2).stop().await;
+    orders.produce(5).await?;
+    cluster.node(1).stop().await;
+    let disk = cluster.node(1).disk();
+    disk.set_free_bytes(Some(0));
+    cluster.node(1).start();
+    let full = DiskFault::Error(ErrorKind::StorageFull);
+    disk.files
+        .plan(Some(DiskOperation::Write), 0, u64::MAX, full);
+    orders.check_records("R11").await;
+    cluster.node(2).start();
+    within("R11", 30, async || orders.produce(5).await).await;
     orders.check_records("R11").await;
     Ok(())
 }

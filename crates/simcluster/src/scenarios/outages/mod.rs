@@ -23,6 +23,7 @@ scenarios![
     writes_resume_despite_a_sick_broker,
     writes_resume_despite_a_sick_rack,
     writes_resume_after_the_link_between_two_racks_breaks,
+    writes_continue_while_links_stay_broken,
     writes_resume_despite_a_sick_dedicated_controller,
     writes_continue_while_two_controllers_reach_few_brokers,
     writes_continue_while_a_node_in_maintenance_is_paused,
@@ -75,6 +76,18 @@ async fn writes_resume_after_the_link_between_two_racks_breaks() -> Result<()> {
     let racks = [first, first + choose(&[1, 2])].map(|id| zones.rack_around(id));
     let inject = || zones.inject_towards(choose(LINK_FAULTS), &racks[0], &racks[1]);
     zones.check_outage(6000, &racks.concat(), inject).await
+}
+
+/// The links stay broken for longer than the probation of a demoted broker, which must not be reinstated.
+async fn writes_continue_while_links_stay_broken() -> Result<()> {
+    let zones = ZonedCluster::start(3, &DEDICATED[..1], 0, "").await?;
+    let (fault, peers) = (choose(LINK_FAULTS), choose(&[&[2][..], &[2, 3]]));
+    let inject = || zones.inject_towards(fault, &[1], peers);
+    zones.check_outage(6000, &[1, 2], inject).await?;
+    for _ in 0..3 {
+        zones.check_outage(50, &[1, 2], || {}).await?;
+    }
+    Ok(())
 }
 
 /// A broker dies at the same moment, so that the controller is needed.
