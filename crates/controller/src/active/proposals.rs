@@ -25,7 +25,101 @@ impl NewestProposals {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use rpc::{IsrMember, PartitionUpdate};
+
     use super::*;
+    use crate::active::{
+        BatchRequirement, ControllerEngine, ControllerEvent, DecisionTime, EngineConfig, reply,
+    };
+    use crate::decide::testing::{Cluster, nodes};
+
+    /// Broker 1 leads a partition, and its follower 2 is fenced.
+    fn cluster_with_fenced_follower() -> Cluster {
+        let mut cluster = Cluster::of(2);
+        cluster.create("t", &[&[1, 2]]);
+        cluster.fence(2);
+        cluster
+    }
+
+    fn active_controller(cluster: &Cluster) -> ControllerEngine {
+        let config = EngineConfig {
+            settings: cluster.settings.clone(),
+            cluster_id: None,
+            new_cluster_id: None,
+            session_timeout: Duration::from_secs(3),
+        };
+        let mut engine = ControllerEngine::new(NodeId(9), config, [1; 32], Duration::ZERO);
+        engine.begin_term(&cluster.image, Duration::ZERO);
+        engine
+    }
+
+    fn expansion(cluster: &Cluster) -> PartitionUpdate {
+        let partition = cluster.partition("t", 0);
+        let member = |&node: &NodeId| IsrMember {
+            node,
+            broker_epoch: cluster.epoch(node),
+        };
+        PartitionUpdate {
+            topic_id: cluster.image.topic("t").unwrap().id(),
+            index: 0,
+            leader_epoch: partition.leader_epoch,
+            partition_epoch: partition.partition_epoch,
+            isr: partition.replicas.iter().map(member).collect(),
+            incomplete: Vec::new(),
+            stays_eligible: false,
+            silent: Vec::new(),
+        }
+    }
+
+    /// Decides the request with this number. Returns whether the ISR has both brokers afterwards.
+    fn expands(
+        cluster: &mut Cluster,
+        engine: &mut ControllerEngine,
+        update: &PartitionUpdate,
+        number: u64,
+    ) -> bool {
+        let now = Duration::ZERO;
+        let proposals = IsrProposals {
+            broker: NodeId(1),
+            broker_epoch: cluster.epoch(NodeId(1)),
+            number,
+            updates: vec![update.clone()],
+        };
+        let event = ControllerEvent::AlterPartitions {
+            proposals,
+            reply: reply().0,
+        };
+        let batch = engine.open_batch(&cluster.image, cluster.image.offset() + 1, 1, now);
+        let mut batch = batch.unwrap().unwrap();
+        engine.decide(
+            &mut batch,
+            event,
+            DecisionTime {
+                monotonic: now,
+                wall_ms: 0,
+            },
+        );
+        if let BatchRequirement::Commit(records) = engine.close_batch(&mut batch, true, now) {
+            cluster.commit(&records);
+        }
+        engine.on_committed(batch, &Arc::new(cluster.image.clone()), true, now);
+        cluster.partition("t", 0).isr == nodes(&[1, 2])
+    }
+
+    /// After the rejection, the leader commits records without the follower.
+    #[test]
+    fn an_isr_proposal_is_not_applied_after_the_rejection_of_its_retry() {
+        let mut cluster = cluster_with_fenced_follower();
+        let (mut engine, update) = (active_controller(&cluster), expansion(&cluster));
+        assert!(!expands(&mut cluster, &mut engine, &update, 2));
+        cluster.beat(NodeId(2), |_| {});
+        assert!(!expands(&mut cluster, &mut engine, &update, 1));
+        let next = expansion(&cluster);
+        assert!(expands(&mut cluster, &mut engine, &next, 3));
+    }
 
     #[test]
     fn a_request_that_was_overtaken_by_a_later_one_of_its_process_is_not_decided() {
