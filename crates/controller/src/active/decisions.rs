@@ -25,6 +25,7 @@ use super::cause;
 use super::check::BackgroundCheck;
 use super::engine::{ControllerEngine, fence, record};
 use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestError, answer};
+use super::proposals::void_rejected_expansions;
 use super::remote_storage;
 use crate::api::{self, AdminRequestContext, ControllerMutationQuota};
 use crate::decide::{
@@ -522,7 +523,7 @@ fn on_alter_partitions(
         broker: proposals.broker,
         epoch: proposals.broker_epoch,
     };
-    let decision = match decide::alter_partition(
+    let mut decision = match decide::alter_partition(
         batch.image(),
         sender,
         &proposals.updates,
@@ -532,6 +533,8 @@ fn on_alter_partitions(
         Ok(decision) => decision,
         Err(refusal) => return batch.refuse_at_commit(reply, heartbeat_refused(&refusal)),
     };
+    let voided = void_rejected_expansions(batch.image(), &proposals.updates, &decision.response);
+    decision.records.extend(voided);
     if let Err(error) = batch.record(decision.records) {
         return answer(reply, Err(not_recorded(&error)));
     }

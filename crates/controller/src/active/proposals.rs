@@ -2,8 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, v1};
 use rpc::alter_partitions::IsrProposals;
+use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
 use types::{BrokerEpoch, NodeId};
+
+use crate::decide::id_bytes;
 
 /// For each broker the epoch and the number of the last `AlterPartition` request that was decided.
 #[derive(Debug, Default)]
@@ -23,12 +27,36 @@ impl NewestProposals {
     }
 }
 
+/// For each rejected expansion of an ISR, a record that only raises the partition epoch.
+///
+/// The leader forgets such a proposal, and commits records without the new member. A delayed copy of it must then fail
+/// even at a later controller, whose [`NewestProposals`] are empty.
+pub(super) fn void_rejected_expansions(
+    image: &MetadataImage,
+    updates: &[PartitionUpdate],
+    results: &[Result<PartitionRegistration, AlterPartitionError>],
+) -> Vec<MetadataRecord> {
+    let void = |(update, _): (&PartitionUpdate, _)| {
+        let partition = image.partition(update.topic_id, update.index)?;
+        let is_new = |member: &IsrMember| !partition.isr.contains(&member.node);
+        let change = || v1::PartitionChange {
+            topic_id: id_bytes(update.topic_id.0),
+            index: update.index,
+            partition_epoch: partition.partition_epoch.next().0,
+            ..v1::PartitionChange::default()
+        };
+        update.isr.iter().any(is_new).then(|| change().into())
+    };
+    let decided = updates.iter().zip(results);
+    let rejected =
+        decided.filter(|(_, result)| matches!(result, Err(AlterPartitionError::Ineligible(_))));
+    rejected.filter_map(void).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
     use std::time::Duration;
-
-    use rpc::{IsrMember, PartitionUpdate};
 
     use super::*;
     use crate::active::{
@@ -119,6 +147,16 @@ mod tests {
         assert!(!expands(&mut cluster, &mut engine, &update, 1));
         let next = expansion(&cluster);
         assert!(expands(&mut cluster, &mut engine, &next, 3));
+    }
+
+    #[test]
+    fn an_isr_proposal_is_not_applied_after_a_former_controller_has_rejected_its_retry() {
+        let mut cluster = cluster_with_fenced_follower();
+        let (mut former, update) = (active_controller(&cluster), expansion(&cluster));
+        assert!(!expands(&mut cluster, &mut former, &update, 2));
+        cluster.beat(NodeId(2), |_| {});
+        let mut next = active_controller(&cluster);
+        assert!(!expands(&mut cluster, &mut next, &update, 1));
     }
 
     #[test]
