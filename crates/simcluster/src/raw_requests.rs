@@ -14,7 +14,7 @@ use types::{Clock as _, ProducerIdAndEpoch, SystemClock};
 use crate::topic::TrackedTopic;
 
 /// The last version of `Produce` that belongs to transaction protocol v1.
-const PRODUCE_VERSION: i16 = 11;
+pub(crate) const PRODUCE_VERSION: i16 = 11;
 
 /// Sends a request in the given version, and does not retry it.
 pub(crate) async fn request_once<R: Request>(

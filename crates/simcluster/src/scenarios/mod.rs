@@ -8,12 +8,14 @@ macro_rules! scenarios {
     };
 }
 
+mod balancer;
 mod blocked_metadata;
 mod clocks;
 mod compaction;
 mod coordinators;
 mod damage;
 mod failover;
+mod forecasts;
 mod groups;
 mod identity;
 mod membership;
@@ -43,12 +45,14 @@ pub(crate) struct ScriptedScenario {
 
 pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
     [
+        balancer::ALL,
         blocked_metadata::ALL,
         clocks::ALL,
         compaction::ALL,
         coordinators::ALL,
         damage::ALL,
         failover::ALL,
+        forecasts::ALL,
         identity::ALL,
         membership::ALL,
         moves::ALL,

@@ -1,4 +1,5 @@
 //! The balancer in the mode `auto`, which gets unevenly placed topics while faults happen, and must come to rest afterwards.
+//! A [`BalancerWatcher`] checks each of its steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,6 +13,7 @@ use tracing::info;
 use types::TopicPartition;
 
 use super::SearchWorkload;
+use super::balancer_watcher::BalancerWatcher;
 use crate::cluster::SimCluster;
 use crate::topic::{TrackedTopic, set_configs};
 use crate::violation::within;
@@ -27,15 +29,17 @@ pub(super) struct BalancerWorkload {
     admin: Admin,
     /// They begin on the same three brokers, and are pinned there until `run` releases them.
     topics: Vec<TrackedTopic>,
+    watcher: BalancerWatcher,
 }
 
 impl SearchWorkload for BalancerWorkload {
     fn server_settings() -> String {
         format!(
             "raudal.balance.mode=auto raudal.balance.interval.ms=400 raudal.balance.dead.broker.ms={} \
-             raudal.balance.bytes.per.second={}",
+             raudal.balance.bytes.per.second={} raudal.balance.moves.per.broker={}",
             rand::random_range(1000..15_000),
             1 << rand::random_range(15..22),
+            rand::random_range(1..=3),
         )
     }
 
@@ -44,11 +48,13 @@ impl SearchWorkload for BalancerWorkload {
         for index in 0..TOPIC_COUNT {
             let name = format!("balanced-{index}");
             let topic = TrackedTopic::create(cluster, &name, &cluster.broker_ids[..3], "").await?;
-            topic.produce_sized(4, 20_000).await?;
+            // At the highest rate, the move of a smaller partition would take no slot.
+            topic.produce_sized(4, 22_000).await?;
             topics.push(topic);
         }
         Ok(Self {
             admin: cluster.admin().await?,
+            watcher: BalancerWatcher::start(cluster, &topics),
             topics,
         })
     }
@@ -100,6 +106,16 @@ impl SearchWorkload for BalancerWorkload {
             for broker in &brokers {
                 racks.entry(&broker.rack).or_default().push(broker.replicas);
             }
+            for (partition, replicas) in &assignments {
+                let hosts = brokers
+                    .iter()
+                    .filter(|broker| replicas.contains(&broker.id));
+                let used: BTreeSet<_> = hosts.map(|broker| &broker.rack).collect();
+                ensure!(
+                    used.len() == replicas.len().min(racks.len()),
+                    "at rest with {partition} on {replicas:?}, which could span more racks"
+                );
+            }
             for counts in racks.values_mut() {
                 counts.sort_unstable();
                 ensure!(
@@ -117,6 +133,10 @@ impl SearchWorkload for BalancerWorkload {
         for topic in &self.topics {
             topic.check_records("R1").await;
         }
+        let end = self.admin.describe_quorum().await?.high_watermark;
+        self.watcher
+            .wait_until("all steps are checked", |image| image.offset() + 1 >= end)
+            .await;
         Ok(())
     }
 }

@@ -4,6 +4,7 @@
 //! so a topic with three replicas never loses an acknowledged record. Any request can fail or time out, though.
 
 mod balancer;
+pub(crate) mod balancer_watcher;
 mod bucket_replication;
 pub(crate) mod client_process;
 mod compaction;

@@ -1,9 +1,12 @@
 //! The balancer's proposals, and the pins with which operators override it.
 
+use std::collections::VecDeque;
+
 use balance::balancer::BalanceProposal;
 use balance::queries::UnpinRequest;
 use balance::steps::BalanceGoal;
 use metadata::{BROKER_DRAIN, BROKER_LEAVING};
+use proptest::prelude::*;
 use rpc::DirectoryAssignment;
 use types::{DirectoryId, NodeId, Uuid};
 
@@ -278,4 +281,87 @@ fn the_balancer_cannot_be_configured_for_a_single_broker() {
     let error = cluster.configure_broker("1", key, "auto").unwrap_err();
     assert!(error.to_string().contains("for all brokers"), "{error}");
     assert_eq!(cluster.configure_broker("", key, "auto"), Ok(()));
+}
+
+/// What may happen between the planning of a step and its decision.
+#[derive(Clone, Debug)]
+enum BalancerEvent {
+    /// The balancer plans an evacuation to these replicas, or a cancellation.
+    Plan(Option<Vec<i32>>),
+    /// The controller decides the oldest proposal.
+    Decide,
+    Reassign(Option<Vec<i32>>),
+    Fence(i32),
+    /// The broker is unfenced, and joins the ISR if it has a replica.
+    CatchUp(i32),
+}
+
+fn any_event() -> impl Strategy<Value = BalancerEvent> {
+    let replicas = || {
+        let brokers = proptest::sample::subsequence(vec![1, 2, 3, 4, 5], 3);
+        proptest::option::weighted(0.8, brokers.prop_shuffle())
+    };
+    prop_oneof![
+        3 => replicas().prop_map(BalancerEvent::Plan),
+        4 => Just(BalancerEvent::Decide),
+        1 => replicas().prop_map(BalancerEvent::Reassign),
+        1 => (1..=5).prop_map(BalancerEvent::Fence),
+        4 => (1..=5).prop_map(BalancerEvent::CatchUp),
+    ]
+}
+
+fn catch_up(cluster: &mut Cluster, broker: NodeId) {
+    cluster.beat(broker, |_state| {});
+    let partition = cluster.partition("t", 0);
+    if partition.is_online()
+        && partition.replicas.contains(&broker)
+        && !partition.isr.contains(&broker)
+    {
+        let isr: Vec<_> = partition
+            .isr
+            .iter()
+            .chain([&broker])
+            .map(|id| id.0)
+            .collect();
+        cluster.set_isr("t", 0, &isr);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(128))]
+
+    #[test]
+    fn a_delayed_proposal_is_accepted_only_if_its_partition_is_unchanged_and_stays_safe(
+        events in proptest::collection::vec(any_event(), 1..40),
+    ) {
+        let (mut cluster, mut pending) = (cluster(), VecDeque::new());
+        cluster.set_min_isr("t", "2");
+        for event in events {
+            let old = cluster.partition("t", 0);
+            match event {
+                BalancerEvent::Plan(replicas) => {
+                    let mut planned = proposal(&cluster, replicas.as_deref());
+                    planned.goal = BalanceGoal::Evacuation;
+                    pending.push_back((planned, old));
+                }
+                BalancerEvent::Decide => {
+                    let Some((planned, seen)) = pending.pop_front() else { continue };
+                    if commit(&mut cluster, &planned).is_err() {
+                        continue;
+                    }
+                    let new = cluster.partition("t", 0);
+                    prop_assert_eq!(&old, &seen, "a stale proposal is accepted");
+                    prop_assert!(old.is_moved_by_balancer || !old.is_reassigning(), "{old:?} is an operator's");
+                    prop_assert_eq!(old.is_pinned, new.is_pinned);
+                    let former = old.isr.iter().filter(|id| !old.adding_replicas.contains(id));
+                    prop_assert!(new.isr.len() >= former.count(), "the ISR shrinks from {old:?} to {new:?}");
+                    let keeps_complete = old.isr.iter().chain(&old.elr).all(|id| new.replicas.contains(id));
+                    prop_assert!(keeps_complete || new.isr.len() + new.elr.len() >= 2, "from {old:?} to {new:?}");
+                }
+                BalancerEvent::Reassign(replicas) => drop(cluster.reassign("t", replicas.as_deref())),
+                BalancerEvent::Fence(broker) => cluster.fence(broker),
+                BalancerEvent::CatchUp(broker) => catch_up(&mut cluster, NodeId(broker)),
+            }
+        }
+    }
 }
