@@ -16,7 +16,6 @@ WORK ?= $(CURDIR)/.work
 CONFIG ?=
 FUZZ_SECONDS ?= 20
 RUNS ?= 2000
-SCENE ?=
 BENCH ?= --quick
 NATS ?=
 DISK ?=
@@ -48,7 +47,7 @@ INTEGRATION = --test '*'
 # What `make test` leaves out: those programs, and all scenarios with real processes but three.
 SECOND_TIER = binary_id(kcli::cli) | binary_id(kcli::cluster) | binary_id(kcli::course) | binary_id(kcli::it) \
 	| binary_id(kcli::kafka_tools) | binary_id(raudal::e2e) | binary_id(cluster-tests::compaction) \
-	| binary_id(cluster-tests::share_consumer) | binary_id(bucket::contract) | binary_id(sim::groups) | binary_id(sim::seeds) \
+	| binary_id(cluster-tests::share_consumer) | binary_id(bucket::contract) \
 	| (binary(scenarios) \
 	- test(=raudal::a_killed_leader_loses_nothing_acknowledged) \
 	- test(=raudal::committed_offsets_survive_coordinators_that_die_again_and_again) \
@@ -130,19 +129,14 @@ controls: setup ## the tests that only Apache Kafka takes part in: they show tha
 	KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; \
 	CHAOS_ALL=1 $(NEXTEST) run --locked --workspace $(INTEGRATION) --ignore-default-filter -E 'not default()'
 
-.PHONY: sim
-sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --balance, --whatif or --links; crates/sim)
-	RUSTFLAGS="--cfg tokio_unstable" $(CARGO) run --profile sim --locked -p sim -- $(SCENE) --seed $(SEED) --runs $(RUNS)
-
 .PHONY: simcluster
 simcluster: RUNS = 100
 simcluster: setup ## real nodes in simulated time under random faults: RUNS seeds from SEED on, until one fails (crates/simcluster)
 	$(CARGO) run --release --locked -p simcluster -- --seed $(SEED) --runs $(RUNS)
 
 .PHONY: mutants
-mutants: setup ## deliberate bugs in the product, which the simulators must detect (crates/sim/mutants.txt)
+mutants: setup ## deliberate bugs in the product, which simcluster or a property test must detect (crates/simcluster/mutants.txt)
 	$(XTASK) mutants
-	$(XTASK) mutants -- sim --switches
 
 .PHONY: verify
 verify: style lints rustdoc ## the static checks: style, lints and rustdoc; changes no source

@@ -1,4 +1,4 @@
-//! Development chores: code generation, the tidy checks, and deliberate mistakes for the simulator.
+//! Development chores: code generation, the tidy checks, and mutants.
 
 mod codegen;
 mod mutants;

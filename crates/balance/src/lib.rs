@@ -1,4 +1,4 @@
-//! Plans replica placement and forecasts failures. The controller, `kcli` and the simulator share this code.
+//! Plans replica placement and forecasts failures. The controller and `kcli` share this code.
 //!
 //! ```text
 //! broker: LoadTracker ──▶ reports ───▶ LoadTable ─┐

@@ -41,6 +41,4 @@ pub use initial_voters::{
     InitialVoter, controller_address, find_initial_voters, security_protocol_of,
 };
 pub use liveness::ControllerLiveness;
-#[cfg(feature = "simulation")]
-pub use quorum::simulation;
 pub use quorum::{ForeignController, MissingStore};

@@ -3,7 +3,7 @@
 //! The inputs are events: an append, an opened stream, a follower's acknowledgement, or a
 //! registration that the controller committed. The outputs are their effects: a new high watermark,
 //! a truncation point, or an ISR to propose. The crate reads no clock, does no IO and parses no
-//! records, so the same code runs in the broker and in the simulator.
+//! records, so the same code runs in the broker and in property tests.
 //!
 //! ```text
 //!  per partition   LocalReplica ─┬─ PartitionLeadership ─ LeaderState   ISR and high watermark

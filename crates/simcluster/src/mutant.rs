@@ -5,10 +5,10 @@ use anyhow::{Result, bail};
 /// Enables the mutant on all nodes.
 pub(crate) fn enable(name: &str) -> Result<()> {
     #[cfg(mutants)]
-    if types::mutant::enable(name, include_str!("../../sim/mutants.txt")) {
+    if types::mutant::enable(name, include_str!("../mutants.txt")) {
         return Ok(());
     }
     bail!(
-        "this build has no mutant {name}; `cargo xtask mutants` builds those in crates/sim/mutants.txt"
+        "this build has no mutant {name}; `cargo xtask mutants` builds those in crates/simcluster/mutants.txt"
     )
 }

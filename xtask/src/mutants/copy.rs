@@ -27,8 +27,11 @@ const COPIED_CRATES: &[&str] = &[
     "types",
 ];
 
-/// A test of `storage` includes a file from here by a relative path.
-const FIXTURES: &str = "crates/protocol/tests/kafka_batches";
+/// Tests of the copied crates include these by relative paths.
+const INCLUDED_FILES: &[&str] = &[
+    "crates/protocol/tests/kafka_batches/messages.txt",
+    "docs/kafka.md",
+];
 
 fn source_dirs() -> impl Iterator<Item = String> {
     COPIED_CRATES
@@ -55,10 +58,13 @@ pub(super) fn mutated_files(root: &Path, mutants: &[Mutant]) -> Result<BTreeMap<
 /// Brings the copy up to date. Unchanged files keep their time, so that cargo compiles only what changed.
 pub(super) fn write(root: &Path, mutants: &[Mutant]) -> Result<()> {
     let mut files = BTreeMap::new();
-    for dir in source_dirs().chain([FIXTURES.to_owned()]) {
+    for dir in source_dirs() {
         for file in list(&root.join(dir))? {
             files.insert(file.strip_prefix(root)?.to_owned(), fs::read(&file)?);
         }
+    }
+    for file in INCLUDED_FILES {
+        files.insert(file.into(), fs::read(root.join(file))?);
     }
     files.extend(mutated_files(root, mutants)?);
     // All crates depend on `types`, so the comment recompiles them when the list changes.

@@ -10,17 +10,15 @@ use std::thread;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use super::table::{DetectingRun, Mutant};
+use super::table::{DetectingRun, Mutant, SIMULATOR, TEST};
 
-/// The search that replaces a seed of `sim` ends here. It almost never misses what one seed in 3,000 detects.
-const LAST_MODEL_SEED: u64 = 45_000;
-/// The same for `simcluster`, whose runs take seconds, and one seed in 30.
-const LAST_CLUSTER_SEED: u64 = 300;
+/// The search that replaces a recorded seed ends here. It almost never misses what one seed in 30 detects.
+const LAST_SEED: u64 = 300;
 
 /// A failed run has the line that reports its violation, or all its output if there is none.
 type RunResult = std::result::Result<(), String>;
 
-/// Fails unless every run detects its mutant. `programs` is the directory of the simulators.
+/// Fails unless every run detects its mutant. `programs` is the directory of the simulator and the tests.
 pub(super) fn check_all(programs: &Path, mutants: &[Mutant]) -> Result<()> {
     let next = AtomicUsize::new(0);
     let work = || -> Vec<&str> {
@@ -47,7 +45,12 @@ fn check(programs: &Path, mutant: &Mutant) -> bool {
     let mut is_detected = true;
     for run in &mutant.runs {
         let program = programs.join(&run.program);
-        match detect(name, run, |arguments| simulate(&program, arguments)) {
+        let execute = if run.invariant == TEST {
+            run_test
+        } else {
+            simulate
+        };
+        match detect(name, run, |arguments| execute(&program, arguments)) {
             Ok(Some(seed)) if run.seed != Some(seed) => {
                 println!("{name} ! {run}: MISSED; record --seed {seed} instead");
             }
@@ -68,11 +71,7 @@ fn detect(
     run: &DetectingRun,
     simulate: impl Fn(&str) -> Result<RunResult>,
 ) -> Result<Option<u64>> {
-    let last_seed = match run.seed {
-        None => 0,
-        Some(_) if run.program == "sim" => LAST_MODEL_SEED,
-        Some(_) => LAST_CLUSTER_SEED,
-    };
+    let last_seed = run.seed.map_or(0, |_| LAST_SEED);
     let expected = format!("violated {}:", run.invariant);
     let mut other_failure = None;
     for seed in std::iter::once(run.seed).chain((1..=last_seed).map(Some)) {
@@ -106,12 +105,34 @@ fn simulate(program: &Path, arguments: &str) -> Result<RunResult> {
     Ok(Err(violation.unwrap_or(&text).to_owned()))
 }
 
+/// Reports a failed test as a violation of [`TEST`]. `arguments` is the test's name, and the option for a mutant.
+fn run_test(program: &Path, arguments: &str) -> Result<RunResult> {
+    let (test, mutant) = arguments
+        .split_once(" --mutant ")
+        .unwrap_or((arguments, ""));
+    let output = Command::new(program)
+        .args(["--exact", test])
+        .env("MUTANT", mutant)
+        .env("PROPTEST_RNG_SEED", "1")
+        .env("PROPTEST_MAX_SHRINK_ITERS", "0")
+        .env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1")
+        .output();
+    let output = output.with_context(|| format!("running {}", program.display()))?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    ensure!(text.contains("running 1 test\n"), "there is no such test");
+    Ok(if output.status.success() {
+        Ok(())
+    } else {
+        Err(format!("violated {TEST}: {text}"))
+    })
+}
+
 fn print_table(mutants: &[Mutant], failed: &[&str]) {
     let mut crates: BTreeMap<&str, Vec<&Mutant>> = BTreeMap::new();
     for mutant in mutants {
         crates.entry(mutant.crate_name()).or_default().push(mutant);
     }
-    println!("\ncrate        mutants  by simcluster  by sim  without a run  failed");
+    println!("\ncrate        mutants  by simcluster  by test  without a run  failed");
     for (name, mutants) in crates
         .into_iter()
         .chain([("total", mutants.iter().collect())])
@@ -121,16 +142,21 @@ fn print_table(mutants: &[Mutant], failed: &[&str]) {
                 .iter()
                 .filter(|mutant| !failed.contains(&&*mutant.name))
         };
-        let detected_by = |program| {
+        let detected_by = |is_simulated| {
             passed()
-                .filter(|mutant| mutant.runs.iter().any(|run| run.program == program))
+                .filter(|mutant| {
+                    mutant
+                        .runs
+                        .iter()
+                        .any(|run| (run.program == SIMULATOR) == is_simulated)
+                })
                 .count()
         };
         println!(
-            "{name:<12} {:>7} {:>14} {:>7} {:>14} {:>7}",
+            "{name:<12} {:>7} {:>14} {:>8} {:>14} {:>7}",
             mutants.len(),
-            detected_by("simcluster"),
-            detected_by("sim"),
+            detected_by(true),
+            detected_by(false),
             passed().filter(|mutant| mutant.runs.is_empty()).count(),
             mutants.len() - passed().count(),
         );
@@ -168,8 +194,8 @@ mod tests {
 
     #[test]
     fn a_seed_that_misses_falls_back_to_a_bounded_search() {
-        let run = "R1: sim --seed 7 --groups";
-        let seed = detected(run, &[("--groups --seed 9 --mutant M", "R1")]);
+        let run = "R1: simcluster --seed 7 --mirror";
+        let seed = detected(run, &[("--mirror --seed 9 --mutant M", "R1")]);
         assert_eq!(seed.expect("another seed detects it"), Some(9));
         detected(run, &[]).expect_err("the search ends");
     }

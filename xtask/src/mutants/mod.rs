@@ -1,8 +1,8 @@
-//! `cargo xtask mutants`: checks that the simulators detect each mutant, which is a deliberate bug in the product.
+//! `cargo xtask mutants`: checks that `simcluster` or a property test detects each mutant, which is a deliberate bug in the product.
 //!
 //! ```text
-//! crates/sim/mutants.txt ─┐
-//! crates/*/src ───────────┴─▶ target/mutants/crates/*/src ─▶ cargo, with `rustc` beside this file as its compiler
+//! mutants.txt ──┐
+//! crates/*/src ─┴─▶ target/mutants/crates/*/src ─▶ cargo, with `rustc` beside this file as its compiler
 //! ```
 //!
 //! The copy has both texts at each place, and a switch chooses between them, so one build has all mutants. Cargo
@@ -12,42 +12,46 @@ mod copy;
 mod detection;
 mod table;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use table::Mutant;
+use table::{Mutant, SIMULATOR, TEST};
 
-const TABLE: &str = "crates/sim/mutants.txt";
-/// The simulators with mutants are kept here, because the next ordinary build replaces those in `target/debug`.
+const TABLE: &str = "crates/simcluster/mutants.txt";
+/// The programs with mutants are kept here, because the next ordinary build replaces those in `target/debug`.
 const PROGRAMS: &str = "target/mutated";
+/// With `--workspace`, `--examples` selects the features of `make test`, whose dependencies are compiled already.
+const BUILD_SIMULATOR: &[&str] = &["build", "--examples", "--bin", SIMULATOR];
+const BUILD_TESTS: &[&str] = &["test", "--no-run", "--lib"];
 
-/// Checks the mutants whose names contain the text. After `--`, the arguments are one command line of a simulator.
+/// Checks the mutants whose names contain the text. After `--`, the arguments are those of one run of `simcluster`.
 pub(crate) fn run(arguments: &[String]) -> Result<()> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let root = root.parent().context("xtask is in the workspace")?;
     let mut mutants = read(root)?;
     copy::write(root, &mutants)?;
-    if let [dashes, program, arguments @ ..] = arguments
+    if let [dashes, arguments @ ..] = arguments
         && dashes == "--"
     {
-        let program = build(root, &[program.as_str()].into())?.join(program);
+        let program = build(root, BUILD_SIMULATOR)?.join(SIMULATOR);
         let status = Command::new(program).args(arguments).status()?;
         ensure!(status.success(), "the simulator failed");
         return Ok(());
     }
     let filter = arguments.join(" ");
     mutants.retain(|mutant| mutant.name.contains(&filter));
-    let runs = mutants.iter().flat_map(|mutant| &mutant.runs);
-    let programs: BTreeSet<_> = runs.map(|run| run.program.as_str()).collect();
+    let runs: Vec<_> = mutants.iter().flat_map(|mutant| &mutant.runs).collect();
     ensure!(
-        !programs.is_empty(),
+        !runs.is_empty(),
         "no mutant with a run has {filter:?} in its name"
     );
-    detection::check_all(&build(root, &programs)?, &mutants)
+    if runs.iter().any(|run| run.invariant == TEST) {
+        build(root, BUILD_TESTS)?;
+    }
+    detection::check_all(&build(root, BUILD_SIMULATOR)?, &mutants)
 }
 
 /// What is wrong with the table, such as texts that the product does not have exactly once.
@@ -61,8 +65,8 @@ fn read(root: &Path) -> Result<Vec<Mutant>> {
     table::parse(&fs::read_to_string(root.join(TABLE))?)
 }
 
-/// Builds the programs from the copy, and returns their directory.
-fn build(root: &Path, programs: &BTreeSet<&str>) -> Result<PathBuf> {
+/// Builds programs from the copy, and returns their directory.
+fn build(root: &Path, command: &[&str]) -> Result<PathBuf> {
     let mut cargo = Command::new("cargo");
     cargo.current_dir(root);
     // Cargo has set these for xtask. The build script of ring watches them, and TLS would be compiled once more.
@@ -76,9 +80,7 @@ fn build(root: &Path, programs: &BTreeSet<&str>) -> Result<PathBuf> {
         "RUSTC_WORKSPACE_WRAPPER",
         root.join("xtask/src/mutants/rustc"),
     );
-    // `--workspace --examples` selects the features of `make test`, whose dependencies are compiled already.
-    cargo.args(["build", "--locked", "--workspace", "--examples"]);
-    cargo.args(programs.iter().map(|name| format!("--bin={name}")));
+    cargo.args(command).args(["--locked", "--workspace"]);
     cargo.arg("--message-format=json-render-diagnostics");
     let output = cargo
         .stderr(Stdio::inherit())

@@ -5,6 +5,10 @@ use std::fmt;
 
 use anyhow::{Context, Result, bail, ensure};
 
+pub(super) const SIMULATOR: &str = "simcluster";
+/// It stands in place of the invariant if a test detects the mutant.
+pub(super) const TEST: &str = "test";
+
 /// A deliberate bug in the product.
 #[derive(Debug, Default)]
 pub(super) struct Mutant {
@@ -15,10 +19,11 @@ pub(super) struct Mutant {
     places: Vec<Place>,
 }
 
-/// A run of a simulator that violates an invariant with the mutant, and passes without it.
+/// A run of `simcluster` that violates an invariant with the mutant, or a test that fails with it. Both pass without it.
 #[derive(Debug)]
 pub(super) struct DetectingRun {
     pub(super) invariant: String,
+    /// `simcluster`, or the crate of the test.
     pub(super) program: String,
     pub(super) seed: Option<u64>,
     /// All arguments except `--seed`.
@@ -60,10 +65,11 @@ impl DetectingRun {
             "a panic does not count as detection"
         );
         let mut words = command.split_whitespace().map(str::to_owned);
-        let program = words
-            .next()
-            .filter(|name| name == "sim" || name == "simcluster");
-        let program = program.context("the program is neither sim nor simcluster")?;
+        let program = words.next().context("the run names no program")?;
+        ensure!(
+            (invariant == TEST) != (program == SIMULATOR),
+            "the run is neither `INVARIANT: {SIMULATOR} ...` nor `{TEST}: CRATE NAME`"
+        );
         let (mut seed, mut arguments) = (None, Vec::new());
         while let Some(word) = words.next() {
             if word == "--seed" {
@@ -202,7 +208,7 @@ mod tests {
 
     fn applied(changes: &str) -> Result<String> {
         let table = format!(
-            "# Head.\n\nc::Wrong\n  It is wrong.\n  crates/c/src/lib.rs\n{changes}\n! R1: sim\n"
+            "# Head.\n\nc::Wrong\n  It is wrong.\n  crates/c/src/lib.rs\n{changes}\n! R1: simcluster\n"
         );
         apply(&parse(&table)?, "crates/c/src/lib.rs", SOURCE)
     }
@@ -234,7 +240,13 @@ mod tests {
 
     #[test]
     fn a_mutant_needs_a_run_that_names_an_invariant() {
-        for run in ["", "! sim --seed 1", "! no-panic: sim", "! R1: other"] {
+        for run in [
+            "",
+            "! simcluster",
+            "! no-panic: simcluster",
+            "! test: simcluster",
+            "! R1: other",
+        ] {
             parse(&format!("c::Wrong\n  Wrong.\n  crates/c\n- a\n{run}")).expect_err(run);
         }
     }

@@ -152,24 +152,6 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "sim",
-        &[
-            "types",
-            "protocol",
-            "security",
-            "metadata",
-            "config",
-            "replication",
-            "coordinator",
-            "storage",
-            "rpc",
-            "controller",
-            "client",
-            "tiering",
-            "balance",
-        ],
-    ),
-    (
         "cluster-tests",
         &[
             "types", "protocol", "config", "bucket", "client", "lab", "testlab", "balance",

@@ -22,11 +22,6 @@ const ALLOWED: &[(&str, &str)] = &[
         "coordinator",
         "classic consumer group offsets share streams",
     ),
-    // Each folder is a part of `SimWorld`, and handles its events in methods of `SimWorld`.
-    (
-        "sim",
-        "broker client coordinators event group invariants message net quorum transaction world",
-    ),
 ];
 
 /// The top-level modules that each top-level module imports, each with one file that does so.

@@ -11,7 +11,7 @@
 //! was decided for.
 //!
 //! The [`ControllerEngine`] decides; it knows neither tasks nor the quorum. The task ([`task`], [`term`]) reads the mailbox, has
-//! entries committed and looks at processes and clocks. The simulator has the same engine do its decisions.
+//! entries committed and looks at processes and clocks.
 
 mod backlog;
 mod balancer;

@@ -1,4 +1,4 @@
-//! An in-process connection between nodes that tests and the simulator can cut.
+//! An in-process connection between nodes that tests can cut.
 
 use futures_util::StreamExt as _;
 use rpc::transport::{PeerConnector, RpcConnection, in_process};
@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 /// The link to one node. A cut link is silent; it does not refuse connections.
 #[derive(Debug)]
-pub struct InProcessLink {
+pub(super) struct InProcessLink {
     connector: PeerConnector,
     state: watch::Sender<LinkState>,
 }
@@ -24,7 +24,7 @@ struct LinkState {
 impl InProcessLink {
     /// A whole one, to that process. Its task belongs to the runtime that this is called on.
     #[must_use]
-    pub fn new(target: Option<PeerConnector>) -> Self {
+    pub(super) fn new(target: Option<PeerConnector>) -> Self {
         let (connector, mut incoming) = in_process();
         let state = watch::Sender::new(LinkState {
             target,
@@ -42,12 +42,12 @@ impl InProcessLink {
 
     /// How the caller's end is dialled.
     #[must_use]
-    pub fn connector(&self) -> PeerConnector {
+    pub(super) fn connector(&self) -> PeerConnector {
         self.connector.clone()
     }
 
     /// The process at the other end has ended, and perhaps another one has begun. Open connections break.
-    pub fn lead_to(&self, target: Option<PeerConnector>) {
+    pub(super) fn lead_to(&self, target: Option<PeerConnector>) {
         self.state.send_modify(|state| {
             state.target = target;
             state.processes += 1;
@@ -55,7 +55,7 @@ impl InProcessLink {
     }
 
     /// Cuts the way, or makes it whole. Connections that were open then break once it is whole again.
-    pub fn cut(&self, is_cut: bool) {
+    pub(super) fn cut(&self, is_cut: bool) {
         self.state.send_modify(|state| state.is_cut = is_cut);
     }
 }

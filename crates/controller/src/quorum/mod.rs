@@ -39,11 +39,7 @@ mod followers;
 mod introduce;
 mod lead;
 mod leadership;
-#[cfg(any(test, feature = "simulation"))]
-#[cfg_attr(
-    not(feature = "simulation"),
-    expect(unreachable_pub, reason = "the simulator is given it")
-)]
+#[cfg(test)]
 mod link;
 mod local;
 mod log_store;
@@ -65,8 +61,6 @@ mod runtime;
 mod service;
 #[cfg(test)]
 mod service_tests;
-#[cfg(feature = "simulation")]
-pub mod simulation;
 mod start;
 mod state_machine;
 #[cfg(test)]

@@ -638,7 +638,7 @@ impl QuorumNode {
         }
     }
 
-    #[cfg(any(test, feature = "simulation"))]
+    #[cfg(test)]
     pub(super) const fn local(&self) -> &LocalQuorumNode {
         &self.local
     }

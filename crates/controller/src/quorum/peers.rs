@@ -44,7 +44,7 @@ struct Inner {
     incarnation_id: Uuid,
     cluster_id: KnownClusterId,
     addresses: Mutex<MemberAddresses>,
-    /// The voters that tests and the simulator connect without an address.
+    /// The voters that tests connect without an address.
     in_process: BTreeMap<NodeId, PeerConnector>,
     dialler: NodeDialler,
     transport: TransportConfig,

@@ -2,7 +2,7 @@
 //!
 //! A coordinator keeps its state in an internal topic, with one [`CoordinatorShard`] for each partition. A
 //! [`ShardRuntime`] drives one shard for as long as a broker leads that partition, and reaches the broker through a
-//! [`PartitionWriter`]. The broker and the simulator each implement that trait once.
+//! [`PartitionWriter`]. The broker implements that trait, and so do the tests.
 //!
 //! ```text
 //!  elected ─► Loading ── log replayed ──► Loaded ── high watermark reaches the replayed end ──► active

@@ -10,7 +10,7 @@
 //! The state can always be rebuilt from the log. A [`snapshot`] only makes that faster; after a truncation the state is
 //! read from a snapshot at or below the new end.
 //!
-//! Nothing here touches a file or a clock, so the simulator runs these rules over a log without bytes.
+//! Nothing here touches a file or a clock, so tests can run these rules without a log.
 
 mod aborted;
 mod check;

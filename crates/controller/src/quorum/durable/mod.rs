@@ -24,8 +24,6 @@
 mod crash_tests;
 #[cfg(test)]
 mod damage_tests;
-#[cfg(feature = "simulation")]
-mod direct_store;
 mod disk_reserve;
 mod file_store;
 #[cfg(test)]
@@ -50,10 +48,6 @@ use bytes::Bytes;
 
 use super::raft_types::{Entry, LogId, SnapshotMeta, Vote};
 
-#[cfg(feature = "simulation")]
-pub use direct_store::DeferredStoreJobs;
-#[cfg(feature = "simulation")]
-pub(crate) use direct_store::DirectStore;
 pub(crate) use file_store::FileStore;
 pub(crate) use identity::VoterIdentity;
 #[cfg(test)]

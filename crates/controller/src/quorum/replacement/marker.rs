@@ -15,7 +15,7 @@ const FILE: &str = "replacing";
 pub(crate) enum ReplacementMarker {
     /// An empty file in this directory.
     Directory(Arc<dyn Disk>, PathBuf),
-    #[cfg(any(test, feature = "simulation"))]
+    #[cfg(test)]
     Memory(Arc<parking_lot::Mutex<bool>>),
 }
 
@@ -25,7 +25,7 @@ impl ReplacementMarker {
             Self::Directory(disk, dir) => {
                 spawn_blocking(move || disk.exists(&dir.join(FILE))).await?
             }
-            #[cfg(any(test, feature = "simulation"))]
+            #[cfg(test)]
             Self::Memory(flag) => Ok(*flag.lock()),
         }
     }
@@ -44,7 +44,7 @@ impl ReplacementMarker {
                 };
                 spawn_blocking(write).await?
             }
-            #[cfg(any(test, feature = "simulation"))]
+            #[cfg(test)]
             Self::Memory(flag) => {
                 *flag.lock() = is_set;
                 Ok(())
