@@ -357,6 +357,8 @@ impl Partition {
     pub(crate) fn on_isr_answer(&self, proposal: &IsrProposal, failure: IsrProposalFailure) {
         let mut state = self.state.lock();
         let mut wakes = PendingWakeups::new();
+        // A rejection can cost a metadata record, so the next proposal waits for the periodic check.
+        state.is_isr_queued |= failure == IsrProposalFailure::NotApplied;
         let moved = state.replica.on_answer(proposal, failure, &mut wakes);
         let effects = state.effects(moved, wakes);
         drop(state);

@@ -57,6 +57,30 @@ async fn a_proposal_that_is_always_refused_holds_up_no_other() {
     assert!(partition.is_in_flight(proposal), "it may have been applied");
 }
 
+#[tokio::test]
+async fn a_rejected_isr_expansion_is_retried_only_at_the_next_periodic_check() {
+    let broker = TestBroker::start().await;
+    let asked = proposals_for(&broker, &["orders"]).await.remove(0);
+    let rejection = Err(rpc::AlterPartitionError::Ineligible(NodeId(2)));
+    on_answer(
+        &broker.state.replication,
+        &asked,
+        rejection,
+        &AtomicUsize::new(0),
+    );
+    assert!(!asked.partition.queue_isr(), "an acknowledgement queues it");
+
+    let now = Duration::from_secs(1);
+    let due = broker
+        .state
+        .replication
+        .isr
+        .turn(&broker.state.partitions, now, 1);
+    assert!(due.iter().any(|due| Arc::ptr_eq(due, &asked.partition)));
+    assert!(asked.partition.begin_isr_check(now));
+    assert!(asked.partition.queue_isr());
+}
+
 #[test]
 fn a_replica_that_must_not_lead_is_told_of_once_in_each_partition_epoch() {
     let update = |epoch| PartitionUpdate {
