@@ -109,14 +109,10 @@ pub trait LedPartitions {
 
     /// The lower of the leader's and the follower's replication quota, in bytes per second. `None` if neither is set for
     /// the partition, or if the follower [is in sync](crate::LeaderState::is_catching_up).
-    fn throttled_rate(&mut self, _partition: &Self::Partition) -> Option<u64> {
-        None
-    }
+    fn throttled_rate(&mut self, partition: &Self::Partition) -> Option<u64>;
 
     /// Whether the follower is in the ISR, so that producers wait for it.
-    fn is_in_sync(&mut self, _partition: &Self::Partition) -> bool {
-        false
-    }
+    fn is_in_sync(&mut self, partition: &Self::Partition) -> bool;
 
     /// How long the leader's quota holds back the records of a throttled partition.
     fn held_back(&mut self, partition: &Self::Partition) -> Option<Duration>;

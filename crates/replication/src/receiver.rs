@@ -166,11 +166,9 @@ pub trait FollowedPartitions {
     /// The time until the next attempt, if the quota is exhausted. Nothing is charged then.
     fn try_charge_quota(
         &mut self,
-        _partition: &Self::Partition,
-        _bytes: usize,
-    ) -> Result<(), Duration> {
-        Ok(())
-    }
+        partition: &Self::Partition,
+        bytes: usize,
+    ) -> Result<(), Duration>;
 
     /// The leader's high watermark or log start moved.
     ///

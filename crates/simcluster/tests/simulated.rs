@@ -120,6 +120,7 @@ fn omitted_faults_leave_the_others_unchanged() -> Result<(), Failed> {
     );
     assert!(!remaining.is_empty());
     assert_eq!(remaining, expected);
+    assert!(faults(" --without 9.9").is_err());
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! Load reports and the balancer's timers. The simulator tests them together with the controller.
+//! Load reports and the balancer's timers. `simcluster` tests them together with the controller.
 #![cfg(test)]
 
 use std::time::Duration;

@@ -1,6 +1,5 @@
 //! The state machine of the active controller, without a clock, a network or tasks. It takes events
-//! and the time, and returns actions. The deciding task performs them on the real quorum, the
-//! simulator on a modelled one.
+//! and the time, and returns actions. The deciding task performs them on the quorum.
 //!
 //! ```text
 //! activate ─▶ records, committed ─▶ begin_term ─┐

@@ -271,7 +271,7 @@ impl<S: CoordinatorShard, C> ShardRuntime<S, C> {
     /// Fails the waiting clients with `NOT_COORDINATOR`. Their requests may still take effect, as after a disconnect.
     pub fn reject_waiting(&mut self) {
         let mut clients = Vec::from_iter(std::mem::take(&mut self.waiting));
-        // The simulator needs an order that does not depend on hashing.
+        // Seeded tests need an order that does not depend on hashing.
         clients.sort_unstable_by_key(|(id, _)| *id);
         let clients = clients.into_iter().map(|(_, client)| client);
         self.not_coordinator.extend(clients);

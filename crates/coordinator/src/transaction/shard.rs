@@ -134,7 +134,7 @@ impl CoordinatorShard for TransactionShard {
         let all = self.table.iter();
         let prepared = all.filter(|(_, known)| matches!(known.phase, TransactionPhase::Prepare(_)));
         let mut prepared: Vec<_> = prepared.map(|(id, _)| (0, Arc::clone(id))).collect();
-        // The simulator needs an order that does not depend on hashing.
+        // Seeded tests need an order that does not depend on hashing.
         prepared.sort_unstable();
         self.prepared = prepared.into();
     }

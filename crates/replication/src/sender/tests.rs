@@ -1,4 +1,4 @@
-//! Deadlines. The simulator tests the protocol.
+//! Deadlines. `simcluster` tests the protocol.
 
 use super::*;
 

@@ -35,12 +35,15 @@ const GROUP: &str = "billing";
 
 async fn a_replaced_coordinator_returns_no_old_offset() -> Result<()> {
     let (_cluster, admin, former) = replace_coordinator().await?;
-    let offset = fetch_offset(&admin, former).await.ok().flatten();
-    check!(
-        "G2",
-        offset != Some(1),
-        "broker {former} returns offset 1 while cut off"
-    );
+    // An isolated broker closes the connections that it had, so the first request may not reach the coordinator.
+    for _ in 0..3 {
+        let offset = fetch_offset(&admin, former).await.ok().flatten();
+        check!(
+            "G2",
+            offset != Some(1),
+            "broker {former} returns offset 1 while cut off"
+        );
+    }
     Ok(())
 }
 

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use client::admin::{NewTopic, ResourceKind};
 use client::{Address, Admin};
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
@@ -31,7 +31,7 @@ const SETTINGS: &str = "metadata.log.max.record.bytes.between.snapshots=1024 \
     raudal.quorum.auto.replace.enable=true raudal.quorum.auto.replace.delay.ms=1000";
 const BROKER: i32 = 4;
 const TOPIC_RESOURCE: i8 = 2;
-/// The limit of a controller's listener.
+/// A controller accepts at most this many resources in a `DescribeConfigs` request.
 const RESOURCES_PER_REQUEST: usize = 100;
 /// In this time two voters elect a leader, if they may.
 const ELECTION: Duration = Duration::from_secs(5);
@@ -113,7 +113,7 @@ async fn quorum_leader_stays_although_one_follower_cannot_reach_it() -> Result<(
     sleep(ELECTION).await;
     let after = quorum.admin.describe_quorum().await?.leader_epoch;
     check!(
-        "M2",
+        "stable-leader",
         after == before,
         "the quorum's epoch has risen from {before} to {after}"
     );
@@ -140,14 +140,14 @@ async fn quorum_replacement_of_a_disk_resumes_after_a_crash() -> Result<()> {
         sleep(Duration::from_millis(delay_ms)).await;
         lost.kill();
         lost.disk().set_latency(DiskLatency::HEALTHY);
-        // The leader gives up its attempt, so the node has to request its vote again.
+        // The leader gives up its attempt, so the node has to request its promotion to voter again.
         sleep(Duration::from_secs(6)).await;
         quorum.recover().await;
     }
     Ok(())
 }
 
-/// The leader keeps between 1,000 and 1,256 entries that a snapshot covers.
+/// The leader keeps between 1,000 and 1,256 entries that a snapshot covers, so 1,400 changes force a snapshot transfer.
 async fn quorum_follower_survives_power_losses_while_it_installs_a_snapshot() -> Result<()> {
     let quorum = QuorumCluster::start().await?;
     let [_, follower, _] = quorum.voters().await;
@@ -164,6 +164,7 @@ async fn quorum_follower_survives_power_losses_while_it_installs_a_snapshot() ->
         wait_for_fault(follower).await;
         follower.cut_power();
     }
+    follower.start();
     quorum.recover().await;
     Ok(())
 }
@@ -256,6 +257,7 @@ impl QuorumCluster {
 
     /// Starts all voters, and waits until they all vote and have every acknowledged topic.
     async fn recover(&self) {
+        self.check_no_exit(None);
         self.cluster.nodes.iter().for_each(SimulatedNode::start);
         self.create_topic().await;
         for voter in &self.cluster.nodes[..3] {
@@ -264,10 +266,21 @@ impl QuorumCluster {
         self.cluster.wait_for_recovery().await;
     }
 
+    fn check_no_exit(&self, faulty: Option<i32>) {
+        for node in self
+            .cluster
+            .nodes
+            .iter()
+            .filter(|node| Some(node.id) != faulty)
+        {
+            let error = node.exit_error();
+            check!("no-exit", error.is_none(), "node {}: {error:?}", node.id);
+        }
+    }
+
     /// A controller describes configs from its own image.
     async fn check_topics_of(&self, voter: &SimulatedNode) -> Result<()> {
-        let error = voter.exit_error();
-        check!("no-exit", error.is_none(), "voter {}: {error:?}", voter.id);
+        self.check_no_exit(None);
         let address = Address {
             host: voter.host.address().to_string(),
             port: CONTROLLER_PORT,
@@ -302,12 +315,7 @@ impl QuorumCluster {
     /// Only one voter at a time has a fault, unless all lose power.
     async fn inject_random_fault(&self, voter: &SimulatedNode) {
         let (files, skipped) = (voter.disk().files, rand::random_range(0..12));
-        let error = self
-            .cluster
-            .nodes
-            .iter()
-            .find_map(SimulatedNode::exit_error);
-        check!("no-exit", error.is_none(), "{error:?}");
+        self.check_no_exit(None);
         match rand::random_range(0..6) {
             kind @ 0..=2 => {
                 files.plan(None, skipped, 1, DiskFault::Killed);
@@ -325,6 +333,12 @@ impl QuorumCluster {
                 let error = DiskFault::Error(std::io::ErrorKind::Other);
                 files.plan(Some(DiskOperation::Sync), skipped / 4, 1, error);
                 wait_for_fault(voter).await;
+                if files.planned_count() == 0 {
+                    within("M5", 10, async || {
+                        voter.exit_error().context("the voter still runs")
+                    })
+                    .await;
+                }
                 voter.kill();
             }
             4 => self.cluster.break_links(voter.id, LinkFault::Cut),
@@ -332,6 +346,7 @@ impl QuorumCluster {
         }
         sleep(Duration::from_millis(choose(&[1, 100, 700, 2500]))).await;
         heal_links();
+        self.check_no_exit(Some(voter.id));
         self.cluster.nodes.iter().for_each(SimulatedNode::start);
         sleep(Duration::from_millis(rand::random_range(0..500))).await;
     }

@@ -158,7 +158,7 @@ impl<'a> RandomFaultInjector<'a> {
     }
 
     /// Runs several sequences of random faults at once. All faults have ended when it returns.
-    pub(super) async fn inject_overlapping(&self, schedule: &FaultSchedule<'_>, period: Duration) {
+    pub(super) async fn inject_overlapping(&self, schedule: &FaultSchedule, period: Duration) {
         let end = simos::now() + period;
         let mut sequences = vec![schedule.sequence()];
         let count = sequences[0].random.random_range(1..=OVERLAPPING_COUNT_MAX);
@@ -173,7 +173,7 @@ impl<'a> RandomFaultInjector<'a> {
 
     async fn inject_next(&self, sequence: &mut FaultSequence<'_>, end: Duration) {
         let random = &mut sequence.random;
-        let mut kind = choose_with(random, self.kinds);
+        let kind = choose_with(random, self.kinds);
         let node = if kind.is_destructive() {
             self.fragile_node
         } else {
@@ -182,10 +182,15 @@ impl<'a> RandomFaultInjector<'a> {
         sleep(up_to_ms(random, &[2000])).await;
         // A server rightly exits if it cannot even format its new disk.
         if kind == FaultKind::FullDisk && node.has_replaced_disk.get() {
-            kind = FaultKind::None;
+            return;
         }
         // Some faults are shorter than a broker's session, and some are longer.
-        let duration = up_to_ms(random, &[500, 5000, 10_000]).min(end.saturating_sub(simos::now()));
+        let limits_ms: &[u64] = if kind == FaultKind::Reset {
+            &[0]
+        } else {
+            &[500, 5000, 10_000]
+        };
+        let duration = up_to_ms(random, limits_ms).min(end.saturating_sub(simos::now()));
         let is_rack = self.has_racks && kind.can_affect_rack() && random.random_ratio(1, 3);
         let scope = if is_rack { "the rack of node" } else { "node" };
         let description = format!("{kind} of {scope} {} for {duration:.1?}", node.id);
@@ -234,11 +239,11 @@ impl<'a> RandomFaultInjector<'a> {
             }
             FaultKind::Cut => {
                 self.break_links(random, node, LinkFault::Cut, duration)
-                    .await
+                    .await;
             }
             FaultKind::OneWayCut => {
                 self.break_links(random, node, LinkFault::OneWayCut, duration)
-                    .await
+                    .await;
             }
             FaultKind::BlockedPort => {
                 self.break_links(
@@ -259,8 +264,9 @@ impl<'a> RandomFaultInjector<'a> {
                 .chain([CLIENTS])
                 .for_each(|other| node.host.reset_connections(other)),
             FaultKind::Delay => {
-                let delay = up_to_ms(random, &[100, 3000]);
-                let fault = |from, to| LinkFault::Delay(from, to, delay);
+                let mut delays = StdRng::seed_from_u64(random.random());
+                let fault =
+                    |from, to| LinkFault::Delay(from, to, up_to_ms(&mut delays, &[100, 3000]));
                 self.break_links(random, node, fault, duration).await;
             }
             FaultKind::SlowDisk => {
@@ -324,7 +330,7 @@ impl<'a> RandomFaultInjector<'a> {
         &self,
         random: &mut StdRng,
         node: &SimulatedNode,
-        fault: impl Fn(SimulatedHost, SimulatedHost) -> LinkFault,
+        mut fault: impl FnMut(SimulatedHost, SimulatedHost) -> LinkFault,
         duration: Duration,
     ) {
         let mut peers: Vec<_> = self.hosts().filter(|&host| host != node.host).collect();

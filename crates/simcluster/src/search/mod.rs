@@ -41,8 +41,14 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(600);
 pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
     let schedule = FaultSchedule::new(&args.without);
     if args.mirror {
-        return Box::pin(mirroring::run(&schedule)).await;
+        Box::pin(mirroring::run(&schedule)).await?;
+    } else {
+        Box::pin(run_workloads(args, &schedule)).await?;
     }
+    schedule.finish()
+}
+
+async fn run_workloads(args: &SearchArgs, schedule: &FaultSchedule) -> Result<()> {
     let plan = SearchPlan::draw(args);
     println!("{plan}");
     let cluster = SimCluster::new(&plan.brokers, &plan.controllers, 0, &plan.server_settings());
@@ -65,7 +71,7 @@ pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
         cluster: &cluster,
         injector: RandomFaultInjector::new(&cluster, &supervisor, &plan.faults, plan.has_racks),
         plan: &plan,
-        schedule: &schedule,
+        schedule,
         workloads,
     };
     tokio::select! {
@@ -77,7 +83,7 @@ pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
 struct SearchRun<'a> {
     cluster: &'a SimCluster,
     plan: &'a SearchPlan,
-    schedule: &'a FaultSchedule<'a>,
+    schedule: &'a FaultSchedule,
     injector: RandomFaultInjector<'a>,
     workloads: Vec<(&'static str, Box<dyn AnyWorkload>)>,
 }

@@ -1,16 +1,18 @@
-//! Names the faults of a run, so that `--without` can leave out some and keep the others as they were.
+//! Names the faults of a run, so that `--without` can leave out some while the others keep their kinds and nodes.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Display;
 
+use anyhow::{Result, ensure};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use crate::shrink::FAULT_LINE;
 
 #[derive(Debug)]
-pub(super) struct FaultSchedule<'a> {
-    omitted: &'a [String],
+pub(super) struct FaultSchedule {
+    /// The omitted faults whose time has not come yet.
+    omitted: RefCell<Vec<String>>,
     random: RefCell<StdRng>,
     sequence_count: Cell<u32>,
 }
@@ -20,28 +22,38 @@ pub(super) struct FaultSchedule<'a> {
 pub(super) struct FaultSequence<'a> {
     /// The workloads do not draw from it, so their progress does not change the faults.
     pub(super) random: StdRng,
-    omitted: &'a [String],
+    omitted: &'a RefCell<Vec<String>>,
     number: u32,
     fault_count: u32,
 }
 
-impl<'a> FaultSchedule<'a> {
-    pub(super) fn new(omitted: &'a [String]) -> Self {
+impl FaultSchedule {
+    pub(super) fn new(omitted: &[String]) -> Self {
         Self {
-            omitted,
+            omitted: RefCell::new(omitted.to_vec()),
             random: RefCell::new(StdRng::seed_from_u64(rand::random())),
             sequence_count: Cell::new(0),
         }
     }
 
-    pub(super) fn sequence(&self) -> FaultSequence<'a> {
+    pub(super) fn sequence(&self) -> FaultSequence<'_> {
         self.sequence_count.update(|count| count + 1);
         FaultSequence {
             random: StdRng::seed_from_u64(self.random.borrow_mut().random()),
-            omitted: self.omitted,
+            omitted: &self.omitted,
             number: self.sequence_count.get(),
             fault_count: 0,
         }
+    }
+
+    /// Fails if `--without` names a fault that the run did not have.
+    pub(super) fn finish(&self) -> Result<()> {
+        let unknown = self.omitted.take();
+        ensure!(
+            unknown.is_empty(),
+            "the run has passed, but has none of the faults {unknown:?} of --without"
+        );
+        Ok(())
     }
 }
 
@@ -51,7 +63,13 @@ impl FaultSequence<'_> {
         self.fault_count += 1;
         let name = format!("{}.{}", self.number, self.fault_count);
         let seed = self.random.random();
-        if self.omitted.contains(&name) {
+        if self
+            .omitted
+            .borrow_mut()
+            .extract_if(.., |omitted| *omitted == name)
+            .count()
+            > 0
+        {
             return None;
         }
         let now = simos::now().as_secs_f64();

@@ -1,6 +1,6 @@
 //! Finds the faults that a failure does not need.
 
-/// Returns faults without which the run still fails, so that leaving out any further one makes it pass.
+/// Returns a maximal set of faults that can be omitted while the run still fails.
 ///
 /// `run_without` returns the faults that happened if the run failed. They can include new ones, because an omission
 /// changes how long the run takes.

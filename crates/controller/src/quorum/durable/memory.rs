@@ -1,4 +1,4 @@
-//! The store without a disk, for tests and simulation.
+//! The store without a disk, for tests.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

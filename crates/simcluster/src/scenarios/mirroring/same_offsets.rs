@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use mirror::same_offsets::{PromoteOptions, promote_by_force};
+use mirror::same_offsets::{PromoteOptions, promote, promote_by_force};
 use simos::LinkFault;
 use tokio::time::sleep;
 
@@ -14,6 +14,7 @@ use crate::mirrored_clusters::flows;
 use crate::violation::check;
 
 scenarios![
+    mirror_promotion_waits_for_the_last_records_of_the_source,
     mirror_promotion_appends_one_gap_although_a_broker_has_stale_configs,
     mirror_trims_an_idle_copy_again_whose_start_has_moved_back,
     mirror_replaces_the_state_that_a_deposed_mirror_has_written,
@@ -25,6 +26,36 @@ const TWO_TARGET_BROKERS: FlowOptions = FlowOptions {
     mirror_settings: SAME_OFFSETS,
     ..DEFAULTS
 };
+
+async fn mirror_promotion_waits_for_the_last_records_of_the_source() -> Result<()> {
+    let options = FlowOptions {
+        mirror_settings: SAME_OFFSETS,
+        ..DEFAULTS
+    };
+    let clusters = MirrorFixture::new(options).await?;
+    clusters.produce(1..=20).await?;
+    clusters.run_mirror().await;
+    clusters.produce(21..=30).await?;
+    let options = PromoteOptions {
+        topics: vec![TOPIC.to_owned()],
+        timeout: Duration::from_secs(30),
+        is_dry_run: false,
+    };
+    let restarting = async {
+        sleep(SETTLE).await;
+        clusters.start_mirror().await
+    };
+    let promoting = Box::pin(promote(&clusters.flow, &options, &|_progress| {}));
+    let (outcome, _mirror) = tokio::join!(promoting, restarting);
+    outcome?;
+    let end = clusters.target.log(TOPIC).await.end;
+    check!(
+        "planned-promotion",
+        end == 30,
+        "the promoted topic ends at {end}"
+    );
+    Ok(())
+}
 
 async fn mirror_promotion_appends_one_gap_although_a_broker_has_stale_configs() -> Result<()> {
     let clusters = MirrorFixture::new(TWO_TARGET_BROKERS).await?;

@@ -35,7 +35,7 @@ use history::RecordHistory;
 use plan::{MirrorSearchPlan, TIERED, TopicPlan};
 use processes::MirrorProcesses;
 
-pub(super) async fn run(schedule: &FaultSchedule<'_>) -> Result<()> {
+pub(super) async fn run(schedule: &FaultSchedule) -> Result<()> {
     let plan = MirrorSearchPlan::draw();
     println!("{plan:?}");
     let [a, b] = &plan.clusters;
@@ -70,7 +70,7 @@ pub(super) async fn run(schedule: &FaultSchedule<'_>) -> Result<()> {
 /// The arrays have cluster A and its outgoing flow first. An index into them is called a side.
 struct MirrorSearch<'a> {
     plan: &'a MirrorSearchPlan,
-    schedule: &'a FaultSchedule<'a>,
+    schedule: &'a FaultSchedule,
     clusters: &'a [MirroredCluster; 2],
     supervisors: &'a [NodeSupervisor<'a>; 2],
     injectors: [RandomFaultInjector<'a>; 2],
