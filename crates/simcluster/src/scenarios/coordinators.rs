@@ -34,9 +34,15 @@ scenarios![
 const GROUP: &str = "billing";
 
 async fn a_replaced_coordinator_returns_no_old_offset() -> Result<()> {
-    let (_cluster, admin, former) = replace_coordinator().await?;
-    // An isolated broker closes the connections that it had, so the first request may not reach the coordinator.
-    for _ in 0..3 {
+    let (cluster, _, former) = replace_coordinator().await?;
+    // An isolated broker keeps closing its connections, and only its own metadata still list it.
+    let address = cluster.bootstrap().remove(usize::try_from(former - 1)?);
+    for _ in 0..2 {
+        let client = within("connection", 10, async || {
+            Ok(client::Client::connect(client_config(vec![address.clone()])).await?)
+        })
+        .await;
+        let admin = Admin::new(client);
         let offset = fetch_offset(&admin, former).await.ok().flatten();
         check!(
             "G2",

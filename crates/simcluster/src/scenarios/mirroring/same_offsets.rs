@@ -1,5 +1,6 @@
 //! Flows with `preserve.offsets`.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -10,7 +11,7 @@ use tokio::time::sleep;
 use super::steps::{DEFAULTS, FlowOptions, MirrorFixture, POSITIONS, SETTLE, TOPIC, check_equal};
 use crate::cluster::heal_links;
 use crate::mirrored_clusters::MirroredClusterLayout::{SingleNode, TwoBrokers};
-use crate::mirrored_clusters::flows;
+use crate::mirrored_clusters::{MIRROR_HOST, flows};
 use crate::violation::check;
 
 scenarios![
@@ -34,25 +35,36 @@ async fn mirror_promotion_waits_for_the_last_records_of_the_source() -> Result<(
     };
     let clusters = MirrorFixture::new(options).await?;
     clusters.produce(1..=20).await?;
-    clusters.run_mirror().await;
-    clusters.produce(21..=30).await?;
+    let _mirror = clusters.start_mirror().await;
+    let source = clusters.source.cluster.node(1).host;
+    simos::add_link_fault(LinkFault::Delay(
+        source,
+        MIRROR_HOST,
+        Duration::from_millis(500),
+    ));
     let options = PromoteOptions {
         topics: vec![TOPIC.to_owned()],
         timeout: Duration::from_secs(30),
         is_dry_run: false,
     };
-    let restarting = async {
-        sleep(SETTLE).await;
-        clusters.start_mirror().await
+    let producing = async {
+        while clusters.produce(0..=0).await.is_ok() {
+            sleep(Duration::from_millis(50)).await;
+        }
+        std::future::pending::<Infallible>().await
     };
-    let promoting = Box::pin(promote(&clusters.flow, &options, &|_progress| {}));
-    let (outcome, _mirror) = tokio::join!(promoting, restarting);
-    outcome?;
-    let end = clusters.target.log(TOPIC).await.end;
+    tokio::select! {
+        outcome = Box::pin(promote(&clusters.flow, &options, &|_progress| {})) => drop(outcome?),
+        never = Box::pin(producing) => match never {},
+    }
+    let (end, source_end) = (
+        clusters.target.log(TOPIC).await.end,
+        clusters.source.log(TOPIC).await.end,
+    );
     check!(
         "planned-promotion",
-        end == 30,
-        "the promoted topic ends at {end}"
+        end == source_end,
+        "the promoted topic ends at {end}, and its source at {source_end}"
     );
     Ok(())
 }
