@@ -2,7 +2,7 @@
 //!
 //! A topic names the replicas that are throttled, a broker has a rate. The leader's side counts what it
 //! reads for them, the follower's side what it takes; records that replicas in sync get as they come are
-//! never held back.
+//! never held back, and neither are those of a replica that a partition under min ISR needs for writes.
 //!
 //! The throttle of the balancer's moves is derived from the reassignment itself, so no config is left behind.
 
@@ -132,6 +132,7 @@ impl ReplicationQuotaManager {
         let inflow = state.move_inflow.load(Ordering::Relaxed);
         let operator = self
             .operator_rate(&image, node, partition)
+            .filter(|_| !is_needed_for_writes(&image, partition, follower))
             .map(|rate| (ThrottleKey::Operator, rate));
         let balancer = balancer_rate(state, &image, partition, follower)
             .map(|rate| (ThrottleKey::Balancer(rate), rate.saturating_add(inflow)));
@@ -167,6 +168,22 @@ impl ReplicationQuotaManager {
         }
         broker_config(image, node, self.rate_key)?.parse().ok()
     }
+}
+
+/// Whether the partition is under min ISR, and `follower` is a replica that no reassignment is adding.
+fn is_needed_for_writes(
+    image: &MetadataImage,
+    partition: &TopicPartition,
+    follower: NodeId,
+) -> bool {
+    let topic = image.topic(&partition.topic);
+    topic
+        .and_then(|topic| topic.partition(partition.partition))
+        .is_some_and(|registration| {
+            let min_isr =
+                image.min_insync_replicas(&partition.topic, registration.replication_factor());
+            registration.isr.len() < min_isr && !registration.adding_replicas.contains(&follower)
+        })
 }
 
 /// The configured rate, if one of the balancer's reassignments adds `follower` to the partition.

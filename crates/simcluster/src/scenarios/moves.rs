@@ -14,9 +14,33 @@ use crate::topic::{TrackedTopic, set_configs};
 use crate::violation::{check, within};
 
 scenarios![
+    replication_throttle_keeps_no_partition_under_min_isr,
     a_throttled_move_delays_no_in_sync_replica,
     the_next_controller_finishes_the_moves_of_the_balancer,
 ];
+
+/// Broker 3 is behind and throttled. That holds until the partition needs it for writes.
+async fn replication_throttle_keeps_no_partition_under_min_isr() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], "").await;
+    let configs = "min.insync.replicas=2 leader.replication.throttled.replicas=* follower.replication.throttled.replicas=*";
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], configs).await?;
+    let rates = "leader.replication.throttled.rate=1 follower.replication.throttled.rate=1";
+    set_configs(&orders.admin, ResourceKind::Broker, "", rates).await?;
+    cluster.node(3).stop().await;
+    orders.produce_sized(5, 5000).await?;
+    cluster.start_all().await;
+    sleep(Duration::from_secs(3)).await;
+    let isr = orders.describe().await?.isr;
+    check!(
+        "throttle",
+        !isr.contains(&3),
+        "broker 3 has ignored the throttle"
+    );
+    cluster.node(2).kill();
+    within("R12", 5, async || orders.produce(1).await).await;
+    orders.check_records("R1").await;
+    Ok(())
+}
 
 /// A record that is lost in flight and missing from the page cache is sent again on the stream of the throttled move.
 async fn a_throttled_move_delays_no_in_sync_replica() -> Result<()> {
