@@ -25,7 +25,6 @@ use super::cause;
 use super::check::BackgroundCheck;
 use super::engine::{ControllerEngine, fence, record};
 use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestError, answer};
-use super::proposals::void_rejected_expansions;
 use super::remote_storage;
 use crate::api::{self, AdminRequestContext, ControllerMutationQuota};
 use crate::decide::{
@@ -523,7 +522,7 @@ fn on_alter_partitions(
         broker: proposals.broker,
         epoch: proposals.broker_epoch,
     };
-    let mut decision = match decide::alter_partition(
+    let decision = match decide::alter_partition(
         batch.image(),
         sender,
         &proposals.updates,
@@ -533,8 +532,6 @@ fn on_alter_partitions(
         Ok(decision) => decision,
         Err(refusal) => return batch.refuse_at_commit(reply, heartbeat_refused(&refusal)),
     };
-    let voided = void_rejected_expansions(batch.image(), &proposals.updates, &decision.response);
-    decision.records.extend(voided);
     if let Err(error) = batch.record(decision.records) {
         return answer(reply, Err(not_recorded(&error)));
     }

@@ -2,12 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, v1};
 use rpc::alter_partitions::IsrProposals;
-use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
 use types::{BrokerEpoch, NodeId};
-
-use crate::decide::id_bytes;
 
 /// For each broker the epoch and the number of the last `AlterPartition` request that was decided.
 #[derive(Debug, Default)]
@@ -27,36 +23,12 @@ impl NewestProposals {
     }
 }
 
-/// For each rejected expansion of an ISR, a record that only raises the partition epoch.
-///
-/// The leader forgets such a proposal, and commits records without the new member. A delayed copy of it must then fail
-/// even at a later controller, whose [`NewestProposals`] are empty.
-pub(super) fn void_rejected_expansions(
-    image: &MetadataImage,
-    updates: &[PartitionUpdate],
-    results: &[Result<PartitionRegistration, AlterPartitionError>],
-) -> Vec<MetadataRecord> {
-    let void = |(update, _): (&PartitionUpdate, _)| {
-        let partition = image.partition(update.topic_id, update.index)?;
-        let is_new = |member: &IsrMember| !partition.isr.contains(&member.node);
-        let change = || v1::PartitionChange {
-            topic_id: id_bytes(update.topic_id.0),
-            index: update.index,
-            partition_epoch: partition.partition_epoch.next().0,
-            ..v1::PartitionChange::default()
-        };
-        update.isr.iter().any(is_new).then(|| change().into())
-    };
-    let decided = updates.iter().zip(results);
-    let rejected =
-        decided.filter(|(_, result)| matches!(result, Err(AlterPartitionError::Ineligible(_))));
-    rejected.filter_map(void).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
     use std::time::Duration;
+
+    use rpc::PartitionUpdate;
 
     use super::*;
     use crate::active::{
@@ -82,24 +54,6 @@ mod tests {
         let mut engine = ControllerEngine::new(NodeId(9), config, [1; 32], Duration::ZERO);
         engine.begin_term(&cluster.image, Duration::ZERO);
         engine
-    }
-
-    fn expansion(cluster: &Cluster) -> PartitionUpdate {
-        let partition = cluster.partition("t", 0);
-        let member = |&node: &NodeId| IsrMember {
-            node,
-            broker_epoch: cluster.epoch(node),
-        };
-        PartitionUpdate {
-            topic_id: cluster.image.topic("t").unwrap().id(),
-            index: 0,
-            leader_epoch: partition.leader_epoch,
-            partition_epoch: partition.partition_epoch,
-            isr: partition.replicas.iter().map(member).collect(),
-            incomplete: Vec::new(),
-            stays_eligible: false,
-            silent: Vec::new(),
-        }
     }
 
     /// Decides the request with this number. Returns whether the ISR has both brokers afterwards.
@@ -141,18 +95,24 @@ mod tests {
     #[test]
     fn an_isr_proposal_is_not_applied_after_the_rejection_of_its_retry() {
         let mut cluster = cluster_with_fenced_follower();
-        let (mut engine, update) = (active_controller(&cluster), expansion(&cluster));
+        let (mut engine, update) = (
+            active_controller(&cluster),
+            cluster.isr_proposal("t", 0, &[1, 2]),
+        );
         assert!(!expands(&mut cluster, &mut engine, &update, 2));
         cluster.beat(NodeId(2), |_| {});
         assert!(!expands(&mut cluster, &mut engine, &update, 1));
-        let next = expansion(&cluster);
+        let next = cluster.isr_proposal("t", 0, &[1, 2]);
         assert!(expands(&mut cluster, &mut engine, &next, 3));
     }
 
     #[test]
     fn an_isr_proposal_is_not_applied_after_a_former_controller_has_rejected_its_retry() {
         let mut cluster = cluster_with_fenced_follower();
-        let (mut former, update) = (active_controller(&cluster), expansion(&cluster));
+        let (mut former, update) = (
+            active_controller(&cluster),
+            cluster.isr_proposal("t", 0, &[1, 2]),
+        );
         assert!(!expands(&mut cluster, &mut former, &update, 2));
         cluster.beat(NodeId(2), |_| {});
         let mut next = active_controller(&cluster);

@@ -8,10 +8,11 @@
 //! member of the ISR or ELR becomes the leader. That member may already be dead, so a leader that has all records stays
 //! eligible. If there is none, nothing changes, unless the partition has a fallback replica for log recovery.
 
-use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive};
+use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive, v1};
 use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
 use types::{BrokerEpoch, NodeId};
 
+use super::fields::id_bytes;
 use super::liveness::{BrokerHeartbeatError, registered_as};
 use super::partition_change::{change_by, ends_leader_epoch};
 use super::reassignments::completed;
@@ -49,9 +50,28 @@ pub fn alter_partition(
                 decision.records.extend(record);
                 next
             });
+        if matches!(answer, Err(AlterPartitionError::Ineligible(_))) {
+            decision.records.extend(void_expansion(image, update));
+        }
         decision.response.push(answer);
     }
     Ok(decision)
+}
+
+/// If a rejected proposal would expand the ISR, a record that only raises the partition epoch.
+///
+/// The leader forgets such a proposal, and commits records without the new member. A delayed copy of it must then fail,
+/// also at a later controller.
+fn void_expansion(image: &MetadataImage, update: &PartitionUpdate) -> Option<MetadataRecord> {
+    let partition = image.partition(update.topic_id, update.index)?;
+    let is_new = |member: &IsrMember| !partition.isr.contains(&member.node);
+    let change = || v1::PartitionChange {
+        topic_id: id_bytes(update.topic_id.0),
+        index: update.index,
+        partition_epoch: partition.partition_epoch.next().0,
+        ..v1::PartitionChange::default()
+    };
+    update.isr.iter().any(is_new).then(|| change().into())
 }
 
 fn alter(

@@ -15,7 +15,7 @@ pub(crate) fn new_uuid(random: &mut dyn rand::Rng) -> Uuid {
     }
 }
 
-pub(crate) fn id_bytes(id: Uuid) -> bytes::Bytes {
+pub(super) fn id_bytes(id: Uuid) -> bytes::Bytes {
     bytes::Bytes::copy_from_slice(id.as_bytes())
 }
 

@@ -74,7 +74,7 @@ pub use features::{
     FeatureUpdate, FeatureUpdateError, QuorumMember, UpdateFeaturesError, UpgradeKind,
     update_features,
 };
-pub(crate) use fields::{id_bytes, new_uuid};
+pub(crate) use fields::new_uuid;
 pub(crate) use liveness::registered_as;
 pub use liveness::{BrokerHeartbeatError, fence, heartbeat, unregister_broker};
 pub use placement::ReplicaAssignmentError;

@@ -227,36 +227,44 @@ impl Cluster {
         self.commit(&[min_isr(topic, value)]);
     }
 
-    /// Lets the leader of a partition propose an ISR, which must be accepted.
-    pub(crate) fn set_isr(&mut self, topic: &str, index: i32, isr: &[i32]) {
+    /// What the leader of a partition would send to propose this ISR.
+    pub(crate) fn isr_proposal(&self, topic: &str, index: i32, isr: &[i32]) -> PartitionUpdate {
         let partition = self.partition(topic, index);
-        let member = |id: &i32| IsrMember {
-            node: NodeId(*id),
-            broker_epoch: self.epoch(NodeId(*id)),
+        let member = |node: NodeId| IsrMember {
+            node,
+            broker_epoch: (self.image.broker(node))
+                .map_or(BrokerEpoch::NONE, |broker| broker.epoch),
         };
-        let update = PartitionUpdate {
+        PartitionUpdate {
             topic_id: self.image.topic(topic).expect("it exists").id(),
             index,
             leader_epoch: partition.leader_epoch,
             partition_epoch: partition.partition_epoch,
-            isr: isr.iter().map(member).collect(),
+            isr: nodes(isr).into_iter().map(member).collect(),
             incomplete: Vec::new(),
             stays_eligible: false,
             silent: Vec::new(),
-        };
-        let broker = partition.leader.expect("a leader");
+        }
+    }
+
+    /// Lets the leader of a partition propose an ISR, which must be accepted.
+    pub(crate) fn set_isr(&mut self, topic: &str, index: i32, isr: &[i32]) {
+        let broker = self.partition(topic, index).leader.expect("a leader");
         let epoch = self.epoch(broker);
-        let sender = ProposingBroker { broker, epoch };
         let decision = alter_partition(
             &self.image,
-            sender,
-            &[update],
+            ProposingBroker { broker, epoch },
+            &[self.isr_proposal(topic, index, isr)],
             &|_, _| false,
             &DamagedReplicas::default(),
         );
         let decision = decision.expect("a registered leader");
-        assert!(decision.response.iter().all(Result::is_ok));
         self.commit(&decision.records);
+        assert_eq!(
+            decision.response,
+            [Ok(self.partition(topic, index))],
+            "the response has the partition as it is committed"
+        );
     }
 
     /// A partition of an existing topic.

@@ -73,43 +73,10 @@ fn the_preferred_replica_leads_again_once_it_is_in_sync() {
     cluster.beat(NodeId(1), |_state| {});
     // Broker 1 is live, but not in sync yet.
     assert_eq!(tell(&mut cluster, PREFERRED, None), [(0, 80)]);
-    let grow = grown_isr(&cluster, 0);
-    cluster.commit(&grow);
+    cluster.set_isr("t", 0, &[1, 2]);
     assert_eq!(tell(&mut cluster, PREFERRED, None), [(0, 0)]);
     assert_eq!(leader(&cluster, 0), (Some(NodeId(1)), LeaderEpoch(2)));
     assert_eq!(tell(&mut cluster, PREFERRED, None), []);
-}
-
-/// The ISR that a leader proposes when all replicas are in sync.
-fn grown_isr(cluster: &Cluster, index: i32) -> Vec<metadata::MetadataRecord> {
-    use crate::decide::{DamagedReplicas, ProposingBroker, alter_partition};
-    use rpc::{IsrMember, PartitionUpdate};
-    let topic = cluster.image.topic("t").expect("it exists");
-    let partition = topic.partition(index).expect("it exists");
-    let broker = partition.leader.expect("a leader");
-    let member = |node: &NodeId| IsrMember {
-        node: *node,
-        broker_epoch: cluster.epoch(*node),
-    };
-    let update = PartitionUpdate {
-        topic_id: topic.id(),
-        index,
-        leader_epoch: partition.leader_epoch,
-        partition_epoch: partition.partition_epoch,
-        isr: partition.replicas.iter().map(member).collect(),
-        incomplete: Vec::new(),
-        stays_eligible: false,
-        silent: Vec::new(),
-    };
-    let epoch = cluster.epoch(broker);
-    let decision = alter_partition(
-        &cluster.image,
-        ProposingBroker { broker, epoch },
-        &[update],
-        &|_, _| false,
-        &DamagedReplicas::default(),
-    );
-    decision.expect("a registered leader").records
 }
 
 #[test]
@@ -158,8 +125,7 @@ fn a_partition_that_is_named_twice_is_elected_once() {
     let mut cluster = cluster();
     cluster.fence(1);
     cluster.beat(NodeId(1), |_state| {});
-    let grow = grown_isr(&cluster, 0);
-    cluster.commit(&grow);
+    cluster.set_isr("t", 0, &[1, 2]);
     let twice: &[(&str, &[i32])] = &[("t", &[0, 0])];
     assert_eq!(tell(&mut cluster, PREFERRED, Some(twice)), [(0, 0), (0, 0)]);
 }

@@ -13,8 +13,7 @@ use types::NodeId;
 
 use super::{Answer, OK, answer};
 use crate::decide::testing::{Cluster, min_isr};
-use crate::decide::{DamagedReplicas, ProposingBroker, alter_partition, complete_reassignments};
-use rpc::{IsrMember, PartitionUpdate};
+use crate::decide::{DamagedReplicas, complete_reassignments};
 
 /// Five brokers; partition 0 of topic `t` is on 1, 2 and 3.
 fn cluster() -> Cluster {
@@ -77,40 +76,7 @@ fn nodes(ids: &[i32]) -> Vec<NodeId> {
 
 /// The leader proposes this ISR, and the controller accepts it.
 fn alter_isr(cluster: &mut Cluster, isr: &[i32]) {
-    let topic_id = cluster.image.topic("t").expect("it exists").id();
-    let partition = partition(cluster);
-    let broker = partition.leader.expect("a leader");
-    let member = |node| IsrMember {
-        node,
-        broker_epoch: cluster.epoch(node),
-    };
-    let update = PartitionUpdate {
-        topic_id,
-        index: 0,
-        leader_epoch: partition.leader_epoch,
-        partition_epoch: partition.partition_epoch,
-        isr: nodes(isr).into_iter().map(member).collect(),
-        incomplete: Vec::new(),
-        stays_eligible: false,
-        silent: Vec::new(),
-    };
-    let epoch = cluster.epoch(broker);
-    let decision = alter_partition(
-        &cluster.image,
-        ProposingBroker { broker, epoch },
-        &[update],
-        &|_, _| false,
-        &DamagedReplicas::default(),
-    );
-    let decision = decision.expect("a registered leader");
-    assert!(decision.response[0].is_ok(), "{:?}", decision.response);
-    cluster.commit(&decision.records);
-    let told = decision.response[0].clone().expect("accepted");
-    assert_eq!(
-        told,
-        self::partition(cluster),
-        "the answer foretells the image"
-    );
+    cluster.set_isr("t", 0, isr);
 }
 
 #[test]

@@ -33,51 +33,57 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-fn propose(cluster: &Cluster, members: &[i32]) -> Option<(ProposingBroker, PartitionUpdate)> {
-    let partition = cluster.partition("t", 0);
-    let broker = partition.leader?;
-    let replicas = partition.replicas.iter().copied();
-    let isr = replicas.filter(|node| *node == broker || members.contains(&node.0));
-    let member = |node: NodeId| IsrMember {
-        node,
-        broker_epoch: cluster.epoch(node),
-    };
-    let update = PartitionUpdate {
-        topic_id: cluster.image.topic("t")?.id(),
-        index: 0,
-        leader_epoch: partition.leader_epoch,
-        partition_epoch: partition.partition_epoch,
-        isr: isr.map(member).collect(),
-        incomplete: Vec::new(),
-        stays_eligible: false,
-        silent: Vec::new(),
-    };
-    let epoch = cluster.epoch(broker);
-    Some((ProposingBroker { broker, epoch }, update))
+/// A proposal on its way to the controller.
+struct SentProposal {
+    sender: ProposingBroker,
+    update: PartitionUpdate,
+    /// A copy was rejected, so the leader no longer counts the replicas that the proposal adds.
+    is_forgotten: bool,
 }
 
-fn deliver(cluster: &mut Cluster, sender: ProposingBroker, update: &PartitionUpdate) {
-    let (updates, damaged) = (std::slice::from_ref(update), DamagedReplicas::default());
-    let decision = alter_partition(&cluster.image, sender, updates, &|_, _| false, &damaged);
-    let records = decision.map_or(Vec::new(), |decision| decision.records);
-    if records.is_empty() {
-        return;
-    }
+fn propose(cluster: &Cluster, members: &[i32]) -> Option<SentProposal> {
     let partition = cluster.partition("t", 0);
-    assert_eq!(
-        (update.leader_epoch, update.partition_epoch),
-        (partition.leader_epoch, partition.partition_epoch),
-        "the leader no longer counts the members of an outdated proposal"
-    );
-    for &IsrMember { node, broker_epoch } in &update.isr {
-        assert!(cluster.image.is_live(node), "{node} is fenced");
+    let broker = partition.leader?;
+    let replicas = partition.replicas.iter().map(|node| node.0);
+    let isr = replicas.filter(|id| *id == broker.0 || members.contains(id));
+    let epoch = cluster.epoch(broker);
+    Some(SentProposal {
+        sender: ProposingBroker { broker, epoch },
+        update: cluster.isr_proposal("t", 0, &isr.collect::<Vec<_>>()),
+        is_forgotten: false,
+    })
+}
+
+fn deliver(cluster: &mut Cluster, proposal: &mut SentProposal) {
+    let (sender, update) = (proposal.sender, &proposal.update);
+    let (updates, damaged) = (std::slice::from_ref(update), DamagedReplicas::default());
+    let Ok(decision) = alter_partition(&cluster.image, sender, updates, &|_, _| false, &damaged)
+    else {
+        return;
+    };
+    let partition = cluster.partition("t", 0);
+    if let Err(rejection) = decision.response[0] {
+        proposal.is_forgotten |= rejection.proves_not_applied();
+    } else {
         assert_eq!(
-            broker_epoch,
-            cluster.epoch(node),
-            "{node} may have lost records since"
+            (update.leader_epoch, update.partition_epoch),
+            (partition.leader_epoch, partition.partition_epoch),
+            "the leader no longer counts the members of an outdated proposal"
         );
+        for &IsrMember { node, broker_epoch } in &update.isr {
+            assert!(cluster.image.is_live(node), "{node} is fenced");
+            assert_eq!(
+                broker_epoch,
+                cluster.epoch(node),
+                "{node} may have lost records since"
+            );
+            assert!(
+                !proposal.is_forgotten || partition.isr.contains(&node),
+                "the leader has committed records without {node} since the rejection"
+            );
+        }
     }
-    cluster.commit(&records);
+    cluster.commit(&decision.records);
 }
 
 proptest! {
@@ -95,8 +101,8 @@ proptest! {
             match event {
                 Event::Propose(members) => sent.extend(propose(&cluster, &members)),
                 Event::Deliver(age) => {
-                    if let Some((sender, update)) = sent.iter().nth_back(age) {
-                        deliver(&mut cluster, *sender, update);
+                    if let Some(proposal) = sent.iter_mut().nth_back(age) {
+                        deliver(&mut cluster, proposal);
                     }
                 }
                 Event::Fence(broker) => cluster.fence(broker),

@@ -12,7 +12,7 @@ use crate::decide::{
     BrokerHeartbeatError, DamagedReplicas, ProposingBroker, alter_partition,
     alter_partition_reassignments, create_topics,
 };
-use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
+use rpc::{AlterPartitionError, PartitionUpdate};
 
 /// Partition 0 of topic `t` on brokers 1, 2 and 3, with `min.insync.replicas` 2.
 fn cluster() -> Cluster {
@@ -50,24 +50,7 @@ fn nodes(ids: &[i32]) -> Vec<NodeId> {
 
 /// A proposal of the current leader.
 fn update(cluster: &Cluster, isr: &[i32]) -> PartitionUpdate {
-    let partition = partition(cluster);
-    let member = |node: NodeId| IsrMember {
-        node,
-        broker_epoch: match cluster.image.broker(node) {
-            Some(broker) => broker.epoch,
-            None => BrokerEpoch::NONE,
-        },
-    };
-    PartitionUpdate {
-        topic_id: cluster.image.topic("t").expect("it exists").id(),
-        index: 0,
-        leader_epoch: partition.leader_epoch,
-        partition_epoch: partition.partition_epoch,
-        isr: nodes(isr).into_iter().map(member).collect(),
-        incomplete: Vec::new(),
-        stays_eligible: false,
-        silent: Vec::new(),
-    }
+    cluster.isr_proposal("t", 0, isr)
 }
 
 fn propose(
