@@ -130,11 +130,22 @@ impl ReplicationQuotaManager {
     ) -> impl Iterator<Item = (ThrottleKey, u64)> {
         let image = state.image();
         let inflow = state.move_inflow.load(Ordering::Relaxed);
+        let topic = image.topic(&partition.topic);
+        let registration = topic.and_then(|topic| topic.partition(partition.partition));
+        let is_added = registration.is_some_and(|found| found.adding_replicas.contains(&follower));
+        let is_under_min_isr = || {
+            registration.is_some_and(|found| {
+                found.isr.len()
+                    < image.min_insync_replicas(&partition.topic, found.replication_factor())
+            })
+        };
         let operator = self
             .operator_rate(&image, node, partition)
-            .filter(|_| !is_needed_for_writes(&image, partition, follower))
+            .filter(|_| is_added || !is_under_min_isr())
             .map(|rate| (ThrottleKey::Operator, rate));
-        let balancer = balancer_rate(state, &image, partition, follower)
+        let balancer = registration
+            .filter(|found| is_added && found.is_moved_by_balancer)
+            .map(|found| balance_settings(state, &image).move_rate(&image, found))
             .map(|rate| (ThrottleKey::Balancer(rate), rate.saturating_add(inflow)));
         operator.into_iter().chain(balancer)
     }
@@ -168,37 +179,6 @@ impl ReplicationQuotaManager {
         }
         broker_config(image, node, self.rate_key)?.parse().ok()
     }
-}
-
-/// Whether the partition is under min ISR, and `follower` is a replica that no reassignment is adding.
-fn is_needed_for_writes(
-    image: &MetadataImage,
-    partition: &TopicPartition,
-    follower: NodeId,
-) -> bool {
-    let topic = image.topic(&partition.topic);
-    topic
-        .and_then(|topic| topic.partition(partition.partition))
-        .is_some_and(|registration| {
-            let min_isr =
-                image.min_insync_replicas(&partition.topic, registration.replication_factor());
-            registration.isr.len() < min_isr && !registration.adding_replicas.contains(&follower)
-        })
-}
-
-/// The configured rate, if one of the balancer's reassignments adds `follower` to the partition.
-fn balancer_rate(
-    state: &ReplicationState,
-    image: &MetadataImage,
-    partition: &TopicPartition,
-    follower: NodeId,
-) -> Option<u64> {
-    let registration = image
-        .topic(&partition.topic)?
-        .partition(partition.partition)?;
-    let is_added =
-        registration.is_moved_by_balancer && registration.adding_replicas.contains(&follower);
-    is_added.then(|| balance_settings(state, image).move_rate(image, registration))
 }
 
 fn broker_config<'a>(image: &'a MetadataImage, node: NodeId, key: &str) -> Option<&'a str> {
