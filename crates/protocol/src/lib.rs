@@ -19,6 +19,9 @@
 //! `messages/`, `data/` and `api_key/table.rs` are generated from the tables in `schema/` by `cargo run -p xtask --
 //! codegen`. To add an API, mark its line in `schema/apis.tsv`. `data/` has structures that are not messages of their
 //! own: records of internal topics, and bytes inside of other messages.
+//!
+//! A struct with flexible versions but no known tagged fields has code only for its fields. The private traits
+//! `UntaggedMessage` and `UntaggedPart` add the empty tag section, and so implement [`Message`] or [`wire::Part`].
 
 pub mod broker_query;
 pub mod data;
@@ -33,5 +36,6 @@ mod api_key;
 
 pub use api_key::ApiKey;
 pub use bytestring::ByteString as Str;
+pub(crate) use message::UntaggedMessage;
 pub use message::{Message, Request};
 pub use wire::{DecodeError, EncodeError, RecordSet, Segments};

@@ -39,6 +39,52 @@ pub trait Message: Sized + Clone + Debug + Default + PartialEq {
     }
 }
 
+/// A body that has flexible versions but no known tagged fields. Its [`Message`] implementation adds the tag section.
+pub(crate) trait UntaggedMessage: Clone + Debug + Default + PartialEq {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError>;
+
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
+
+    fn fields_len(&self) -> usize;
+
+    fn throttle_time_ms(&self) -> i32 {
+        0
+    }
+
+    fn set_throttle_time_ms(&mut self, _ms: i32) {}
+}
+
+impl<T: UntaggedMessage> Message for T {
+    #[inline]
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let message = Self::decode_fields(r, version)?;
+        r.skip_tags()?;
+        Ok(message)
+    }
+
+    #[inline]
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        self.encode_fields(w, version)?;
+        w.no_tags();
+        Ok(())
+    }
+
+    #[inline]
+    fn encoded_len(&self) -> usize {
+        self.fields_len() + 1
+    }
+
+    #[inline]
+    fn throttle_time_ms(&self) -> i32 {
+        UntaggedMessage::throttle_time_ms(self)
+    }
+
+    #[inline]
+    fn set_throttle_time_ms(&mut self, ms: i32) {
+        UntaggedMessage::set_throttle_time_ms(self, ms);
+    }
+}
+
 /// The body of a request, with its API key and the type of its response.
 pub trait Request: Message {
     /// The key in the header.

@@ -100,6 +100,12 @@ pub(super) struct Struct {
     pub(super) fields: Vec<Field>,
 }
 
+impl Struct {
+    pub(super) fn has_tags(&self) -> bool {
+        self.fields.iter().any(|field| field.tag.is_some())
+    }
+}
+
 /// A field of a struct.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Field {

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use types::Uuid;
 
 use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ConsumerGroupCurrentMemberAssignmentKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -71,26 +71,24 @@ pub struct ConsumerGroupCurrentMemberAssignmentValue {
     pub partitions_pending_revocation: Vec<TopicPartitions>,
 }
 
-impl Message for ConsumerGroupCurrentMemberAssignmentValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ConsumerGroupCurrentMemberAssignmentValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "ConsumerGroupCurrentMemberAssignmentValue",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             member_epoch: r.i32()?,
             previous_member_epoch: r.i32()?,
             state: r.i8()?,
             assigned_partitions: r.array(version)?,
             partitions_pending_revocation: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "ConsumerGroupCurrentMemberAssignmentValue",
             version,
@@ -102,12 +100,11 @@ impl Message for ConsumerGroupCurrentMemberAssignmentValue {
         w.i8(self.state);
         w.array(&self.assigned_partitions, version)?;
         w.array(&self.partitions_pending_revocation, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + array_len(&self.assigned_partitions) + array_len(&self.partitions_pending_revocation)
+    fn fields_len(&self) -> usize {
+        9 + array_len(&self.assigned_partitions) + array_len(&self.partitions_pending_revocation)
     }
 }
 

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
 use crate::{Message, Str};
 
 /// `ConsumerGroupMemberMetadataKey`, version 0.
@@ -166,25 +166,22 @@ pub struct ClassicMemberMetadata {
     pub supported_protocols: Vec<ClassicProtocol>,
 }
 
-impl Part for ClassicMemberMetadata {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ClassicMemberMetadata {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             session_timeout_ms: r.i32()?,
             supported_protocols: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.session_timeout_ms);
         w.array(&self.supported_protocols, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.supported_protocols)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.supported_protocols)
     }
 }
 
@@ -197,24 +194,21 @@ pub struct ClassicProtocol {
     pub metadata: Bytes,
 }
 
-impl Part for ClassicProtocol {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ClassicProtocol {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             metadata: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.bytes(&self.metadata)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.name.len() + self.metadata.len()
+    fn fields_len(&self) -> usize {
+        10 + self.name.len() + self.metadata.len()
     }
 }

@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ConsumerGroupPartitionMetadataKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -49,25 +49,22 @@ pub struct ConsumerGroupPartitionMetadataValue {
     pub topics: Vec<TopicMetadata>,
 }
 
-impl Message for ConsumerGroupPartitionMetadataValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ConsumerGroupPartitionMetadataValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ConsumerGroupPartitionMetadataValue", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ConsumerGroupPartitionMetadataValue", version, 0..=0, true)?;
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        array_len(&self.topics)
     }
 }
 
@@ -89,29 +86,26 @@ pub struct TopicMetadata {
     pub partition_metadata: Vec<PartitionMetadata>,
 }
 
-impl Part for TopicMetadata {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicMetadata {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             topic_name: r.string()?,
             num_partitions: r.i32()?,
             partition_metadata: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.string(&self.topic_name)?;
         w.i32(self.num_partitions);
         w.array(&self.partition_metadata, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        26 + self.topic_name.len() + array_len(&self.partition_metadata)
+    fn fields_len(&self) -> usize {
+        25 + self.topic_name.len() + array_len(&self.partition_metadata)
     }
 }
 
@@ -124,24 +118,21 @@ pub struct PartitionMetadata {
     pub racks: Vec<Str>,
 }
 
-impl Part for PartitionMetadata {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionMetadata {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition: r.i32()?,
             racks: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.array(&self.racks, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.racks)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.racks)
     }
 }

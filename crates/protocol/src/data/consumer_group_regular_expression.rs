@@ -5,7 +5,7 @@
 use std::ops::RangeInclusive;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ConsumerGroupRegularExpressionKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -55,29 +55,26 @@ pub struct ConsumerGroupRegularExpressionValue {
     pub timestamp: i64,
 }
 
-impl Message for ConsumerGroupRegularExpressionValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ConsumerGroupRegularExpressionValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ConsumerGroupRegularExpressionValue", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             topics: r.array(version)?,
             version: r.i64()?,
             timestamp: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ConsumerGroupRegularExpressionValue", version, 0..=0, true)?;
         w.array(&self.topics, version)?;
         w.i64(self.version);
         w.i64(self.timestamp);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.topics)
     }
 }
 

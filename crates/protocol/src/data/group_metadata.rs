@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `GroupMetadataKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -70,22 +70,20 @@ impl Default for GroupMetadataValue {
     }
 }
 
-impl Message for GroupMetadataValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for GroupMetadataValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("GroupMetadataValue", version, 0..=4, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             protocol_type: r.string()?,
             generation: r.i32()?,
             protocol: r.nullable_string()?,
             leader: r.nullable_string()?,
             current_state_timestamp: r.field_or(version >= 2, -1, Reader::i64)?,
             members: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("GroupMetadataValue", version, 0..=4, version >= 4)?;
         w.string(&self.protocol_type)?;
         w.i32(self.generation);
@@ -95,12 +93,11 @@ impl Message for GroupMetadataValue {
             w.i64(self.current_state_timestamp);
         }
         w.array(&self.members, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        28 + self.protocol_type.len()
+    fn fields_len(&self) -> usize {
+        27 + self.protocol_type.len()
             + self.protocol.as_ref().map_or(0, |value| value.len())
             + self.leader.as_ref().map_or(0, |value| value.len())
             + array_len(&self.members)
@@ -148,9 +145,9 @@ impl Default for MemberMetadata {
     }
 }
 
-impl Part for MemberMetadata {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for MemberMetadata {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             group_instance_id: r.field(version >= 3, Reader::nullable_string)?,
             client_id: r.string()?,
@@ -159,12 +156,10 @@ impl Part for MemberMetadata {
             session_timeout: r.i32()?,
             subscription: r.bytes()?,
             assignment: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         if version >= 3 {
             w.nullable_string(self.group_instance_id.as_ref())?;
@@ -177,12 +172,11 @@ impl Part for MemberMetadata {
         w.i32(self.session_timeout);
         w.bytes(&self.subscription)?;
         w.bytes(&self.assignment)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        39 + self.member_id.len()
+    fn fields_len(&self) -> usize {
+        38 + self.member_id.len()
             + self
                 .group_instance_id
                 .as_ref()

@@ -7,8 +7,8 @@ use std::ops::RangeInclusive;
 use bytes::Bytes;
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Str, UntaggedMessage};
 
 /// `AccessControlEntryRecord`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -31,10 +31,10 @@ pub struct AccessControlEntryRecord {
     pub permission_type: i8,
 }
 
-impl Message for AccessControlEntryRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AccessControlEntryRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AccessControlEntryRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             id: r.uuid()?,
             resource_type: r.i8()?,
             resource_name: r.string()?,
@@ -43,12 +43,10 @@ impl Message for AccessControlEntryRecord {
             host: r.string()?,
             operation: r.i8()?,
             permission_type: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AccessControlEntryRecord", version, 0..=0, true)?;
         w.uuid(self.id);
         w.i8(self.resource_type);
@@ -58,12 +56,11 @@ impl Message for AccessControlEntryRecord {
         w.string(&self.host)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        36 + self.resource_name.len() + self.principal.len() + self.host.len()
+    fn fields_len(&self) -> usize {
+        35 + self.resource_name.len() + self.principal.len() + self.host.len()
     }
 }
 
@@ -81,23 +78,20 @@ pub struct RemoveAccessControlEntryRecord {
     pub id: Uuid,
 }
 
-impl Message for RemoveAccessControlEntryRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RemoveAccessControlEntryRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RemoveAccessControlEntryRecord", version, 0..=0, true)?;
-        let message = Self { id: r.uuid()? };
-        r.skip_tags()?;
-        Ok(message)
+        Ok(Self { id: r.uuid()? })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RemoveAccessControlEntryRecord", version, 0..=0, true)?;
         w.uuid(self.id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17
+    fn fields_len(&self) -> usize {
+        16
     }
 }
 
@@ -125,22 +119,20 @@ pub struct UserScramCredentialRecord {
     pub iterations: i32,
 }
 
-impl Message for UserScramCredentialRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UserScramCredentialRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UserScramCredentialRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             name: r.string()?,
             mechanism: r.i8()?,
             salt: r.bytes()?,
             stored_key: r.bytes()?,
             server_key: r.bytes()?,
             iterations: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UserScramCredentialRecord", version, 0..=0, true)?;
         w.string(&self.name)?;
         w.i8(self.mechanism);
@@ -148,12 +140,11 @@ impl Message for UserScramCredentialRecord {
         w.bytes(&self.stored_key)?;
         w.bytes(&self.server_key)?;
         w.i32(self.iterations);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        26 + self.name.len() + self.salt.len() + self.stored_key.len() + self.server_key.len()
+    fn fields_len(&self) -> usize {
+        25 + self.name.len() + self.salt.len() + self.stored_key.len() + self.server_key.len()
     }
 }
 
@@ -173,27 +164,24 @@ pub struct RemoveUserScramCredentialRecord {
     pub mechanism: i8,
 }
 
-impl Message for RemoveUserScramCredentialRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RemoveUserScramCredentialRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RemoveUserScramCredentialRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             name: r.string()?,
             mechanism: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RemoveUserScramCredentialRecord", version, 0..=0, true)?;
         w.string(&self.name)?;
         w.i8(self.mechanism);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.name.len()
+    fn fields_len(&self) -> usize {
+        6 + self.name.len()
     }
 }
 
@@ -217,31 +205,28 @@ pub struct ClientQuotaRecord {
     pub remove: bool,
 }
 
-impl Message for ClientQuotaRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ClientQuotaRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ClientQuotaRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             entity: r.array(version)?,
             key: r.string()?,
             value: r.f64()?,
             remove: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ClientQuotaRecord", version, 0..=0, true)?;
         w.array(&self.entity, version)?;
         w.string(&self.key)?;
         w.f64(self.value);
         w.bool(self.remove);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15 + array_len(&self.entity) + self.key.len()
+    fn fields_len(&self) -> usize {
+        14 + array_len(&self.entity) + self.key.len()
     }
 }
 
@@ -270,25 +255,22 @@ impl Default for EntityData {
     }
 }
 
-impl Part for EntityData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for EntityData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             entity_type: r.string()?,
             entity_name: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.entity_type)?;
         w.nullable_string(self.entity_name.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.entity_type.len() + self.entity_name.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        10 + self.entity_type.len() + self.entity_name.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -311,10 +293,10 @@ pub struct DelegationTokenRecord {
     pub token_id: Str,
 }
 
-impl Message for DelegationTokenRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DelegationTokenRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DelegationTokenRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             owner: r.string()?,
             requester: r.string()?,
             renewers: r.array(version)?,
@@ -322,12 +304,10 @@ impl Message for DelegationTokenRecord {
             max_timestamp: r.i64()?,
             expiration_timestamp: r.i64()?,
             token_id: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DelegationTokenRecord", version, 0..=0, true)?;
         w.string(&self.owner)?;
         w.string(&self.requester)?;
@@ -336,12 +316,11 @@ impl Message for DelegationTokenRecord {
         w.i64(self.max_timestamp);
         w.i64(self.expiration_timestamp);
         w.string(&self.token_id)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        40 + self.owner.len()
+    fn fields_len(&self) -> usize {
+        39 + self.owner.len()
             + self.requester.len()
             + array_len(&self.renewers)
             + self.token_id.len()
@@ -362,25 +341,22 @@ pub struct RemoveDelegationTokenRecord {
     pub token_id: Str,
 }
 
-impl Message for RemoveDelegationTokenRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RemoveDelegationTokenRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RemoveDelegationTokenRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             token_id: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RemoveDelegationTokenRecord", version, 0..=0, true)?;
         w.string(&self.token_id)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.token_id.len()
+    fn fields_len(&self) -> usize {
+        5 + self.token_id.len()
     }
 }
 

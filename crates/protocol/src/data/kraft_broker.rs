@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `RegisterBrokerRecord`, versions 0-4.
 #[derive(Debug, Clone, PartialEq)]
@@ -155,29 +155,26 @@ pub struct BrokerEndpoint {
     pub security_protocol: i16,
 }
 
-impl Part for BrokerEndpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for BrokerEndpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             host: r.string()?,
             port: r.u16()?,
             security_protocol: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.string(&self.host)?;
         w.u16(self.port);
         w.i16(self.security_protocol);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15 + self.name.len() + self.host.len()
+    fn fields_len(&self) -> usize {
+        14 + self.name.len() + self.host.len()
     }
 }
 
@@ -192,27 +189,24 @@ pub struct BrokerFeature {
     pub max_supported_version: i16,
 }
 
-impl Part for BrokerFeature {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for BrokerFeature {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             min_supported_version: r.i16()?,
             max_supported_version: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i16(self.min_supported_version);
         w.i16(self.max_supported_version);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self.name.len()
+    fn fields_len(&self) -> usize {
+        9 + self.name.len()
     }
 }
 
@@ -326,27 +320,24 @@ pub struct UnregisterBrokerRecord {
     pub broker_epoch: i64,
 }
 
-impl Message for UnregisterBrokerRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UnregisterBrokerRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UnregisterBrokerRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             broker_id: r.i32()?,
             broker_epoch: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UnregisterBrokerRecord", version, 0..=0, true)?;
         w.i32(self.broker_id);
         w.i64(self.broker_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13
+    fn fields_len(&self) -> usize {
+        12
     }
 }
 

@@ -5,7 +5,7 @@
 use std::ops::RangeInclusive;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{Message, Str};
+use crate::{Str, UntaggedMessage};
 
 /// `ConfigRecord`, version 0.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,31 +31,28 @@ impl Default for ConfigRecord {
     }
 }
 
-impl Message for ConfigRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ConfigRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ConfigRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             resource_type: r.i8()?,
             resource_name: r.string()?,
             name: r.string()?,
             value: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ConfigRecord", version, 0..=0, true)?;
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
         w.string(&self.name)?;
         w.nullable_string(self.value.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + self.resource_name.len()
+    fn fields_len(&self) -> usize {
+        16 + self.resource_name.len()
             + self.name.len()
             + self.value.as_ref().map_or(0, |value| value.len())
     }
@@ -77,27 +74,24 @@ pub struct FeatureLevelRecord {
     pub feature_level: i16,
 }
 
-impl Message for FeatureLevelRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for FeatureLevelRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("FeatureLevelRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             name: r.string()?,
             feature_level: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("FeatureLevelRecord", version, 0..=0, true)?;
         w.string(&self.name)?;
         w.i16(self.feature_level);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.name.len()
+    fn fields_len(&self) -> usize {
+        7 + self.name.len()
     }
 }
 
@@ -129,29 +123,26 @@ impl Default for ProducerIdsRecord {
     }
 }
 
-impl Message for ProducerIdsRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ProducerIdsRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ProducerIdsRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             broker_id: r.i32()?,
             broker_epoch: r.i64()?,
             next_producer_id: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ProducerIdsRecord", version, 0..=0, true)?;
         w.i32(self.broker_id);
         w.i64(self.broker_epoch);
         w.i64(self.next_producer_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        21
+    fn fields_len(&self) -> usize {
+        20
     }
 }
 
@@ -169,25 +160,22 @@ pub struct ZkMigrationStateRecord {
     pub zk_migration_state: i8,
 }
 
-impl Message for ZkMigrationStateRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ZkMigrationStateRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ZkMigrationStateRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             zk_migration_state: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ZkMigrationStateRecord", version, 0..=0, true)?;
         w.i8(self.zk_migration_state);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        2
+    fn fields_len(&self) -> usize {
+        1
     }
 }
 

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use types::Uuid;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `TopicRecord`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -18,27 +18,24 @@ pub struct TopicRecord {
     pub topic_id: Uuid,
 }
 
-impl Message for TopicRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for TopicRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("TopicRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             name: r.string()?,
             topic_id: r.uuid()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("TopicRecord", version, 0..=0, true)?;
         w.string(&self.name)?;
         w.uuid(self.topic_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len()
+    fn fields_len(&self) -> usize {
+        21 + self.name.len()
     }
 }
 
@@ -56,25 +53,22 @@ pub struct RemoveTopicRecord {
     pub topic_id: Uuid,
 }
 
-impl Message for RemoveTopicRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RemoveTopicRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RemoveTopicRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             topic_id: r.uuid()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RemoveTopicRecord", version, 0..=0, true)?;
         w.uuid(self.topic_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17
+    fn fields_len(&self) -> usize {
+        16
     }
 }
 
@@ -428,25 +422,22 @@ pub struct ClearElrRecord {
     pub topic_name: Str,
 }
 
-impl Message for ClearElrRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ClearElrRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ClearElrRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             topic_name: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ClearElrRecord", version, 0..=0, true)?;
         w.string(&self.topic_name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic_name.len()
+    fn fields_len(&self) -> usize {
+        5 + self.topic_name.len()
     }
 }
 

@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{Str, UntaggedMessage};
 
 /// `VotersRecord`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -18,27 +18,24 @@ pub struct VotersRecord {
     pub voters: Vec<Voter>,
 }
 
-impl Message for VotersRecord {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for VotersRecord {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("VotersRecord", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             version: r.i16()?,
             voters: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("VotersRecord", version, 0..=0, true)?;
         w.i16(self.version);
         w.array(&self.voters, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        3 + array_len(&self.voters)
+    fn fields_len(&self) -> usize {
+        2 + array_len(&self.voters)
     }
 }
 
@@ -60,29 +57,26 @@ pub struct Voter {
     pub k_raft_version_feature: KRaftVersionFeature,
 }
 
-impl Part for Voter {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Voter {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             voter_id: r.i32()?,
             voter_directory_id: r.uuid()?,
             endpoints: r.array(version)?,
             k_raft_version_feature: KRaftVersionFeature::decode(r, version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.voter_id);
         w.uuid(self.voter_directory_id);
         w.array(&self.endpoints, version)?;
         self.k_raft_version_feature.encode(w, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        21 + array_len(&self.endpoints) + self.k_raft_version_feature.encoded_len()
+    fn fields_len(&self) -> usize {
+        20 + array_len(&self.endpoints) + self.k_raft_version_feature.encoded_len()
     }
 }
 
@@ -97,27 +91,24 @@ pub struct Endpoint {
     pub port: u16,
 }
 
-impl Part for Endpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Endpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             host: r.string()?,
             port: r.u16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.string(&self.host)?;
         w.u16(self.port);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.name.len() + self.host.len()
+    fn fields_len(&self) -> usize {
+        12 + self.name.len() + self.host.len()
     }
 }
 
@@ -130,24 +121,21 @@ pub struct KRaftVersionFeature {
     pub max_supported_version: i16,
 }
 
-impl Part for KRaftVersionFeature {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for KRaftVersionFeature {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             min_supported_version: r.i16()?,
             max_supported_version: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i16(self.min_supported_version);
         w.i16(self.max_supported_version);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5
+    fn fields_len(&self) -> usize {
+        4
     }
 }

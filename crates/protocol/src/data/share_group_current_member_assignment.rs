@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ShareGroupCurrentMemberAssignmentKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -69,25 +69,23 @@ pub struct ShareGroupCurrentMemberAssignmentValue {
     pub assigned_partitions: Vec<TopicPartitions>,
 }
 
-impl Message for ShareGroupCurrentMemberAssignmentValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupCurrentMemberAssignmentValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "ShareGroupCurrentMemberAssignmentValue",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             member_epoch: r.i32()?,
             previous_member_epoch: r.i32()?,
             state: r.i8()?,
             assigned_partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "ShareGroupCurrentMemberAssignmentValue",
             version,
@@ -98,12 +96,11 @@ impl Message for ShareGroupCurrentMemberAssignmentValue {
         w.i32(self.previous_member_epoch);
         w.i8(self.state);
         w.array(&self.assigned_partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + array_len(&self.assigned_partitions)
+    fn fields_len(&self) -> usize {
+        9 + array_len(&self.assigned_partitions)
     }
 }
 
@@ -121,24 +118,21 @@ pub struct TopicPartitions {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartitions {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartitions {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }

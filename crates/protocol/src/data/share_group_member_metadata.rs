@@ -5,7 +5,7 @@
 use std::ops::RangeInclusive;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ShareGroupMemberMetadataKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -68,31 +68,28 @@ impl Default for ShareGroupMemberMetadataValue {
     }
 }
 
-impl Message for ShareGroupMemberMetadataValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupMemberMetadataValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareGroupMemberMetadataValue", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             rack_id: r.nullable_string()?,
             client_id: r.string()?,
             client_host: r.string()?,
             subscribed_topic_names: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareGroupMemberMetadataValue", version, 0..=0, true)?;
         w.nullable_string(self.rack_id.as_ref())?;
         w.string(&self.client_id)?;
         w.string(&self.client_host)?;
         w.array(&self.subscribed_topic_names, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        16 + self.rack_id.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        15 + self.rack_id.as_ref().map_or(0, |value| value.len())
             + self.client_id.len()
             + self.client_host.len()
             + array_len(&self.subscribed_topic_names)

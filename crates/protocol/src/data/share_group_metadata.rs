@@ -5,7 +5,7 @@
 use std::ops::RangeInclusive;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{Message, Str};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ShareGroupMetadataKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -49,27 +49,24 @@ pub struct ShareGroupMetadataValue {
     pub metadata_hash: i64,
 }
 
-impl Message for ShareGroupMetadataValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupMetadataValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareGroupMetadataValue", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             epoch: r.i32()?,
             metadata_hash: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareGroupMetadataValue", version, 0..=0, true)?;
         w.i32(self.epoch);
         w.i64(self.metadata_hash);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13
+    fn fields_len(&self) -> usize {
+        12
     }
 }
 

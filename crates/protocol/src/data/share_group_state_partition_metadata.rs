@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ShareGroupStatePartitionMetadataKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -53,24 +53,22 @@ pub struct ShareGroupStatePartitionMetadataValue {
     pub deleting_topics: Vec<TopicInfo>,
 }
 
-impl Message for ShareGroupStatePartitionMetadataValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupStatePartitionMetadataValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "ShareGroupStatePartitionMetadataValue",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             initializing_topics: r.array(version)?,
             initialized_topics: r.array(version)?,
             deleting_topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "ShareGroupStatePartitionMetadataValue",
             version,
@@ -80,12 +78,11 @@ impl Message for ShareGroupStatePartitionMetadataValue {
         w.array(&self.initializing_topics, version)?;
         w.array(&self.initialized_topics, version)?;
         w.array(&self.deleting_topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.initializing_topics)
+    fn fields_len(&self) -> usize {
+        array_len(&self.initializing_topics)
             + array_len(&self.initialized_topics)
             + array_len(&self.deleting_topics)
     }
@@ -107,27 +104,24 @@ pub struct TopicPartitionsInfo {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartitionsInfo {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartitionsInfo {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             topic_name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.string(&self.topic_name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.topic_name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.topic_name.len() + array_len(&self.partitions)
     }
 }
 
@@ -140,24 +134,21 @@ pub struct TopicInfo {
     pub topic_name: Str,
 }
 
-impl Part for TopicInfo {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicInfo {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             topic_name: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.string(&self.topic_name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.topic_name.len()
+    fn fields_len(&self) -> usize {
+        21 + self.topic_name.len()
     }
 }

@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `ShareGroupTargetAssignmentMemberKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -53,22 +53,20 @@ pub struct ShareGroupTargetAssignmentMemberValue {
     pub topic_partitions: Vec<TopicPartition>,
 }
 
-impl Message for ShareGroupTargetAssignmentMemberValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupTargetAssignmentMemberValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "ShareGroupTargetAssignmentMemberValue",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             topic_partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "ShareGroupTargetAssignmentMemberValue",
             version,
@@ -76,12 +74,11 @@ impl Message for ShareGroupTargetAssignmentMemberValue {
             true,
         )?;
         w.array(&self.topic_partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.topic_partitions)
+    fn fields_len(&self) -> usize {
+        array_len(&self.topic_partitions)
     }
 }
 
@@ -99,24 +96,21 @@ pub struct TopicPartition {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }

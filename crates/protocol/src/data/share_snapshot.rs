@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
 use crate::{Message, Str};
 
 /// `ShareSnapshotKey`, version 0.
@@ -153,28 +153,25 @@ pub struct StateBatch {
     pub delivery_count: i16,
 }
 
-impl Part for StateBatch {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for StateBatch {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             first_offset: r.i64()?,
             last_offset: r.i64()?,
             delivery_state: r.i8()?,
             delivery_count: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
         w.i8(self.delivery_state);
         w.i16(self.delivery_count);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20
+    fn fields_len(&self) -> usize {
+        19
     }
 }

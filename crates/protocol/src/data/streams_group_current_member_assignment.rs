@@ -5,7 +5,7 @@
 use std::ops::RangeInclusive;
 
 use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `StreamsGroupCurrentMemberAssignmentKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -77,15 +77,15 @@ pub struct StreamsGroupCurrentMemberAssignmentValue {
     pub warmup_tasks_pending_revocation: Vec<TaskIds>,
 }
 
-impl Message for StreamsGroupCurrentMemberAssignmentValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupCurrentMemberAssignmentValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "StreamsGroupCurrentMemberAssignmentValue",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             member_epoch: r.i32()?,
             previous_member_epoch: r.i32()?,
             state: r.i8()?,
@@ -95,12 +95,10 @@ impl Message for StreamsGroupCurrentMemberAssignmentValue {
             active_tasks_pending_revocation: r.array(version)?,
             standby_tasks_pending_revocation: r.array(version)?,
             warmup_tasks_pending_revocation: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "StreamsGroupCurrentMemberAssignmentValue",
             version,
@@ -116,12 +114,11 @@ impl Message for StreamsGroupCurrentMemberAssignmentValue {
         w.array(&self.active_tasks_pending_revocation, version)?;
         w.array(&self.standby_tasks_pending_revocation, version)?;
         w.array(&self.warmup_tasks_pending_revocation, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + array_len(&self.active_tasks)
+    fn fields_len(&self) -> usize {
+        9 + array_len(&self.active_tasks)
             + array_len(&self.standby_tasks)
             + array_len(&self.warmup_tasks)
             + array_len(&self.active_tasks_pending_revocation)

@@ -4,8 +4,8 @@
 
 use std::ops::RangeInclusive;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `StreamsGroupMemberMetadataKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -83,10 +83,10 @@ impl Default for StreamsGroupMemberMetadataValue {
     }
 }
 
-impl Message for StreamsGroupMemberMetadataValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupMemberMetadataValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("StreamsGroupMemberMetadataValue", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             instance_id: r.nullable_string()?,
             rack_id: r.nullable_string()?,
             client_id: r.string()?,
@@ -96,12 +96,10 @@ impl Message for StreamsGroupMemberMetadataValue {
             process_id: r.string()?,
             user_endpoint: r.nullable_part(version)?,
             client_tags: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("StreamsGroupMemberMetadataValue", version, 0..=0, true)?;
         w.nullable_string(self.instance_id.as_ref())?;
         w.nullable_string(self.rack_id.as_ref())?;
@@ -112,12 +110,11 @@ impl Message for StreamsGroupMemberMetadataValue {
         w.string(&self.process_id)?;
         w.nullable_part(self.user_endpoint.as_ref(), version)?;
         w.array(&self.client_tags, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        35 + self.instance_id.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        34 + self.instance_id.as_ref().map_or(0, |value| value.len())
             + self.rack_id.as_ref().map_or(0, |value| value.len())
             + self.client_id.len()
             + self.client_host.len()
@@ -141,25 +138,22 @@ pub struct Endpoint {
     pub port: u16,
 }
 
-impl Part for Endpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Endpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             host: r.string()?,
             port: r.u16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.host)?;
         w.u16(self.port);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.host.len()
+    fn fields_len(&self) -> usize {
+        7 + self.host.len()
     }
 }
 
@@ -172,24 +166,21 @@ pub struct KeyValue {
     pub value: Str,
 }
 
-impl Part for KeyValue {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for KeyValue {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             key: r.string()?,
             value: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key)?;
         w.string(&self.value)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.key.len() + self.value.len()
+    fn fields_len(&self) -> usize {
+        10 + self.key.len() + self.value.len()
     }
 }

@@ -4,8 +4,8 @@
 
 use std::ops::RangeInclusive;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `StreamsGroupTargetAssignmentMemberKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -65,24 +65,22 @@ pub struct StreamsGroupTargetAssignmentMemberValue {
     pub warmup_tasks: Vec<TaskIds>,
 }
 
-impl Message for StreamsGroupTargetAssignmentMemberValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupTargetAssignmentMemberValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "StreamsGroupTargetAssignmentMemberValue",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             active_tasks: r.array(version)?,
             standby_tasks: r.array(version)?,
             warmup_tasks: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "StreamsGroupTargetAssignmentMemberValue",
             version,
@@ -92,12 +90,11 @@ impl Message for StreamsGroupTargetAssignmentMemberValue {
         w.array(&self.active_tasks, version)?;
         w.array(&self.standby_tasks, version)?;
         w.array(&self.warmup_tasks, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.active_tasks)
+    fn fields_len(&self) -> usize {
+        array_len(&self.active_tasks)
             + array_len(&self.standby_tasks)
             + array_len(&self.warmup_tasks)
     }
@@ -117,24 +114,21 @@ pub struct TaskIds {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TaskIds {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TaskIds {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len() + array_len(&self.partitions)
     }
 }

@@ -4,8 +4,8 @@
 
 use std::ops::RangeInclusive;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{Message, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{Message, Str, UntaggedMessage};
 
 /// `StreamsGroupTopologyKey`, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -49,27 +49,24 @@ pub struct StreamsGroupTopologyValue {
     pub subtopologies: Vec<Subtopology>,
 }
 
-impl Message for StreamsGroupTopologyValue {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupTopologyValue {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("StreamsGroupTopologyValue", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             epoch: r.i32()?,
             subtopologies: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("StreamsGroupTopologyValue", version, 0..=0, true)?;
         w.i32(self.epoch);
         w.array(&self.subtopologies, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.subtopologies)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.subtopologies)
     }
 }
 
@@ -97,9 +94,9 @@ pub struct Subtopology {
     pub copartition_groups: Vec<CopartitionGroup>,
 }
 
-impl Part for Subtopology {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Subtopology {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             source_topics: r.array(version)?,
             source_topic_regex: r.array(version)?,
@@ -107,12 +104,10 @@ impl Part for Subtopology {
             repartition_sink_topics: r.array(version)?,
             repartition_source_topics: r.array(version)?,
             copartition_groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.source_topics, version)?;
         w.array(&self.source_topic_regex, version)?;
@@ -120,12 +115,11 @@ impl Part for Subtopology {
         w.array(&self.repartition_sink_topics, version)?;
         w.array(&self.repartition_source_topics, version)?;
         w.array(&self.copartition_groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len()
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len()
             + array_len(&self.source_topics)
             + array_len(&self.source_topic_regex)
             + array_len(&self.state_changelog_topics)
@@ -148,29 +142,26 @@ pub struct TopicInfo {
     pub topic_configs: Vec<TopicConfig>,
 }
 
-impl Part for TopicInfo {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicInfo {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.i32()?,
             replication_factor: r.i16()?,
             topic_configs: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i32(self.partitions);
         w.i16(self.replication_factor);
         w.array(&self.topic_configs, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len() + array_len(&self.topic_configs)
+    fn fields_len(&self) -> usize {
+        11 + self.name.len() + array_len(&self.topic_configs)
     }
 }
 
@@ -183,25 +174,22 @@ pub struct TopicConfig {
     pub value: Str,
 }
 
-impl Part for TopicConfig {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicConfig {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             key: r.string()?,
             value: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key)?;
         w.string(&self.value)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.key.len() + self.value.len()
+    fn fields_len(&self) -> usize {
+        10 + self.key.len() + self.value.len()
     }
 }
 
@@ -216,27 +204,24 @@ pub struct CopartitionGroup {
     pub repartition_source_topics: Vec<i16>,
 }
 
-impl Part for CopartitionGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CopartitionGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             source_topics: r.array(version)?,
             source_topic_regex: r.array(version)?,
             repartition_source_topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.source_topics, version)?;
         w.array(&self.source_topic_regex, version)?;
         w.array(&self.repartition_source_topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.source_topics)
+    fn fields_len(&self) -> usize {
+        array_len(&self.source_topics)
             + array_len(&self.source_topic_regex)
             + array_len(&self.repartition_source_topics)
     }

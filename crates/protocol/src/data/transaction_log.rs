@@ -4,7 +4,7 @@
 
 use std::ops::RangeInclusive;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
 use crate::{Message, Str};
 
 /// `TransactionLogKey`, version 0.
@@ -218,24 +218,21 @@ pub struct PartitionsSchema {
     pub partition_ids: Vec<i32>,
 }
 
-impl Part for PartitionsSchema {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionsSchema {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partition_ids: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partition_ids, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partition_ids)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partition_ids)
     }
 }

@@ -3,7 +3,7 @@
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `AddOffsetsToTxn` request, versions 0-4.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -18,31 +18,28 @@ pub struct AddOffsetsToTxnRequest {
     pub group_id: Str,
 }
 
-impl Message for AddOffsetsToTxnRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AddOffsetsToTxnRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AddOffsetsToTxnRequest", version, 0..=4, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             transactional_id: r.string()?,
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
             group_id: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AddOffsetsToTxnRequest", version, 0..=4, version >= 3)?;
         w.string(&self.transactional_id)?;
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.string(&self.group_id)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        21 + self.transactional_id.len() + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        20 + self.transactional_id.len() + self.group_id.len()
     }
 }
 
@@ -60,27 +57,24 @@ pub struct AddOffsetsToTxnResponse {
     pub error_code: i16,
 }
 
-impl Message for AddOffsetsToTxnResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AddOffsetsToTxnResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AddOffsetsToTxnResponse", version, 0..=4, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AddOffsetsToTxnResponse", version, 0..=4, version >= 3)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 
     fn throttle_time_ms(&self) -> i32 {

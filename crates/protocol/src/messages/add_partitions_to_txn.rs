@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `AddPartitionsToTxn` request, versions 0-5.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -20,21 +20,19 @@ pub struct AddPartitionsToTxnRequest {
     pub v3_and_below_topics: Vec<AddPartitionsToTxnTopic>,
 }
 
-impl Message for AddPartitionsToTxnRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AddPartitionsToTxnRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AddPartitionsToTxnRequest", version, 0..=5, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             transactions: r.field(version >= 4, |r| r.array(version))?,
             v3_and_below_transactional_id: r.field(version <= 3, Reader::string)?,
             v3_and_below_producer_id: r.field(version <= 3, Reader::i64)?,
             v3_and_below_producer_epoch: r.field(version <= 3, Reader::i16)?,
             v3_and_below_topics: r.field(version <= 3, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AddPartitionsToTxnRequest", version, 0..=5, version >= 3)?;
         if version >= 4 {
             w.array(&self.transactions, version)?;
@@ -77,12 +75,11 @@ impl Message for AddPartitionsToTxnRequest {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        16 + array_len(&self.transactions)
+    fn fields_len(&self) -> usize {
+        15 + array_len(&self.transactions)
             + self.v3_and_below_transactional_id.len()
             + array_len(&self.v3_and_below_topics)
     }
@@ -108,31 +105,28 @@ pub struct AddPartitionsToTxnTransaction {
     pub topics: Vec<AddPartitionsToTxnTopic>,
 }
 
-impl Part for AddPartitionsToTxnTransaction {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AddPartitionsToTxnTransaction {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             transactional_id: r.string()?,
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
             verify_only: r.bool()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.transactional_id)?;
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.bool(self.verify_only);
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + self.transactional_id.len() + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        16 + self.transactional_id.len() + array_len(&self.topics)
     }
 }
 
@@ -145,25 +139,22 @@ pub struct AddPartitionsToTxnTopic {
     pub partitions: Vec<i32>,
 }
 
-impl Part for AddPartitionsToTxnTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AddPartitionsToTxnTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -180,20 +171,18 @@ pub struct AddPartitionsToTxnResponse {
     pub results_by_topic_v3_and_below: Vec<AddPartitionsToTxnTopicResult>,
 }
 
-impl Message for AddPartitionsToTxnResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AddPartitionsToTxnResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AddPartitionsToTxnResponse", version, 0..=5, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.field(version >= 4, Reader::i16)?,
             results_by_transaction: r.field(version >= 4, |r| r.array(version))?,
             results_by_topic_v3_and_below: r.field(version <= 3, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AddPartitionsToTxnResponse", version, 0..=5, version >= 3)?;
         w.i32(self.throttle_time_ms);
         if version >= 4 {
@@ -217,12 +206,11 @@ impl Message for AddPartitionsToTxnResponse {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.results_by_transaction) + array_len(&self.results_by_topic_v3_and_below)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.results_by_transaction) + array_len(&self.results_by_topic_v3_and_below)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -243,25 +231,22 @@ pub struct AddPartitionsToTxnResult {
     pub topic_results: Vec<AddPartitionsToTxnTopicResult>,
 }
 
-impl Part for AddPartitionsToTxnResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AddPartitionsToTxnResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             transactional_id: r.string()?,
             topic_results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.transactional_id)?;
         w.array(&self.topic_results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.transactional_id.len() + array_len(&self.topic_results)
+    fn fields_len(&self) -> usize {
+        5 + self.transactional_id.len() + array_len(&self.topic_results)
     }
 }
 
@@ -274,25 +259,22 @@ pub struct AddPartitionsToTxnTopicResult {
     pub results_by_partition: Vec<AddPartitionsToTxnPartitionResult>,
 }
 
-impl Part for AddPartitionsToTxnTopicResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AddPartitionsToTxnTopicResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             results_by_partition: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.results_by_partition, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.results_by_partition)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.results_by_partition)
     }
 }
 
@@ -305,24 +287,21 @@ pub struct AddPartitionsToTxnPartitionResult {
     pub partition_error_code: i16,
 }
 
-impl Part for AddPartitionsToTxnPartitionResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AddPartitionsToTxnPartitionResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             partition_error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i16(self.partition_error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `AddRaftVoter` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq)]
@@ -37,22 +37,20 @@ impl Default for AddRaftVoterRequest {
     }
 }
 
-impl Message for AddRaftVoterRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AddRaftVoterRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AddRaftVoterRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             cluster_id: r.nullable_string()?,
             timeout_ms: r.i32()?,
             voter_id: r.i32()?,
             voter_directory_id: r.uuid()?,
             listeners: r.array(version)?,
             ack_when_committed: r.field_or(version >= 1, true, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AddRaftVoterRequest", version, 0..=1, true)?;
         w.nullable_string(self.cluster_id.as_ref())?;
         w.i32(self.timeout_ms);
@@ -64,12 +62,11 @@ impl Message for AddRaftVoterRequest {
         } else {
             w.absent(self.ack_when_committed, "AckWhenCommitted", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        31 + self.cluster_id.as_ref().map_or(0, |value| value.len()) + array_len(&self.listeners)
+    fn fields_len(&self) -> usize {
+        30 + self.cluster_id.as_ref().map_or(0, |value| value.len()) + array_len(&self.listeners)
     }
 }
 
@@ -89,27 +86,24 @@ pub struct Listener {
     pub port: u16,
 }
 
-impl Part for Listener {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Listener {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             host: r.string()?,
             port: r.u16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.string(&self.host)?;
         w.u16(self.port);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.name.len() + self.host.len()
+    fn fields_len(&self) -> usize {
+        12 + self.name.len() + self.host.len()
     }
 }
 
@@ -134,29 +128,26 @@ impl Default for AddRaftVoterResponse {
     }
 }
 
-impl Message for AddRaftVoterResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AddRaftVoterResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AddRaftVoterResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AddRaftVoterResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 
     fn throttle_time_ms(&self) -> i32 {

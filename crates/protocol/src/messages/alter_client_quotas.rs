@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `AlterClientQuotas` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,27 +14,24 @@ pub struct AlterClientQuotasRequest {
     pub validate_only: bool,
 }
 
-impl Message for AlterClientQuotasRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterClientQuotasRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterClientQuotasRequest", version, 0..=1, version >= 1)?;
-        let message = Self {
+        Ok(Self {
             entries: r.array(version)?,
             validate_only: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterClientQuotasRequest", version, 0..=1, version >= 1)?;
         w.array(&self.entries, version)?;
         w.bool(self.validate_only);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        2 + array_len(&self.entries)
+    fn fields_len(&self) -> usize {
+        1 + array_len(&self.entries)
     }
 }
 
@@ -52,25 +49,22 @@ pub struct RequestEntryData {
     pub ops: Vec<OpData>,
 }
 
-impl Part for RequestEntryData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for RequestEntryData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             entity: r.array(version)?,
             ops: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.entity, version)?;
         w.array(&self.ops, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.entity) + array_len(&self.ops)
+    fn fields_len(&self) -> usize {
+        array_len(&self.entity) + array_len(&self.ops)
     }
 }
 
@@ -92,25 +86,22 @@ impl Default for EntityData {
     }
 }
 
-impl Part for EntityData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for EntityData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             entity_type: r.string()?,
             entity_name: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.entity_type)?;
         w.nullable_string(self.entity_name.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.entity_type.len() + self.entity_name.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        10 + self.entity_type.len() + self.entity_name.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -125,27 +116,24 @@ pub struct OpData {
     pub remove: bool,
 }
 
-impl Part for OpData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OpData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             key: r.string()?,
             value: r.f64()?,
             remove: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key)?;
         w.f64(self.value);
         w.bool(self.remove);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15 + self.key.len()
+    fn fields_len(&self) -> usize {
+        14 + self.key.len()
     }
 }
 
@@ -158,27 +146,24 @@ pub struct AlterClientQuotasResponse {
     pub entries: Vec<ResponseEntryData>,
 }
 
-impl Message for AlterClientQuotasResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterClientQuotasResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterClientQuotasResponse", version, 0..=1, version >= 1)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             entries: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterClientQuotasResponse", version, 0..=1, version >= 1)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.entries, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.entries)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.entries)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -211,26 +196,23 @@ impl Default for ResponseEntryData {
     }
 }
 
-impl Part for ResponseEntryData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ResponseEntryData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             entity: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.array(&self.entity, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.entity)
+    fn fields_len(&self) -> usize {
+        7 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.entity)
     }
 }

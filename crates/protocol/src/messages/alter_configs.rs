@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `AlterConfigs` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,27 +14,24 @@ pub struct AlterConfigsRequest {
     pub validate_only: bool,
 }
 
-impl Message for AlterConfigsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterConfigsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterConfigsRequest", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             resources: r.array(version)?,
             validate_only: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterConfigsRequest", version, 0..=2, version >= 2)?;
         w.array(&self.resources, version)?;
         w.bool(self.validate_only);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        2 + array_len(&self.resources)
+    fn fields_len(&self) -> usize {
+        1 + array_len(&self.resources)
     }
 }
 
@@ -54,27 +51,24 @@ pub struct AlterConfigsResource {
     pub configs: Vec<AlterableConfig>,
 }
 
-impl Part for AlterConfigsResource {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AlterConfigsResource {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             resource_type: r.i8()?,
             resource_name: r.string()?,
             configs: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
         w.array(&self.configs, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.resource_name.len() + array_len(&self.configs)
+    fn fields_len(&self) -> usize {
+        6 + self.resource_name.len() + array_len(&self.configs)
     }
 }
 
@@ -96,25 +90,22 @@ impl Default for AlterableConfig {
     }
 }
 
-impl Part for AlterableConfig {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AlterableConfig {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             value: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.nullable_string(self.value.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        10 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -127,27 +118,24 @@ pub struct AlterConfigsResponse {
     pub responses: Vec<AlterConfigsResourceResponse>,
 }
 
-impl Message for AlterConfigsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterConfigsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterConfigsResponse", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             responses: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterConfigsResponse", version, 0..=2, version >= 2)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.responses, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.responses)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.responses)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -183,28 +171,25 @@ impl Default for AlterConfigsResourceResponse {
     }
 }
 
-impl Part for AlterConfigsResourceResponse {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AlterConfigsResourceResponse {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             resource_type: r.i8()?,
             resource_name: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + self.error_message.as_ref().map_or(0, |value| value.len()) + self.resource_name.len()
+    fn fields_len(&self) -> usize {
+        13 + self.error_message.as_ref().map_or(0, |value| value.len()) + self.resource_name.len()
     }
 }

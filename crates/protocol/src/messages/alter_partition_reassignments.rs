@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `AlterPartitionReassignments` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,19 +26,17 @@ impl Default for AlterPartitionReassignmentsRequest {
     }
 }
 
-impl Message for AlterPartitionReassignmentsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterPartitionReassignmentsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterPartitionReassignmentsRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             timeout_ms: r.i32()?,
             allow_replication_factor_change: r.field_or(version >= 1, true, Reader::bool)?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterPartitionReassignmentsRequest", version, 0..=1, true)?;
         w.i32(self.timeout_ms);
         if version >= 1 {
@@ -51,12 +49,11 @@ impl Message for AlterPartitionReassignmentsRequest {
             )?;
         }
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        5 + array_len(&self.topics)
     }
 }
 
@@ -74,25 +71,22 @@ pub struct ReassignableTopic {
     pub partitions: Vec<ReassignablePartition>,
 }
 
-impl Part for ReassignableTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReassignableTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -105,25 +99,22 @@ pub struct ReassignablePartition {
     pub replicas: Option<Vec<i32>>,
 }
 
-impl Part for ReassignablePartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReassignablePartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             replicas: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.nullable_array(self.replicas.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(self.replicas.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        4 + array_len(self.replicas.as_deref().unwrap_or_default())
     }
 }
 
@@ -154,21 +145,19 @@ impl Default for AlterPartitionReassignmentsResponse {
     }
 }
 
-impl Message for AlterPartitionReassignmentsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterPartitionReassignmentsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterPartitionReassignmentsResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             allow_replication_factor_change: r.field_or(version >= 1, true, Reader::bool)?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             responses: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterPartitionReassignmentsResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
         if version >= 1 {
@@ -177,12 +166,11 @@ impl Message for AlterPartitionReassignmentsResponse {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.array(&self.responses, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.responses)
+    fn fields_len(&self) -> usize {
+        12 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.responses)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -203,25 +191,22 @@ pub struct ReassignableTopicResponse {
     pub partitions: Vec<ReassignablePartitionResponse>,
 }
 
-impl Part for ReassignableTopicResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReassignableTopicResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -246,26 +231,23 @@ impl Default for ReassignablePartitionResponse {
     }
 }
 
-impl Part for ReassignablePartitionResponse {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReassignablePartitionResponse {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `AlterUserScramCredentials` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,27 +16,24 @@ pub struct AlterUserScramCredentialsRequest {
     pub upsertions: Vec<ScramCredentialUpsertion>,
 }
 
-impl Message for AlterUserScramCredentialsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterUserScramCredentialsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterUserScramCredentialsRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             deletions: r.array(version)?,
             upsertions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterUserScramCredentialsRequest", version, 0..=0, true)?;
         w.array(&self.deletions, version)?;
         w.array(&self.upsertions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.deletions) + array_len(&self.upsertions)
+    fn fields_len(&self) -> usize {
+        array_len(&self.deletions) + array_len(&self.upsertions)
     }
 }
 
@@ -54,25 +51,22 @@ pub struct ScramCredentialDeletion {
     pub mechanism: i8,
 }
 
-impl Part for ScramCredentialDeletion {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ScramCredentialDeletion {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             mechanism: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i8(self.mechanism);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.name.len()
+    fn fields_len(&self) -> usize {
+        6 + self.name.len()
     }
 }
 
@@ -91,31 +85,28 @@ pub struct ScramCredentialUpsertion {
     pub salted_password: Bytes,
 }
 
-impl Part for ScramCredentialUpsertion {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ScramCredentialUpsertion {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             mechanism: r.i8()?,
             iterations: r.i32()?,
             salt: r.bytes()?,
             salted_password: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i8(self.mechanism);
         w.i32(self.iterations);
         w.bytes(&self.salt)?;
         w.bytes(&self.salted_password)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        21 + self.name.len() + self.salt.len() + self.salted_password.len()
+    fn fields_len(&self) -> usize {
+        20 + self.name.len() + self.salt.len() + self.salted_password.len()
     }
 }
 
@@ -128,27 +119,24 @@ pub struct AlterUserScramCredentialsResponse {
     pub results: Vec<AlterUserScramCredentialsResult>,
 }
 
-impl Message for AlterUserScramCredentialsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for AlterUserScramCredentialsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("AlterUserScramCredentialsResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterUserScramCredentialsResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -181,26 +169,23 @@ impl Default for AlterUserScramCredentialsResult {
     }
 }
 
-impl Part for AlterUserScramCredentialsResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AlterUserScramCredentialsResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             user: r.string()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.user)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.user.len() + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        12 + self.user.len() + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

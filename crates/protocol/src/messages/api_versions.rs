@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Message, Request, Str, UntaggedMessage};
 
 /// Body of a `ApiVersions` request, versions 0-5.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,20 +29,18 @@ impl Default for ApiVersionsRequest {
     }
 }
 
-impl Message for ApiVersionsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ApiVersionsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ApiVersionsRequest", version, 0..=5, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             client_software_name: r.field(version >= 3, Reader::string)?,
             client_software_version: r.field(version >= 3, Reader::string)?,
             cluster_id: r.field(version >= 5, Reader::nullable_string)?,
             node_id: r.field_or(version >= 5, -1, Reader::i32)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ApiVersionsRequest", version, 0..=5, version >= 3)?;
         if version >= 3 {
             w.string(&self.client_software_name)?;
@@ -56,12 +54,11 @@ impl Message for ApiVersionsRequest {
         if version >= 5 {
             w.i32(self.node_id);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self.client_software_name.len()
+    fn fields_len(&self) -> usize {
+        19 + self.client_software_name.len()
             + self.client_software_version.len()
             + self.cluster_id.as_ref().map_or(0, |value| value.len())
     }
@@ -195,27 +192,24 @@ pub struct ApiVersion {
     pub max_version: i16,
 }
 
-impl Part for ApiVersion {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ApiVersion {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             api_key: r.i16()?,
             min_version: r.i16()?,
             max_version: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i16(self.api_key);
         w.i16(self.min_version);
         w.i16(self.max_version);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 }
 
@@ -230,27 +224,24 @@ pub struct SupportedFeatureKey {
     pub max_version: i16,
 }
 
-impl Part for SupportedFeatureKey {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for SupportedFeatureKey {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             min_version: r.i16()?,
             max_version: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i16(self.min_version);
         w.i16(self.max_version);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self.name.len()
+    fn fields_len(&self) -> usize {
+        9 + self.name.len()
     }
 }
 
@@ -265,26 +256,23 @@ pub struct FinalizedFeatureKey {
     pub min_version_level: i16,
 }
 
-impl Part for FinalizedFeatureKey {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for FinalizedFeatureKey {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             max_version_level: r.i16()?,
             min_version_level: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i16(self.max_version_level);
         w.i16(self.min_version_level);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self.name.len()
+    fn fields_len(&self) -> usize {
+        9 + self.name.len()
     }
 }

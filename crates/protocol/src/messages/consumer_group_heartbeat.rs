@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ConsumerGroupHeartbeat` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq)]
@@ -49,10 +49,10 @@ impl Default for ConsumerGroupHeartbeatRequest {
     }
 }
 
-impl Message for ConsumerGroupHeartbeatRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ConsumerGroupHeartbeatRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ConsumerGroupHeartbeatRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             member_id: r.string()?,
             member_epoch: r.i32()?,
@@ -63,12 +63,10 @@ impl Message for ConsumerGroupHeartbeatRequest {
             subscribed_topic_regex: r.field(version >= 1, Reader::nullable_string)?,
             server_assignor: r.nullable_string()?,
             topic_partitions: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ConsumerGroupHeartbeatRequest", version, 0..=1, true)?;
         w.string(&self.group_id)?;
         w.string(&self.member_id)?;
@@ -88,12 +86,11 @@ impl Message for ConsumerGroupHeartbeatRequest {
         }
         w.nullable_string(self.server_assignor.as_ref())?;
         w.nullable_array(self.topic_partitions.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        39 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        38 + self.group_id.len()
             + self.member_id.len()
             + self.instance_id.as_ref().map_or(0, |value| value.len())
             + self.rack_id.as_ref().map_or(0, |value| value.len())
@@ -121,25 +118,22 @@ pub struct TopicPartitions {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartitions {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartitions {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -162,10 +156,10 @@ pub struct ConsumerGroupHeartbeatResponse {
     pub assignment: Option<Assignment>,
 }
 
-impl Message for ConsumerGroupHeartbeatResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ConsumerGroupHeartbeatResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ConsumerGroupHeartbeatResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
@@ -173,12 +167,10 @@ impl Message for ConsumerGroupHeartbeatResponse {
             member_epoch: r.i32()?,
             heartbeat_interval_ms: r.i32()?,
             assignment: r.nullable_part(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ConsumerGroupHeartbeatResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -187,12 +179,11 @@ impl Message for ConsumerGroupHeartbeatResponse {
         w.i32(self.member_epoch);
         w.i32(self.heartbeat_interval_ms);
         w.nullable_part(self.assignment.as_ref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        26 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        25 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.member_id.as_ref().map_or(0, |value| value.len())
             + self.assignment.as_ref().map_or(0, Part::encoded_len)
     }
@@ -213,22 +204,19 @@ pub struct Assignment {
     pub topic_partitions: Vec<TopicPartitions>,
 }
 
-impl Part for Assignment {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Assignment {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.topic_partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.topic_partitions)
+    fn fields_len(&self) -> usize {
+        array_len(&self.topic_partitions)
     }
 }

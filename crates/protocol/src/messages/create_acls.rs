@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `CreateAcls` request, versions 1-3.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -12,25 +12,22 @@ pub struct CreateAclsRequest {
     pub creations: Vec<AclCreation>,
 }
 
-impl Message for CreateAclsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreateAclsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("CreateAclsRequest", version, 1..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             creations: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("CreateAclsRequest", version, 1..=3, version >= 2)?;
         w.array(&self.creations, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.creations)
+    fn fields_len(&self) -> usize {
+        array_len(&self.creations)
     }
 }
 
@@ -72,9 +69,9 @@ impl Default for AclCreation {
     }
 }
 
-impl Part for AclCreation {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AclCreation {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             resource_type: r.i8()?,
             resource_name: r.string()?,
             resource_pattern_type: r.i8()?,
@@ -82,12 +79,10 @@ impl Part for AclCreation {
             host: r.string()?,
             operation: r.i8()?,
             permission_type: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
         w.i8(self.resource_pattern_type);
@@ -95,12 +90,11 @@ impl Part for AclCreation {
         w.string(&self.host)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self.resource_name.len() + self.principal.len() + self.host.len()
+    fn fields_len(&self) -> usize {
+        19 + self.resource_name.len() + self.principal.len() + self.host.len()
     }
 }
 
@@ -113,27 +107,24 @@ pub struct CreateAclsResponse {
     pub results: Vec<AclCreationResult>,
 }
 
-impl Message for CreateAclsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreateAclsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("CreateAclsResponse", version, 1..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("CreateAclsResponse", version, 1..=3, version >= 2)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -163,24 +154,21 @@ impl Default for AclCreationResult {
     }
 }
 
-impl Part for AclCreationResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AclCreationResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        7 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

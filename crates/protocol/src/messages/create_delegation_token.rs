@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `CreateDelegationToken` request, versions 1-3.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,10 +31,10 @@ impl Default for CreateDelegationTokenRequest {
     }
 }
 
-impl Message for CreateDelegationTokenRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreateDelegationTokenRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("CreateDelegationTokenRequest", version, 1..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             owner_principal_type: r.field_or(
                 version >= 3,
                 Some(Str::new()),
@@ -47,12 +47,10 @@ impl Message for CreateDelegationTokenRequest {
             )?,
             renewers: r.array(version)?,
             max_lifetime_ms: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("CreateDelegationTokenRequest", version, 1..=3, version >= 2)?;
         if version >= 3 {
             w.nullable_string(self.owner_principal_type.as_ref())?;
@@ -78,12 +76,11 @@ impl Message for CreateDelegationTokenRequest {
         }
         w.array(&self.renewers, version)?;
         w.i64(self.max_lifetime_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19 + self
+    fn fields_len(&self) -> usize {
+        18 + self
             .owner_principal_type
             .as_ref()
             .map_or(0, |value| value.len())
@@ -109,25 +106,22 @@ pub struct CreatableRenewers {
     pub principal_name: Str,
 }
 
-impl Part for CreatableRenewers {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatableRenewers {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             principal_type: r.string()?,
             principal_name: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.principal_type)?;
         w.string(&self.principal_name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.principal_type.len() + self.principal_name.len()
+    fn fields_len(&self) -> usize {
+        10 + self.principal_type.len() + self.principal_name.len()
     }
 }
 
@@ -158,15 +152,15 @@ pub struct CreateDelegationTokenResponse {
     pub throttle_time_ms: i32,
 }
 
-impl Message for CreateDelegationTokenResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreateDelegationTokenResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "CreateDelegationTokenResponse",
             version,
             1..=3,
             version >= 2,
         )?;
-        let message = Self {
+        Ok(Self {
             error_code: r.i16()?,
             principal_type: r.string()?,
             principal_name: r.string()?,
@@ -178,12 +172,10 @@ impl Message for CreateDelegationTokenResponse {
             token_id: r.string()?,
             hmac: r.bytes()?,
             throttle_time_ms: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "CreateDelegationTokenResponse",
             version,
@@ -217,12 +209,11 @@ impl Message for CreateDelegationTokenResponse {
         w.string(&self.token_id)?;
         w.bytes(&self.hmac)?;
         w.i32(self.throttle_time_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        61 + self.principal_type.len()
+    fn fields_len(&self) -> usize {
+        60 + self.principal_type.len()
             + self.principal_name.len()
             + self.token_requester_principal_type.len()
             + self.token_requester_principal_name.len()

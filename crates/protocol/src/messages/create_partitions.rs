@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `CreatePartitions` request, versions 0-3.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,29 +16,26 @@ pub struct CreatePartitionsRequest {
     pub validate_only: bool,
 }
 
-impl Message for CreatePartitionsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreatePartitionsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("CreatePartitionsRequest", version, 0..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             topics: r.array(version)?,
             timeout_ms: r.i32()?,
             validate_only: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("CreatePartitionsRequest", version, 0..=3, version >= 2)?;
         w.array(&self.topics, version)?;
         w.i32(self.timeout_ms);
         w.bool(self.validate_only);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        5 + array_len(&self.topics)
     }
 }
 
@@ -68,27 +65,24 @@ impl Default for CreatePartitionsTopic {
     }
 }
 
-impl Part for CreatePartitionsTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatePartitionsTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             count: r.i32()?,
             assignments: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i32(self.count);
         w.nullable_array(self.assignments.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self.name.len() + array_len(self.assignments.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        9 + self.name.len() + array_len(self.assignments.as_deref().unwrap_or_default())
     }
 }
 
@@ -99,23 +93,20 @@ pub struct CreatePartitionsAssignment {
     pub broker_ids: Vec<i32>,
 }
 
-impl Part for CreatePartitionsAssignment {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatePartitionsAssignment {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             broker_ids: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.broker_ids, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.broker_ids)
+    fn fields_len(&self) -> usize {
+        array_len(&self.broker_ids)
     }
 }
 
@@ -128,27 +119,24 @@ pub struct CreatePartitionsResponse {
     pub results: Vec<CreatePartitionsTopicResult>,
 }
 
-impl Message for CreatePartitionsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreatePartitionsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("CreatePartitionsResponse", version, 0..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("CreatePartitionsResponse", version, 0..=3, version >= 2)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -171,26 +159,23 @@ pub struct CreatePartitionsTopicResult {
     pub error_message: Option<Str>,
 }
 
-impl Part for CreatePartitionsTopicResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatePartitionsTopicResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.name.len() + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        12 + self.name.len() + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

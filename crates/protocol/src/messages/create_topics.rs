@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `CreateTopics` request, versions 2-7.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,29 +28,26 @@ impl Default for CreateTopicsRequest {
     }
 }
 
-impl Message for CreateTopicsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreateTopicsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("CreateTopicsRequest", version, 2..=7, version >= 5)?;
-        let message = Self {
+        Ok(Self {
             topics: r.array(version)?,
             timeout_ms: r.i32()?,
             validate_only: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("CreateTopicsRequest", version, 2..=7, version >= 5)?;
         w.array(&self.topics, version)?;
         w.i32(self.timeout_ms);
         w.bool(self.validate_only);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        5 + array_len(&self.topics)
     }
 }
 
@@ -74,31 +71,28 @@ pub struct CreatableTopic {
     pub configs: Vec<CreatableTopicConfig>,
 }
 
-impl Part for CreatableTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatableTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             num_partitions: r.i32()?,
             replication_factor: r.i16()?,
             assignments: r.array(version)?,
             configs: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i32(self.num_partitions);
         w.i16(self.replication_factor);
         w.array(&self.assignments, version)?;
         w.array(&self.configs, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len() + array_len(&self.assignments) + array_len(&self.configs)
+    fn fields_len(&self) -> usize {
+        11 + self.name.len() + array_len(&self.assignments) + array_len(&self.configs)
     }
 }
 
@@ -111,25 +105,22 @@ pub struct CreatableReplicaAssignment {
     pub broker_ids: Vec<i32>,
 }
 
-impl Part for CreatableReplicaAssignment {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatableReplicaAssignment {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             broker_ids: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.array(&self.broker_ids, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.broker_ids)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.broker_ids)
     }
 }
 
@@ -151,25 +142,22 @@ impl Default for CreatableTopicConfig {
     }
 }
 
-impl Part for CreatableTopicConfig {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatableTopicConfig {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             value: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.nullable_string(self.value.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        10 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -182,27 +170,24 @@ pub struct CreateTopicsResponse {
     pub topics: Vec<CreatableTopicResult>,
 }
 
-impl Message for CreateTopicsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for CreateTopicsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("CreateTopicsResponse", version, 2..=7, version >= 5)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("CreateTopicsResponse", version, 2..=7, version >= 5)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -338,30 +323,27 @@ impl Default for CreatableTopicConfigs {
     }
 }
 
-impl Part for CreatableTopicConfigs {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CreatableTopicConfigs {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             value: r.nullable_string()?,
             read_only: r.bool()?,
             config_source: r.i8()?,
             is_sensitive: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.nullable_string(self.value.as_ref())?;
         w.bool(self.read_only);
         w.i8(self.config_source);
         w.bool(self.is_sensitive);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        13 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DeleteAcls` request, versions 1-3.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -12,25 +12,22 @@ pub struct DeleteAclsRequest {
     pub filters: Vec<DeleteAclsFilter>,
 }
 
-impl Message for DeleteAclsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DeleteAclsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DeleteAclsRequest", version, 1..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             filters: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DeleteAclsRequest", version, 1..=3, version >= 2)?;
         w.array(&self.filters, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.filters)
+    fn fields_len(&self) -> usize {
+        array_len(&self.filters)
     }
 }
 
@@ -72,9 +69,9 @@ impl Default for DeleteAclsFilter {
     }
 }
 
-impl Part for DeleteAclsFilter {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteAclsFilter {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             resource_type_filter: r.i8()?,
             resource_name_filter: r.nullable_string()?,
             pattern_type_filter: r.i8()?,
@@ -82,12 +79,10 @@ impl Part for DeleteAclsFilter {
             host_filter: r.nullable_string()?,
             operation: r.i8()?,
             permission_type: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i8(self.resource_type_filter);
         w.nullable_string(self.resource_name_filter.as_ref())?;
         w.i8(self.pattern_type_filter);
@@ -95,12 +90,11 @@ impl Part for DeleteAclsFilter {
         w.nullable_string(self.host_filter.as_ref())?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self
+    fn fields_len(&self) -> usize {
+        19 + self
             .resource_name_filter
             .as_ref()
             .map_or(0, |value| value.len())
@@ -121,27 +115,24 @@ pub struct DeleteAclsResponse {
     pub filter_results: Vec<DeleteAclsFilterResult>,
 }
 
-impl Message for DeleteAclsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DeleteAclsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DeleteAclsResponse", version, 1..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             filter_results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DeleteAclsResponse", version, 1..=3, version >= 2)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.filter_results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.filter_results)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.filter_results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -174,27 +165,24 @@ impl Default for DeleteAclsFilterResult {
     }
 }
 
-impl Part for DeleteAclsFilterResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteAclsFilterResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             matching_acls: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.array(&self.matching_acls, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        7 + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(&self.matching_acls)
     }
 }
@@ -238,9 +226,9 @@ impl Default for DeleteAclsMatchingAcl {
     }
 }
 
-impl Part for DeleteAclsMatchingAcl {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteAclsMatchingAcl {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             resource_type: r.i8()?,
@@ -250,12 +238,10 @@ impl Part for DeleteAclsMatchingAcl {
             host: r.string()?,
             operation: r.i8()?,
             permission_type: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.i8(self.resource_type);
@@ -265,12 +251,11 @@ impl Part for DeleteAclsMatchingAcl {
         w.string(&self.host)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        27 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        26 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.resource_name.len()
             + self.principal.len()
             + self.host.len()

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DeleteRecords` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,27 +14,24 @@ pub struct DeleteRecordsRequest {
     pub timeout_ms: i32,
 }
 
-impl Message for DeleteRecordsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DeleteRecordsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DeleteRecordsRequest", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             topics: r.array(version)?,
             timeout_ms: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DeleteRecordsRequest", version, 0..=2, version >= 2)?;
         w.array(&self.topics, version)?;
         w.i32(self.timeout_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics)
     }
 }
 
@@ -52,25 +49,22 @@ pub struct DeleteRecordsTopic {
     pub partitions: Vec<DeleteRecordsPartition>,
 }
 
-impl Part for DeleteRecordsTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteRecordsTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -83,25 +77,22 @@ pub struct DeleteRecordsPartition {
     pub offset: i64,
 }
 
-impl Part for DeleteRecordsPartition {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteRecordsPartition {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             offset: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.offset);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13
+    fn fields_len(&self) -> usize {
+        12
     }
 }
 
@@ -114,27 +105,24 @@ pub struct DeleteRecordsResponse {
     pub topics: Vec<DeleteRecordsTopicResult>,
 }
 
-impl Message for DeleteRecordsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DeleteRecordsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DeleteRecordsResponse", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DeleteRecordsResponse", version, 0..=2, version >= 2)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -155,25 +143,22 @@ pub struct DeleteRecordsTopicResult {
     pub partitions: Vec<DeleteRecordsPartitionResult>,
 }
 
-impl Part for DeleteRecordsTopicResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteRecordsTopicResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -188,26 +173,23 @@ pub struct DeleteRecordsPartitionResult {
     pub error_code: i16,
 }
 
-impl Part for DeleteRecordsPartitionResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteRecordsPartitionResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             low_watermark: r.i64()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.low_watermark);
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15
+    fn fields_len(&self) -> usize {
+        14
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DeleteTopics` request, versions 1-6.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -18,19 +18,17 @@ pub struct DeleteTopicsRequest {
     pub timeout_ms: i32,
 }
 
-impl Message for DeleteTopicsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DeleteTopicsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DeleteTopicsRequest", version, 1..=6, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             topics: r.field(version >= 6, |r| r.array(version))?,
             topic_names: r.field(version <= 5, |r| r.array(version))?,
             timeout_ms: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DeleteTopicsRequest", version, 1..=6, version >= 4)?;
         if version >= 6 {
             w.array(&self.topics, version)?;
@@ -41,12 +39,11 @@ impl Message for DeleteTopicsRequest {
             w.array(&self.topic_names, version)?;
         }
         w.i32(self.timeout_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics) + array_len(&self.topic_names)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics) + array_len(&self.topic_names)
     }
 }
 
@@ -64,25 +61,22 @@ pub struct DeleteTopicState {
     pub topic_id: Uuid,
 }
 
-impl Part for DeleteTopicState {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeleteTopicState {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.nullable_string()?,
             topic_id: r.uuid()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.nullable_string(self.name.as_ref())?;
         w.uuid(self.topic_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        21 + self.name.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -95,27 +89,24 @@ pub struct DeleteTopicsResponse {
     pub responses: Vec<DeletableTopicResult>,
 }
 
-impl Message for DeleteTopicsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DeleteTopicsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DeleteTopicsResponse", version, 1..=6, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             responses: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DeleteTopicsResponse", version, 1..=6, version >= 4)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.responses, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.responses)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.responses)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -151,19 +142,17 @@ impl Default for DeletableTopicResult {
     }
 }
 
-impl Part for DeletableTopicResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DeletableTopicResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.null_if(version >= 6, Reader::nullable_string)?,
             topic_id: r.field(version >= 6, Reader::uuid)?,
             error_code: r.i16()?,
             error_message: r.field(version >= 5, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.null_if(version >= 6, &self.name, "Name", version)?;
         w.nullable_string(self.name.as_ref())?;
         if version >= 6 {
@@ -173,12 +162,11 @@ impl Part for DeletableTopicResult {
         if version >= 5 {
             w.nullable_string(self.error_message.as_ref())?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        29 + self.name.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        28 + self.name.as_ref().map_or(0, |value| value.len())
             + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

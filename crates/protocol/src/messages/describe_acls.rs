@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeAcls` request, versions 1-3.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,10 +38,10 @@ impl Default for DescribeAclsRequest {
     }
 }
 
-impl Message for DescribeAclsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeAclsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeAclsRequest", version, 1..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             resource_type_filter: r.i8()?,
             resource_name_filter: r.nullable_string()?,
             pattern_type_filter: r.i8()?,
@@ -49,12 +49,10 @@ impl Message for DescribeAclsRequest {
             host_filter: r.nullable_string()?,
             operation: r.i8()?,
             permission_type: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeAclsRequest", version, 1..=3, version >= 2)?;
         w.i8(self.resource_type_filter);
         w.nullable_string(self.resource_name_filter.as_ref())?;
@@ -63,12 +61,11 @@ impl Message for DescribeAclsRequest {
         w.nullable_string(self.host_filter.as_ref())?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self
+    fn fields_len(&self) -> usize {
+        19 + self
             .resource_name_filter
             .as_ref()
             .map_or(0, |value| value.len())
@@ -109,31 +106,28 @@ impl Default for DescribeAclsResponse {
     }
 }
 
-impl Message for DescribeAclsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeAclsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeAclsResponse", version, 1..=3, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             resources: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeAclsResponse", version, 1..=3, version >= 2)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.array(&self.resources, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.resources)
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.resources)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -169,29 +163,26 @@ impl Default for DescribeAclsResource {
     }
 }
 
-impl Part for DescribeAclsResource {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeAclsResource {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             resource_type: r.i8()?,
             resource_name: r.string()?,
             pattern_type: r.i8()?,
             acls: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
         w.i8(self.pattern_type);
         w.array(&self.acls, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.resource_name.len() + array_len(&self.acls)
+    fn fields_len(&self) -> usize {
+        7 + self.resource_name.len() + array_len(&self.acls)
     }
 }
 
@@ -208,28 +199,25 @@ pub struct AclDescription {
     pub permission_type: i8,
 }
 
-impl Part for AclDescription {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AclDescription {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             principal: r.string()?,
             host: r.string()?,
             operation: r.i8()?,
             permission_type: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.principal)?;
         w.string(&self.host)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.principal.len() + self.host.len()
+    fn fields_len(&self) -> usize {
+        12 + self.principal.len() + self.host.len()
     }
 }

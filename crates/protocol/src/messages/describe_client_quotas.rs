@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeClientQuotas` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,27 +14,24 @@ pub struct DescribeClientQuotasRequest {
     pub strict: bool,
 }
 
-impl Message for DescribeClientQuotasRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeClientQuotasRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeClientQuotasRequest", version, 0..=1, version >= 1)?;
-        let message = Self {
+        Ok(Self {
             components: r.array(version)?,
             strict: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeClientQuotasRequest", version, 0..=1, version >= 1)?;
         w.array(&self.components, version)?;
         w.bool(self.strict);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        2 + array_len(&self.components)
+    fn fields_len(&self) -> usize {
+        1 + array_len(&self.components)
     }
 }
 
@@ -64,27 +61,24 @@ impl Default for ComponentData {
     }
 }
 
-impl Part for ComponentData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ComponentData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             entity_type: r.string()?,
             match_type: r.i8()?,
             r#match: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.entity_type)?;
         w.i8(self.match_type);
         w.nullable_string(self.r#match.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.entity_type.len() + self.r#match.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.entity_type.len() + self.r#match.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -112,31 +106,28 @@ impl Default for DescribeClientQuotasResponse {
     }
 }
 
-impl Message for DescribeClientQuotasResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeClientQuotasResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeClientQuotasResponse", version, 0..=1, version >= 1)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             entries: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeClientQuotasResponse", version, 0..=1, version >= 1)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.nullable_array(self.entries.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(self.entries.as_deref().unwrap_or_default())
     }
 
@@ -158,25 +149,22 @@ pub struct EntryData {
     pub values: Vec<ValueData>,
 }
 
-impl Part for EntryData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for EntryData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             entity: r.array(version)?,
             values: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.entity, version)?;
         w.array(&self.values, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.entity) + array_len(&self.values)
+    fn fields_len(&self) -> usize {
+        array_len(&self.entity) + array_len(&self.values)
     }
 }
 
@@ -198,25 +186,22 @@ impl Default for EntityData {
     }
 }
 
-impl Part for EntityData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for EntityData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             entity_type: r.string()?,
             entity_name: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.entity_type)?;
         w.nullable_string(self.entity_name.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.entity_type.len() + self.entity_name.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        10 + self.entity_type.len() + self.entity_name.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -229,24 +214,21 @@ pub struct ValueData {
     pub value: f64,
 }
 
-impl Part for ValueData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ValueData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             key: r.string()?,
             value: r.f64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key)?;
         w.f64(self.value);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + self.key.len()
+    fn fields_len(&self) -> usize {
+        13 + self.key.len()
     }
 }

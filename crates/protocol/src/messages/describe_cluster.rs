@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeCluster` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,19 +26,17 @@ impl Default for DescribeClusterRequest {
     }
 }
 
-impl Message for DescribeClusterRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeClusterRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeClusterRequest", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             include_cluster_authorized_operations: r.bool()?,
             endpoint_type: r.field_or(version >= 1, 1, Reader::i8)?,
             include_fenced_brokers: r.field(version >= 2, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeClusterRequest", version, 0..=2, true)?;
         w.bool(self.include_cluster_authorized_operations);
         if version >= 1 {
@@ -55,12 +53,11 @@ impl Message for DescribeClusterRequest {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        4
+    fn fields_len(&self) -> usize {
+        3
     }
 }
 
@@ -105,10 +102,10 @@ impl Default for DescribeClusterResponse {
     }
 }
 
-impl Message for DescribeClusterResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeClusterResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeClusterResponse", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
@@ -117,12 +114,10 @@ impl Message for DescribeClusterResponse {
             controller_id: r.i32()?,
             brokers: r.array(version)?,
             cluster_authorized_operations: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeClusterResponse", version, 0..=2, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -136,12 +131,11 @@ impl Message for DescribeClusterResponse {
         w.i32(self.controller_id);
         w.array(&self.brokers, version)?;
         w.i32(self.cluster_authorized_operations);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        26 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        25 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.cluster_id.len()
             + array_len(&self.brokers)
     }
@@ -170,20 +164,18 @@ pub struct DescribeClusterBroker {
     pub is_fenced: bool,
 }
 
-impl Part for DescribeClusterBroker {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeClusterBroker {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             broker_id: r.i32()?,
             host: r.string()?,
             port: r.i32()?,
             rack: r.nullable_string()?,
             is_fenced: r.field(version >= 2, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.broker_id);
         w.string(&self.host)?;
         w.i32(self.port);
@@ -193,11 +185,10 @@ impl Part for DescribeClusterBroker {
         } else {
             w.absent(!self.is_fenced, "IsFenced", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        19 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeConfigs` request, versions 1-4.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,19 +16,17 @@ pub struct DescribeConfigsRequest {
     pub include_documentation: bool,
 }
 
-impl Message for DescribeConfigsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeConfigsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeConfigsRequest", version, 1..=4, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             resources: r.array(version)?,
             include_synonyms: r.bool()?,
             include_documentation: r.field(version >= 3, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeConfigsRequest", version, 1..=4, version >= 4)?;
         w.array(&self.resources, version)?;
         w.bool(self.include_synonyms);
@@ -37,12 +35,11 @@ impl Message for DescribeConfigsRequest {
         } else {
             w.absent(!self.include_documentation, "IncludeDocumentation", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        3 + array_len(&self.resources)
+    fn fields_len(&self) -> usize {
+        2 + array_len(&self.resources)
     }
 }
 
@@ -72,27 +69,24 @@ impl Default for DescribeConfigsResource {
     }
 }
 
-impl Part for DescribeConfigsResource {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeConfigsResource {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             resource_type: r.i8()?,
             resource_name: r.string()?,
             configuration_keys: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
         w.nullable_array(self.configuration_keys.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.resource_name.len()
+    fn fields_len(&self) -> usize {
+        6 + self.resource_name.len()
             + array_len(self.configuration_keys.as_deref().unwrap_or_default())
     }
 }
@@ -106,27 +100,24 @@ pub struct DescribeConfigsResponse {
     pub results: Vec<DescribeConfigsResult>,
 }
 
-impl Message for DescribeConfigsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeConfigsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeConfigsResponse", version, 1..=4, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeConfigsResponse", version, 1..=4, version >= 4)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -165,31 +156,28 @@ impl Default for DescribeConfigsResult {
     }
 }
 
-impl Part for DescribeConfigsResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeConfigsResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             resource_type: r.i8()?,
             resource_name: r.string()?,
             configs: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
         w.array(&self.configs, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        13 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.resource_name.len()
             + array_len(&self.configs)
     }
@@ -231,9 +219,9 @@ impl Default for DescribeConfigsResourceResult {
     }
 }
 
-impl Part for DescribeConfigsResourceResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeConfigsResourceResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             value: r.nullable_string()?,
             read_only: r.bool()?,
@@ -242,12 +230,10 @@ impl Part for DescribeConfigsResourceResult {
             synonyms: r.array(version)?,
             config_type: r.field(version >= 3, Reader::i8)?,
             documentation: r.field_or(version >= 3, Some(Str::new()), Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.nullable_string(self.value.as_ref())?;
         w.bool(self.read_only);
@@ -260,12 +246,11 @@ impl Part for DescribeConfigsResourceResult {
         if version >= 3 {
             w.nullable_string(self.documentation.as_ref())?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self.name.len()
+    fn fields_len(&self) -> usize {
+        19 + self.name.len()
             + self.value.as_ref().map_or(0, |value| value.len())
             + array_len(&self.synonyms)
             + self.documentation.as_ref().map_or(0, |value| value.len())
@@ -293,26 +278,23 @@ impl Default for DescribeConfigsSynonym {
     }
 }
 
-impl Part for DescribeConfigsSynonym {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeConfigsSynonym {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             value: r.nullable_string()?,
             source: r.i8()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.nullable_string(self.value.as_ref())?;
         w.i8(self.source);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
     }
 }

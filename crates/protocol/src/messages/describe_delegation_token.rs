@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeDelegationToken` request, versions 1-3.
 #[derive(Debug, Clone, PartialEq)]
@@ -22,22 +22,20 @@ impl Default for DescribeDelegationTokenRequest {
     }
 }
 
-impl Message for DescribeDelegationTokenRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeDelegationTokenRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "DescribeDelegationTokenRequest",
             version,
             1..=3,
             version >= 2,
         )?;
-        let message = Self {
+        Ok(Self {
             owners: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "DescribeDelegationTokenRequest",
             version,
@@ -45,12 +43,11 @@ impl Message for DescribeDelegationTokenRequest {
             version >= 2,
         )?;
         w.nullable_array(self.owners.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(self.owners.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        array_len(self.owners.as_deref().unwrap_or_default())
     }
 }
 
@@ -68,25 +65,22 @@ pub struct DescribeDelegationTokenOwner {
     pub principal_name: Str,
 }
 
-impl Part for DescribeDelegationTokenOwner {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeDelegationTokenOwner {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             principal_type: r.string()?,
             principal_name: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.principal_type)?;
         w.string(&self.principal_name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.principal_type.len() + self.principal_name.len()
+    fn fields_len(&self) -> usize {
+        10 + self.principal_type.len() + self.principal_name.len()
     }
 }
 
@@ -101,24 +95,22 @@ pub struct DescribeDelegationTokenResponse {
     pub throttle_time_ms: i32,
 }
 
-impl Message for DescribeDelegationTokenResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeDelegationTokenResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "DescribeDelegationTokenResponse",
             version,
             1..=3,
             version >= 2,
         )?;
-        let message = Self {
+        Ok(Self {
             error_code: r.i16()?,
             tokens: r.array(version)?,
             throttle_time_ms: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "DescribeDelegationTokenResponse",
             version,
@@ -128,12 +120,11 @@ impl Message for DescribeDelegationTokenResponse {
         w.error_code(self.error_code);
         w.array(&self.tokens, version)?;
         w.i32(self.throttle_time_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.tokens)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.tokens)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -170,9 +161,9 @@ pub struct DescribedDelegationToken {
     pub renewers: Vec<DescribedDelegationTokenRenewer>,
 }
 
-impl Part for DescribedDelegationToken {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribedDelegationToken {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             principal_type: r.string()?,
             principal_name: r.string()?,
             token_requester_principal_type: r.field(version >= 3, Reader::string)?,
@@ -183,12 +174,10 @@ impl Part for DescribedDelegationToken {
             token_id: r.string()?,
             hmac: r.bytes()?,
             renewers: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.principal_type)?;
         w.string(&self.principal_name)?;
         if version >= 3 {
@@ -215,12 +204,11 @@ impl Part for DescribedDelegationToken {
         w.string(&self.token_id)?;
         w.bytes(&self.hmac)?;
         w.array(&self.renewers, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        55 + self.principal_type.len()
+    fn fields_len(&self) -> usize {
+        54 + self.principal_type.len()
             + self.principal_name.len()
             + self.token_requester_principal_type.len()
             + self.token_requester_principal_name.len()
@@ -239,24 +227,21 @@ pub struct DescribedDelegationTokenRenewer {
     pub principal_name: Str,
 }
 
-impl Part for DescribedDelegationTokenRenewer {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribedDelegationTokenRenewer {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             principal_type: r.string()?,
             principal_name: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.principal_type)?;
         w.string(&self.principal_name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.principal_type.len() + self.principal_name.len()
+    fn fields_len(&self) -> usize {
+        10 + self.principal_type.len() + self.principal_name.len()
     }
 }

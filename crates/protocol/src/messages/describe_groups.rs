@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeGroups` request, versions 0-6.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,18 +16,16 @@ pub struct DescribeGroupsRequest {
     pub include_authorized_operations: bool,
 }
 
-impl Message for DescribeGroupsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeGroupsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeGroupsRequest", version, 0..=6, version >= 5)?;
-        let message = Self {
+        Ok(Self {
             groups: r.array(version)?,
             include_authorized_operations: r.field(version >= 3, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeGroupsRequest", version, 0..=6, version >= 5)?;
         w.array(&self.groups, version)?;
         if version >= 3 {
@@ -39,12 +37,11 @@ impl Message for DescribeGroupsRequest {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        2 + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        1 + array_len(&self.groups)
     }
 }
 
@@ -62,29 +59,26 @@ pub struct DescribeGroupsResponse {
     pub groups: Vec<DescribedGroup>,
 }
 
-impl Message for DescribeGroupsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeGroupsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeGroupsResponse", version, 0..=6, version >= 5)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 1, Reader::i32)?,
             groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeGroupsResponse", version, 0..=6, version >= 5)?;
         if version >= 1 {
             w.i32(self.throttle_time_ms);
         }
         w.array(&self.groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.groups)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -132,9 +126,9 @@ impl Default for DescribedGroup {
     }
 }
 
-impl Part for DescribedGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribedGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.field(version >= 6, Reader::nullable_string)?,
             group_id: r.string()?,
@@ -143,12 +137,10 @@ impl Part for DescribedGroup {
             protocol_data: r.string()?,
             members: r.array(version)?,
             authorized_operations: r.field_or(version >= 3, i32::MIN, Reader::i32)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         if version >= 6 {
             w.nullable_string(self.error_message.as_ref())?;
@@ -169,12 +161,11 @@ impl Part for DescribedGroup {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        32 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        31 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.group_id.len()
             + self.group_state.len()
             + self.protocol_type.len()
@@ -200,21 +191,19 @@ pub struct DescribedGroupMember {
     pub member_assignment: Bytes,
 }
 
-impl Part for DescribedGroupMember {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribedGroupMember {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             group_instance_id: r.field(version >= 4, Reader::nullable_string)?,
             client_id: r.string()?,
             client_host: r.string()?,
             member_metadata: r.bytes()?,
             member_assignment: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         if version >= 4 {
             w.nullable_string(self.group_instance_id.as_ref())?;
@@ -223,12 +212,11 @@ impl Part for DescribedGroupMember {
         w.string(&self.client_host)?;
         w.bytes(&self.member_metadata)?;
         w.bytes(&self.member_assignment)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        31 + self.member_id.len()
+    fn fields_len(&self) -> usize {
+        30 + self.member_id.len()
             + self
                 .group_instance_id
                 .as_ref()

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeLogDirs` request, versions 1-5.
 #[derive(Debug, Clone, PartialEq)]
@@ -20,25 +20,22 @@ impl Default for DescribeLogDirsRequest {
     }
 }
 
-impl Message for DescribeLogDirsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeLogDirsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeLogDirsRequest", version, 1..=5, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             topics: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeLogDirsRequest", version, 1..=5, version >= 2)?;
         w.nullable_array(self.topics.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(self.topics.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        array_len(self.topics.as_deref().unwrap_or_default())
     }
 }
 
@@ -56,25 +53,22 @@ pub struct DescribableLogDirTopic {
     pub partitions: Vec<i32>,
 }
 
-impl Part for DescribableLogDirTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribableLogDirTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partitions)
     }
 }
 
@@ -89,31 +83,28 @@ pub struct DescribeLogDirsResponse {
     pub results: Vec<DescribeLogDirsResult>,
 }
 
-impl Message for DescribeLogDirsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeLogDirsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeLogDirsResponse", version, 1..=5, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.field(version >= 3, Reader::i16)?,
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeLogDirsResponse", version, 1..=5, version >= 2)?;
         w.i32(self.throttle_time_ms);
         if version >= 3 {
             w.error_code(self.error_code);
         }
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -155,21 +146,19 @@ impl Default for DescribeLogDirsResult {
     }
 }
 
-impl Part for DescribeLogDirsResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeLogDirsResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             log_dir: r.string()?,
             topics: r.array(version)?,
             total_bytes: r.field_or(version >= 4, -1, Reader::i64)?,
             usable_bytes: r.field_or(version >= 4, -1, Reader::i64)?,
             is_cordoned: r.field(version >= 5, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.string(&self.log_dir)?;
         w.array(&self.topics, version)?;
@@ -182,12 +171,11 @@ impl Part for DescribeLogDirsResult {
         if version >= 5 {
             w.bool(self.is_cordoned);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        25 + self.log_dir.len() + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        24 + self.log_dir.len() + array_len(&self.topics)
     }
 }
 
@@ -200,25 +188,22 @@ pub struct DescribeLogDirsTopic {
     pub partitions: Vec<DescribeLogDirsPartition>,
 }
 
-impl Part for DescribeLogDirsTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeLogDirsTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -235,28 +220,25 @@ pub struct DescribeLogDirsPartition {
     pub is_future_key: bool,
 }
 
-impl Part for DescribeLogDirsPartition {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeLogDirsPartition {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             partition_size: r.i64()?,
             offset_lag: r.i64()?,
             is_future_key: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.partition_size);
         w.i64(self.offset_lag);
         w.bool(self.is_future_key);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22
+    fn fields_len(&self) -> usize {
+        21
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeQuorum` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,25 +14,22 @@ pub struct DescribeQuorumRequest {
     pub topics: Vec<RequestTopicData>,
 }
 
-impl Message for DescribeQuorumRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeQuorumRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeQuorumRequest", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeQuorumRequest", version, 0..=2, true)?;
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        array_len(&self.topics)
     }
 }
 
@@ -50,25 +47,22 @@ pub struct RequestTopicData {
     pub partitions: Vec<RequestPartitionData>,
 }
 
-impl Part for RequestTopicData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for RequestTopicData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic_name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic_name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic_name.len() + array_len(&self.partitions)
     }
 }
 
@@ -79,23 +73,20 @@ pub struct RequestPartitionData {
     pub partition_index: i32,
 }
 
-impl Part for RequestPartitionData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for RequestPartitionData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5
+    fn fields_len(&self) -> usize {
+        4
     }
 }
 
@@ -123,20 +114,18 @@ impl Default for DescribeQuorumResponse {
     }
 }
 
-impl Message for DescribeQuorumResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeQuorumResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeQuorumResponse", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.field_or(version >= 2, Some(Str::new()), Reader::nullable_string)?,
             topics: r.array(version)?,
             nodes: r.field(version >= 2, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeQuorumResponse", version, 0..=2, true)?;
         w.error_code(self.error_code);
         if version >= 2 {
@@ -148,12 +137,11 @@ impl Message for DescribeQuorumResponse {
         } else {
             w.absent(self.nodes.is_empty(), "Nodes", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        7 + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(&self.topics)
             + array_len(&self.nodes)
     }
@@ -168,25 +156,22 @@ pub struct ResponseTopicData {
     pub partitions: Vec<ResponsePartitionData>,
 }
 
-impl Part for ResponseTopicData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ResponseTopicData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic_name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic_name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic_name.len() + array_len(&self.partitions)
     }
 }
 
@@ -226,9 +211,9 @@ impl Default for ResponsePartitionData {
     }
 }
 
-impl Part for ResponsePartitionData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ResponsePartitionData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
             error_message: r.field_or(version >= 2, Some(Str::new()), Reader::nullable_string)?,
@@ -237,12 +222,10 @@ impl Part for ResponsePartitionData {
             high_watermark: r.i64()?,
             current_voters: r.array(version)?,
             observers: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
         if version >= 2 {
@@ -253,12 +236,11 @@ impl Part for ResponsePartitionData {
         w.i64(self.high_watermark);
         w.array(&self.current_voters, version)?;
         w.array(&self.observers, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        28 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        27 + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(&self.current_voters)
             + array_len(&self.observers)
     }
@@ -291,20 +273,18 @@ impl Default for ReplicaState {
     }
 }
 
-impl Part for ReplicaState {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReplicaState {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             replica_id: r.i32()?,
             replica_directory_id: r.field(version >= 2, Reader::uuid)?,
             log_end_offset: r.i64()?,
             last_fetch_timestamp: r.field_or(version >= 1, -1, Reader::i64)?,
             last_caught_up_timestamp: r.field_or(version >= 1, -1, Reader::i64)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.replica_id);
         if version >= 2 {
             w.uuid(self.replica_directory_id);
@@ -322,12 +302,11 @@ impl Part for ReplicaState {
         if version >= 1 {
             w.i64(self.last_caught_up_timestamp);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        45
+    fn fields_len(&self) -> usize {
+        44
     }
 }
 
@@ -340,25 +319,22 @@ pub struct Node {
     pub listeners: Vec<Listener>,
 }
 
-impl Part for Node {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Node {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             node_id: r.i32()?,
             listeners: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.node_id);
         w.array(&self.listeners, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.listeners)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.listeners)
     }
 }
 
@@ -373,26 +349,23 @@ pub struct Listener {
     pub port: u16,
 }
 
-impl Part for Listener {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Listener {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             host: r.string()?,
             port: r.u16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.string(&self.host)?;
         w.u16(self.port);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.name.len() + self.host.len()
+    fn fields_len(&self) -> usize {
+        12 + self.name.len() + self.host.len()
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeShareGroupOffsets` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,25 +14,22 @@ pub struct DescribeShareGroupOffsetsRequest {
     pub groups: Vec<DescribeShareGroupOffsetsRequestGroup>,
 }
 
-impl Message for DescribeShareGroupOffsetsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeShareGroupOffsetsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeShareGroupOffsetsRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeShareGroupOffsetsRequest", version, 0..=1, true)?;
         w.array(&self.groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        array_len(&self.groups)
     }
 }
 
@@ -59,25 +56,22 @@ impl Default for DescribeShareGroupOffsetsRequestGroup {
     }
 }
 
-impl Part for DescribeShareGroupOffsetsRequestGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeShareGroupOffsetsRequestGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             group_id: r.string()?,
             topics: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
         w.nullable_array(self.topics.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.group_id.len() + array_len(self.topics.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        5 + self.group_id.len() + array_len(self.topics.as_deref().unwrap_or_default())
     }
 }
 
@@ -90,25 +84,22 @@ pub struct DescribeShareGroupOffsetsRequestTopic {
     pub partitions: Vec<i32>,
 }
 
-impl Part for DescribeShareGroupOffsetsRequestTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeShareGroupOffsetsRequestTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic_name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic_name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic_name.len() + array_len(&self.partitions)
     }
 }
 
@@ -121,27 +112,24 @@ pub struct DescribeShareGroupOffsetsResponse {
     pub groups: Vec<DescribeShareGroupOffsetsResponseGroup>,
 }
 
-impl Message for DescribeShareGroupOffsetsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeShareGroupOffsetsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeShareGroupOffsetsResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeShareGroupOffsetsResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.groups)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -166,29 +154,26 @@ pub struct DescribeShareGroupOffsetsResponseGroup {
     pub error_message: Option<Str>,
 }
 
-impl Part for DescribeShareGroupOffsetsResponseGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeShareGroupOffsetsResponseGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             group_id: r.string()?,
             topics: r.array(version)?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
         w.array(&self.topics, version)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        12 + self.group_id.len()
             + array_len(&self.topics)
             + self.error_message.as_ref().map_or(0, |value| value.len())
     }
@@ -205,27 +190,24 @@ pub struct DescribeShareGroupOffsetsResponseTopic {
     pub partitions: Vec<DescribeShareGroupOffsetsResponsePartition>,
 }
 
-impl Part for DescribeShareGroupOffsetsResponseTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeShareGroupOffsetsResponseTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_name: r.string()?,
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic_name)?;
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.topic_name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.topic_name.len() + array_len(&self.partitions)
     }
 }
 
@@ -259,21 +241,19 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
     }
 }
 
-impl Part for DescribeShareGroupOffsetsResponsePartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeShareGroupOffsetsResponsePartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             start_offset: r.i64()?,
             leader_epoch: r.i32()?,
             lag: r.field_or(version >= 1, -1, Reader::i64)?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.start_offset);
         w.i32(self.leader_epoch);
@@ -282,11 +262,10 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
         }
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        32 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        31 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

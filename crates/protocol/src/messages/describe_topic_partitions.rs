@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeTopicPartitions` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,29 +28,26 @@ impl Default for DescribeTopicPartitionsRequest {
     }
 }
 
-impl Message for DescribeTopicPartitionsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeTopicPartitionsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeTopicPartitionsRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             topics: r.array(version)?,
             response_partition_limit: r.i32()?,
             cursor: r.nullable_part(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeTopicPartitionsRequest", version, 0..=0, true)?;
         w.array(&self.topics, version)?;
         w.i32(self.response_partition_limit);
         w.nullable_part(self.cursor.as_ref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + array_len(&self.topics) + self.cursor.as_ref().map_or(0, Part::encoded_len)
+    fn fields_len(&self) -> usize {
+        5 + array_len(&self.topics) + self.cursor.as_ref().map_or(0, Part::encoded_len)
     }
 }
 
@@ -66,21 +63,18 @@ pub struct TopicRequest {
     pub name: Str,
 }
 
-impl Part for TopicRequest {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self { name: r.string()? };
-        r.skip_tags()?;
-        Ok(message)
+impl UntaggedPart for TopicRequest {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self { name: r.string()? })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len()
+    fn fields_len(&self) -> usize {
+        5 + self.name.len()
     }
 }
 
@@ -93,25 +87,22 @@ pub struct Cursor {
     pub partition_index: i32,
 }
 
-impl Part for Cursor {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Cursor {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_name: r.string()?,
             partition_index: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic_name)?;
         w.i32(self.partition_index);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self.topic_name.len()
+    fn fields_len(&self) -> usize {
+        9 + self.topic_name.len()
     }
 }
 
@@ -126,29 +117,26 @@ pub struct DescribeTopicPartitionsResponse {
     pub next_cursor: Option<Cursor>,
 }
 
-impl Message for DescribeTopicPartitionsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeTopicPartitionsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeTopicPartitionsResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             topics: r.array(version)?,
             next_cursor: r.nullable_part(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeTopicPartitionsResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.topics, version)?;
         w.nullable_part(self.next_cursor.as_ref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + array_len(&self.topics) + self.next_cursor.as_ref().map_or(0, Part::encoded_len)
+    fn fields_len(&self) -> usize {
+        5 + array_len(&self.topics) + self.next_cursor.as_ref().map_or(0, Part::encoded_len)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -190,33 +178,30 @@ impl Default for DescribeTopicPartitionsResponseTopic {
     }
 }
 
-impl Part for DescribeTopicPartitionsResponseTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeTopicPartitionsResponseTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             name: r.nullable_string()?,
             topic_id: r.uuid()?,
             is_internal: r.bool()?,
             partitions: r.array(version)?,
             topic_authorized_operations: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.name.as_ref())?;
         w.uuid(self.topic_id);
         w.bool(self.is_internal);
         w.array(&self.partitions, version)?;
         w.i32(self.topic_authorized_operations);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        29 + self.name.as_ref().map_or(0, |value| value.len()) + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        28 + self.name.as_ref().map_or(0, |value| value.len()) + array_len(&self.partitions)
     }
 }
 
@@ -259,9 +244,9 @@ impl Default for DescribeTopicPartitionsResponsePartition {
     }
 }
 
-impl Part for DescribeTopicPartitionsResponsePartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeTopicPartitionsResponsePartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             partition_index: r.i32()?,
             leader_id: r.i32()?,
@@ -271,12 +256,10 @@ impl Part for DescribeTopicPartitionsResponsePartition {
             eligible_leader_replicas: r.nullable_array(version)?,
             last_known_elr: r.nullable_array(version)?,
             offline_replicas: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.i32(self.partition_index);
         w.i32(self.leader_id);
@@ -286,12 +269,11 @@ impl Part for DescribeTopicPartitionsResponsePartition {
         w.nullable_array(self.eligible_leader_replicas.as_deref(), version)?;
         w.nullable_array(self.last_known_elr.as_deref(), version)?;
         w.array(&self.offline_replicas, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15 + array_len(&self.replica_nodes)
+    fn fields_len(&self) -> usize {
+        14 + array_len(&self.replica_nodes)
             + array_len(&self.isr_nodes)
             + array_len(self.eligible_leader_replicas.as_deref().unwrap_or_default())
             + array_len(self.last_known_elr.as_deref().unwrap_or_default())

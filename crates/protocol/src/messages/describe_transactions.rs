@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeTransactions` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -12,25 +12,22 @@ pub struct DescribeTransactionsRequest {
     pub transactional_ids: Vec<Str>,
 }
 
-impl Message for DescribeTransactionsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeTransactionsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeTransactionsRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             transactional_ids: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeTransactionsRequest", version, 0..=0, true)?;
         w.array(&self.transactional_ids, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.transactional_ids)
+    fn fields_len(&self) -> usize {
+        array_len(&self.transactional_ids)
     }
 }
 
@@ -48,27 +45,24 @@ pub struct DescribeTransactionsResponse {
     pub transaction_states: Vec<TransactionState>,
 }
 
-impl Message for DescribeTransactionsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeTransactionsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeTransactionsResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             transaction_states: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeTransactionsResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.transaction_states, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.transaction_states)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.transaction_states)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -101,9 +95,9 @@ pub struct TransactionState {
     pub topics: Vec<TopicData>,
 }
 
-impl Part for TransactionState {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TransactionState {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             transactional_id: r.string()?,
             transaction_state: r.string()?,
@@ -112,12 +106,10 @@ impl Part for TransactionState {
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.string(&self.transactional_id)?;
         w.string(&self.transaction_state)?;
@@ -126,12 +118,11 @@ impl Part for TransactionState {
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        35 + self.transactional_id.len() + self.transaction_state.len() + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        34 + self.transactional_id.len() + self.transaction_state.len() + array_len(&self.topics)
     }
 }
 
@@ -144,24 +135,21 @@ pub struct TopicData {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partitions)
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `DescribeUserScramCredentials` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq)]
@@ -20,25 +20,22 @@ impl Default for DescribeUserScramCredentialsRequest {
     }
 }
 
-impl Message for DescribeUserScramCredentialsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeUserScramCredentialsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeUserScramCredentialsRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             users: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeUserScramCredentialsRequest", version, 0..=0, true)?;
         w.nullable_array(self.users.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(self.users.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        array_len(self.users.as_deref().unwrap_or_default())
     }
 }
 
@@ -54,21 +51,18 @@ pub struct UserName {
     pub name: Str,
 }
 
-impl Part for UserName {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self { name: r.string()? };
-        r.skip_tags()?;
-        Ok(message)
+impl UntaggedPart for UserName {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self { name: r.string()? })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len()
+    fn fields_len(&self) -> usize {
+        5 + self.name.len()
     }
 }
 
@@ -96,31 +90,28 @@ impl Default for DescribeUserScramCredentialsResponse {
     }
 }
 
-impl Message for DescribeUserScramCredentialsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for DescribeUserScramCredentialsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("DescribeUserScramCredentialsResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeUserScramCredentialsResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -156,29 +147,26 @@ impl Default for DescribeUserScramCredentialsResult {
     }
 }
 
-impl Part for DescribeUserScramCredentialsResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribeUserScramCredentialsResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             user: r.string()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             credential_infos: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.user)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.array(&self.credential_infos, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.user.len()
+    fn fields_len(&self) -> usize {
+        12 + self.user.len()
             + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(&self.credential_infos)
     }
@@ -193,24 +181,21 @@ pub struct CredentialInfo {
     pub iterations: i32,
 }
 
-impl Part for CredentialInfo {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CredentialInfo {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             mechanism: r.i8()?,
             iterations: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i8(self.mechanism);
         w.i32(self.iterations);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6
+    fn fields_len(&self) -> usize {
+        5
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ElectLeaders` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,19 +26,17 @@ impl Default for ElectLeadersRequest {
     }
 }
 
-impl Message for ElectLeadersRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ElectLeadersRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ElectLeadersRequest", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             election_type: r.field(version >= 1, Reader::i8)?,
             topic_partitions: r.nullable_array(version)?,
             timeout_ms: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ElectLeadersRequest", version, 0..=2, version >= 2)?;
         if version >= 1 {
             w.i8(self.election_type);
@@ -47,12 +45,11 @@ impl Message for ElectLeadersRequest {
         }
         w.nullable_array(self.topic_partitions.as_deref(), version)?;
         w.i32(self.timeout_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + array_len(self.topic_partitions.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        5 + array_len(self.topic_partitions.as_deref().unwrap_or_default())
     }
 }
 
@@ -70,25 +67,22 @@ pub struct TopicPartitions {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartitions {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartitions {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partitions)
     }
 }
 
@@ -103,19 +97,17 @@ pub struct ElectLeadersResponse {
     pub replica_election_results: Vec<ReplicaElectionResult>,
 }
 
-impl Message for ElectLeadersResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ElectLeadersResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ElectLeadersResponse", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.field(version >= 1, Reader::i16)?,
             replica_election_results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ElectLeadersResponse", version, 0..=2, version >= 2)?;
         w.i32(self.throttle_time_ms);
         if version >= 1 {
@@ -124,12 +116,11 @@ impl Message for ElectLeadersResponse {
             w.absent(self.error_code == 0, "ErrorCode", version)?;
         }
         w.array(&self.replica_election_results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.replica_election_results)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.replica_election_results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -150,25 +141,22 @@ pub struct ReplicaElectionResult {
     pub partition_result: Vec<PartitionResult>,
 }
 
-impl Part for ReplicaElectionResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReplicaElectionResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partition_result: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partition_result, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partition_result)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partition_result)
     }
 }
 
@@ -193,26 +181,23 @@ impl Default for PartitionResult {
     }
 }
 
-impl Part for PartitionResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_id: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_id);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

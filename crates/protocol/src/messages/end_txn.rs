@@ -3,7 +3,7 @@
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `EndTxn` request, versions 0-5.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -18,31 +18,28 @@ pub struct EndTxnRequest {
     pub committed: bool,
 }
 
-impl Message for EndTxnRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for EndTxnRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("EndTxnRequest", version, 0..=5, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             transactional_id: r.string()?,
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
             committed: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("EndTxnRequest", version, 0..=5, version >= 3)?;
         w.string(&self.transactional_id)?;
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.bool(self.committed);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + self.transactional_id.len()
+    fn fields_len(&self) -> usize {
+        16 + self.transactional_id.len()
     }
 }
 
@@ -75,20 +72,18 @@ impl Default for EndTxnResponse {
     }
 }
 
-impl Message for EndTxnResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for EndTxnResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("EndTxnResponse", version, 0..=5, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             producer_id: r.field_or(version >= 5, -1, Reader::i64)?,
             producer_epoch: r.field_or(version >= 5, -1, Reader::i16)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("EndTxnResponse", version, 0..=5, version >= 3)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -98,12 +93,11 @@ impl Message for EndTxnResponse {
         if version >= 5 {
             w.i16(self.producer_epoch);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17
+    fn fields_len(&self) -> usize {
+        16
     }
 
     fn throttle_time_ms(&self) -> i32 {

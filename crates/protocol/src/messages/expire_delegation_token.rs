@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request};
+use crate::{ApiKey, Request, UntaggedMessage};
 
 /// Body of a `ExpireDelegationToken` request, versions 1-2.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,27 +16,24 @@ pub struct ExpireDelegationTokenRequest {
     pub expiry_time_period_ms: i64,
 }
 
-impl Message for ExpireDelegationTokenRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ExpireDelegationTokenRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ExpireDelegationTokenRequest", version, 1..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             hmac: r.bytes()?,
             expiry_time_period_ms: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ExpireDelegationTokenRequest", version, 1..=2, version >= 2)?;
         w.bytes(&self.hmac)?;
         w.i64(self.expiry_time_period_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + self.hmac.len()
+    fn fields_len(&self) -> usize {
+        13 + self.hmac.len()
     }
 }
 
@@ -56,24 +53,22 @@ pub struct ExpireDelegationTokenResponse {
     pub throttle_time_ms: i32,
 }
 
-impl Message for ExpireDelegationTokenResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ExpireDelegationTokenResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "ExpireDelegationTokenResponse",
             version,
             1..=2,
             version >= 2,
         )?;
-        let message = Self {
+        Ok(Self {
             error_code: r.i16()?,
             expiry_timestamp_ms: r.i64()?,
             throttle_time_ms: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "ExpireDelegationTokenResponse",
             version,
@@ -83,12 +78,11 @@ impl Message for ExpireDelegationTokenResponse {
         w.error_code(self.error_code);
         w.i64(self.expiry_timestamp_ms);
         w.i32(self.throttle_time_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15
+    fn fields_len(&self) -> usize {
+        14
     }
 
     fn throttle_time_ms(&self) -> i32 {

@@ -4,7 +4,7 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
 use crate::{ApiKey, Message, RecordSet, Request, Str};
 
 /// Body of a `Fetch` request, versions 4-18.
@@ -168,25 +168,22 @@ impl Default for ReplicaState {
     }
 }
 
-impl Part for ReplicaState {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReplicaState {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             replica_id: r.i32()?,
             replica_epoch: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.replica_id);
         w.i64(self.replica_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13
+    fn fields_len(&self) -> usize {
+        12
     }
 }
 
@@ -201,18 +198,16 @@ pub struct FetchTopic {
     pub partitions: Vec<FetchPartition>,
 }
 
-impl Part for FetchTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for FetchTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.field(version <= 12, Reader::string)?,
             topic_id: r.field(version >= 13, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 12 {
             w.string(&self.topic)?;
         }
@@ -220,12 +215,11 @@ impl Part for FetchTopic {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.topic.len() + array_len(&self.partitions)
     }
 }
 
@@ -341,18 +335,16 @@ pub struct ForgottenTopic {
     pub partitions: Vec<i32>,
 }
 
-impl Part for ForgottenTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ForgottenTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.field(version <= 12, Reader::string)?,
             topic_id: r.field(version >= 13, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 12 {
             w.string(&self.topic)?;
         }
@@ -360,12 +352,11 @@ impl Part for ForgottenTopic {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.topic.len() + array_len(&self.partitions)
     }
 }
 
@@ -456,18 +447,16 @@ pub struct FetchableTopicResponse {
     pub partitions: Vec<PartitionData>,
 }
 
-impl Part for FetchableTopicResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for FetchableTopicResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.field(version <= 12, Reader::string)?,
             topic_id: r.field(version >= 13, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 12 {
             w.string(&self.topic)?;
         }
@@ -475,12 +464,11 @@ impl Part for FetchableTopicResponse {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.topic.len() + array_len(&self.partitions)
     }
 }
 
@@ -638,25 +626,22 @@ impl Default for EpochEndOffset {
     }
 }
 
-impl Part for EpochEndOffset {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for EpochEndOffset {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             epoch: r.i32()?,
             end_offset: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.epoch);
         w.i64(self.end_offset);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13
+    fn fields_len(&self) -> usize {
+        12
     }
 }
 
@@ -678,25 +663,22 @@ impl Default for LeaderIdAndEpoch {
     }
 }
 
-impl Part for LeaderIdAndEpoch {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for LeaderIdAndEpoch {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             leader_id: r.i32()?,
             leader_epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        9
+    fn fields_len(&self) -> usize {
+        8
     }
 }
 
@@ -718,25 +700,22 @@ impl Default for SnapshotId {
     }
 }
 
-impl Part for SnapshotId {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for SnapshotId {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             end_offset: r.i64()?,
             epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.end_offset);
         w.i32(self.epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13
+    fn fields_len(&self) -> usize {
+        12
     }
 }
 
@@ -749,25 +728,22 @@ pub struct AbortedTransaction {
     pub first_offset: i64,
 }
 
-impl Part for AbortedTransaction {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AbortedTransaction {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             producer_id: r.i64()?,
             first_offset: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.producer_id);
         w.i64(self.first_offset);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17
+    fn fields_len(&self) -> usize {
+        16
     }
 }
 
@@ -784,28 +760,25 @@ pub struct NodeEndpoint {
     pub rack: Option<Str>,
 }
 
-impl Part for NodeEndpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for NodeEndpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             node_id: r.i32()?,
             host: r.string()?,
             port: r.i32()?,
             rack: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.node_id);
         w.string(&self.host)?;
         w.i32(self.port);
         w.nullable_string(self.rack.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        18 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `FindCoordinator` request, versions 0-6.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,19 +16,17 @@ pub struct FindCoordinatorRequest {
     pub coordinator_keys: Vec<Str>,
 }
 
-impl Message for FindCoordinatorRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for FindCoordinatorRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("FindCoordinatorRequest", version, 0..=6, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             key: r.field(version <= 3, Reader::string)?,
             key_type: r.field(version >= 1, Reader::i8)?,
             coordinator_keys: r.field(version >= 4, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("FindCoordinatorRequest", version, 0..=6, version >= 3)?;
         if version <= 3 {
             w.string(&self.key)?;
@@ -45,12 +43,11 @@ impl Message for FindCoordinatorRequest {
         } else {
             w.absent(self.coordinator_keys.is_empty(), "CoordinatorKeys", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.key.len() + array_len(&self.coordinator_keys)
+    fn fields_len(&self) -> usize {
+        6 + self.key.len() + array_len(&self.coordinator_keys)
     }
 }
 
@@ -92,10 +89,10 @@ impl Default for FindCoordinatorResponse {
     }
 }
 
-impl Message for FindCoordinatorResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for FindCoordinatorResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("FindCoordinatorResponse", version, 0..=6, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 1, Reader::i32)?,
             error_code: r.field(version <= 3, Reader::i16)?,
             error_message: r.field_or(
@@ -107,12 +104,10 @@ impl Message for FindCoordinatorResponse {
             host: r.field(version <= 3, Reader::string)?,
             port: r.field(version <= 3, Reader::i32)?,
             coordinators: r.field(version >= 4, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("FindCoordinatorResponse", version, 0..=6, version >= 3)?;
         if version >= 1 {
             w.i32(self.throttle_time_ms);
@@ -145,12 +140,11 @@ impl Message for FindCoordinatorResponse {
         } else {
             w.absent(self.coordinators.is_empty(), "Coordinators", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        25 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        24 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.host.len()
             + array_len(&self.coordinators)
     }
@@ -194,33 +188,30 @@ impl Default for Coordinator {
     }
 }
 
-impl Part for Coordinator {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Coordinator {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             key: r.string()?,
             node_id: r.i32()?,
             host: r.string()?,
             port: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key)?;
         w.i32(self.node_id);
         w.string(&self.host)?;
         w.i32(self.port);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        26 + self.key.len()
+    fn fields_len(&self) -> usize {
+        25 + self.key.len()
             + self.host.len()
             + self.error_message.as_ref().map_or(0, |value| value.len())
     }

@@ -5,7 +5,7 @@
 use types::Uuid;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `GetTelemetrySubscriptions` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,25 +14,22 @@ pub struct GetTelemetrySubscriptionsRequest {
     pub client_instance_id: Uuid,
 }
 
-impl Message for GetTelemetrySubscriptionsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for GetTelemetrySubscriptionsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("GetTelemetrySubscriptionsRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             client_instance_id: r.uuid()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("GetTelemetrySubscriptionsRequest", version, 0..=0, true)?;
         w.uuid(self.client_instance_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17
+    fn fields_len(&self) -> usize {
+        16
     }
 }
 
@@ -64,10 +61,10 @@ pub struct GetTelemetrySubscriptionsResponse {
     pub requested_metrics: Vec<Str>,
 }
 
-impl Message for GetTelemetrySubscriptionsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for GetTelemetrySubscriptionsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("GetTelemetrySubscriptionsResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             client_instance_id: r.uuid()?,
@@ -77,12 +74,10 @@ impl Message for GetTelemetrySubscriptionsResponse {
             telemetry_max_bytes: r.i32()?,
             delta_temporality: r.bool()?,
             requested_metrics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("GetTelemetrySubscriptionsResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -93,12 +88,11 @@ impl Message for GetTelemetrySubscriptionsResponse {
         w.i32(self.telemetry_max_bytes);
         w.bool(self.delta_temporality);
         w.array(&self.requested_metrics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        36 + array_len(&self.accepted_compression_types) + array_len(&self.requested_metrics)
+    fn fields_len(&self) -> usize {
+        35 + array_len(&self.accepted_compression_types) + array_len(&self.requested_metrics)
     }
 
     fn throttle_time_ms(&self) -> i32 {

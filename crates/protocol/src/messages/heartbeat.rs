@@ -3,7 +3,7 @@
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `Heartbeat` request, versions 0-4.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -18,20 +18,18 @@ pub struct HeartbeatRequest {
     pub group_instance_id: Option<Str>,
 }
 
-impl Message for HeartbeatRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for HeartbeatRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("HeartbeatRequest", version, 0..=4, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             generation_id: r.i32()?,
             member_id: r.string()?,
             group_instance_id: r.field(version >= 3, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("HeartbeatRequest", version, 0..=4, version >= 4)?;
         w.string(&self.group_id)?;
         w.i32(self.generation_id);
@@ -41,12 +39,11 @@ impl Message for HeartbeatRequest {
         } else {
             w.absent(self.group_instance_id.is_none(), "GroupInstanceId", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        19 + self.group_id.len()
             + self.member_id.len()
             + self
                 .group_instance_id
@@ -69,29 +66,26 @@ pub struct HeartbeatResponse {
     pub error_code: i16,
 }
 
-impl Message for HeartbeatResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for HeartbeatResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("HeartbeatResponse", version, 0..=4, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 1, Reader::i32)?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("HeartbeatResponse", version, 0..=4, version >= 4)?;
         if version >= 1 {
             w.i32(self.throttle_time_ms);
         }
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 
     fn throttle_time_ms(&self) -> i32 {

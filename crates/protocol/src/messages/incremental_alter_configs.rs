@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `IncrementalAlterConfigs` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,23 +14,21 @@ pub struct IncrementalAlterConfigsRequest {
     pub validate_only: bool,
 }
 
-impl Message for IncrementalAlterConfigsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for IncrementalAlterConfigsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "IncrementalAlterConfigsRequest",
             version,
             0..=1,
             version >= 1,
         )?;
-        let message = Self {
+        Ok(Self {
             resources: r.array(version)?,
             validate_only: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "IncrementalAlterConfigsRequest",
             version,
@@ -39,12 +37,11 @@ impl Message for IncrementalAlterConfigsRequest {
         )?;
         w.array(&self.resources, version)?;
         w.bool(self.validate_only);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        2 + array_len(&self.resources)
+    fn fields_len(&self) -> usize {
+        1 + array_len(&self.resources)
     }
 }
 
@@ -64,27 +61,24 @@ pub struct AlterConfigsResource {
     pub configs: Vec<AlterableConfig>,
 }
 
-impl Part for AlterConfigsResource {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AlterConfigsResource {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             resource_type: r.i8()?,
             resource_name: r.string()?,
             configs: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
         w.array(&self.configs, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.resource_name.len() + array_len(&self.configs)
+    fn fields_len(&self) -> usize {
+        6 + self.resource_name.len() + array_len(&self.configs)
     }
 }
 
@@ -109,27 +103,24 @@ impl Default for AlterableConfig {
     }
 }
 
-impl Part for AlterableConfig {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AlterableConfig {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             config_operation: r.i8()?,
             value: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i8(self.config_operation);
         w.nullable_string(self.value.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.name.len() + self.value.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -142,23 +133,21 @@ pub struct IncrementalAlterConfigsResponse {
     pub responses: Vec<AlterConfigsResourceResponse>,
 }
 
-impl Message for IncrementalAlterConfigsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for IncrementalAlterConfigsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "IncrementalAlterConfigsResponse",
             version,
             0..=1,
             version >= 1,
         )?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             responses: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "IncrementalAlterConfigsResponse",
             version,
@@ -167,12 +156,11 @@ impl Message for IncrementalAlterConfigsResponse {
         )?;
         w.i32(self.throttle_time_ms);
         w.array(&self.responses, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.responses)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.responses)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -208,28 +196,25 @@ impl Default for AlterConfigsResourceResponse {
     }
 }
 
-impl Part for AlterConfigsResourceResponse {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AlterConfigsResourceResponse {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             resource_type: r.i8()?,
             resource_name: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.i8(self.resource_type);
         w.string(&self.resource_name)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + self.error_message.as_ref().map_or(0, |value| value.len()) + self.resource_name.len()
+    fn fields_len(&self) -> usize {
+        13 + self.error_message.as_ref().map_or(0, |value| value.len()) + self.resource_name.len()
     }
 }

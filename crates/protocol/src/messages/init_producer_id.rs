@@ -3,7 +3,7 @@
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `InitProducerId` request, versions 0-5.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,20 +29,18 @@ impl Default for InitProducerIdRequest {
     }
 }
 
-impl Message for InitProducerIdRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for InitProducerIdRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("InitProducerIdRequest", version, 0..=5, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             transactional_id: r.nullable_string()?,
             transaction_timeout_ms: r.i32()?,
             producer_id: r.field_or(version >= 3, -1, Reader::i64)?,
             producer_epoch: r.field_or(version >= 3, -1, Reader::i16)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("InitProducerIdRequest", version, 0..=5, version >= 2)?;
         w.nullable_string(self.transactional_id.as_ref())?;
         w.i32(self.transaction_timeout_ms);
@@ -56,12 +54,11 @@ impl Message for InitProducerIdRequest {
         } else {
             w.absent(self.producer_epoch == -1, "ProducerEpoch", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self
+    fn fields_len(&self) -> usize {
+        19 + self
             .transactional_id
             .as_ref()
             .map_or(0, |value| value.len())
@@ -97,31 +94,28 @@ impl Default for InitProducerIdResponse {
     }
 }
 
-impl Message for InitProducerIdResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for InitProducerIdResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("InitProducerIdResponse", version, 0..=5, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("InitProducerIdResponse", version, 0..=5, version >= 2)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17
+    fn fields_len(&self) -> usize {
+        16
     }
 
     fn throttle_time_ms(&self) -> i32 {

@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `JoinGroup` request, versions 0-9.
 #[derive(Debug, Clone, PartialEq)]
@@ -43,10 +43,10 @@ impl Default for JoinGroupRequest {
     }
 }
 
-impl Message for JoinGroupRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for JoinGroupRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("JoinGroupRequest", version, 0..=9, version >= 6)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             session_timeout_ms: r.i32()?,
             rebalance_timeout_ms: r.field_or(version >= 1, -1, Reader::i32)?,
@@ -55,12 +55,10 @@ impl Message for JoinGroupRequest {
             protocol_type: r.string()?,
             protocols: r.array(version)?,
             reason: r.field(version >= 8, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("JoinGroupRequest", version, 0..=9, version >= 6)?;
         w.string(&self.group_id)?;
         w.i32(self.session_timeout_ms);
@@ -78,12 +76,11 @@ impl Message for JoinGroupRequest {
         if version >= 8 {
             w.nullable_string(self.reason.as_ref())?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        34 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        33 + self.group_id.len()
             + self.member_id.len()
             + self
                 .group_instance_id
@@ -109,25 +106,22 @@ pub struct JoinGroupRequestProtocol {
     pub metadata: Bytes,
 }
 
-impl Part for JoinGroupRequestProtocol {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for JoinGroupRequestProtocol {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             metadata: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.bytes(&self.metadata)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.name.len() + self.metadata.len()
+    fn fields_len(&self) -> usize {
+        10 + self.name.len() + self.metadata.len()
     }
 }
 
@@ -170,10 +164,10 @@ impl Default for JoinGroupResponse {
     }
 }
 
-impl Message for JoinGroupResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for JoinGroupResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("JoinGroupResponse", version, 0..=9, version >= 6)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 2, Reader::i32)?,
             error_code: r.i16()?,
             generation_id: r.i32()?,
@@ -183,12 +177,10 @@ impl Message for JoinGroupResponse {
             skip_assignment: r.field(version >= 9, Reader::bool)?,
             member_id: r.string()?,
             members: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("JoinGroupResponse", version, 0..=9, version >= 6)?;
         if version >= 2 {
             w.i32(self.throttle_time_ms);
@@ -208,12 +200,11 @@ impl Message for JoinGroupResponse {
         }
         w.string(&self.member_id)?;
         w.array(&self.members, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        32 + self.protocol_type.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        31 + self.protocol_type.as_ref().map_or(0, |value| value.len())
             + self.protocol_name.as_ref().map_or(0, |value| value.len())
             + self.leader.len()
             + self.member_id.len()
@@ -240,29 +231,26 @@ pub struct JoinGroupResponseMember {
     pub metadata: Bytes,
 }
 
-impl Part for JoinGroupResponseMember {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for JoinGroupResponseMember {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             group_instance_id: r.field(version >= 5, Reader::nullable_string)?,
             metadata: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         if version >= 5 {
             w.nullable_string(self.group_instance_id.as_ref())?;
         }
         w.bytes(&self.metadata)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        16 + self.member_id.len()
+    fn fields_len(&self) -> usize {
+        15 + self.member_id.len()
             + self
                 .group_instance_id
                 .as_ref()

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `LeaveGroup` request, versions 0-5.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,19 +16,17 @@ pub struct LeaveGroupRequest {
     pub members: Vec<MemberIdentity>,
 }
 
-impl Message for LeaveGroupRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for LeaveGroupRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("LeaveGroupRequest", version, 0..=5, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             member_id: r.field(version <= 2, Reader::string)?,
             members: r.field(version >= 3, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("LeaveGroupRequest", version, 0..=5, version >= 4)?;
         w.string(&self.group_id)?;
         if version <= 2 {
@@ -41,12 +39,11 @@ impl Message for LeaveGroupRequest {
         } else {
             w.absent(self.members.is_empty(), "Members", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.group_id.len() + self.member_id.len() + array_len(&self.members)
+    fn fields_len(&self) -> usize {
+        10 + self.group_id.len() + self.member_id.len() + array_len(&self.members)
     }
 }
 
@@ -66,29 +63,26 @@ pub struct MemberIdentity {
     pub reason: Option<Str>,
 }
 
-impl Part for MemberIdentity {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for MemberIdentity {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             group_instance_id: r.nullable_string()?,
             reason: r.field(version >= 5, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         w.nullable_string(self.group_instance_id.as_ref())?;
         if version >= 5 {
             w.nullable_string(self.reason.as_ref())?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        16 + self.member_id.len()
+    fn fields_len(&self) -> usize {
+        15 + self.member_id.len()
             + self
                 .group_instance_id
                 .as_ref()
@@ -108,19 +102,17 @@ pub struct LeaveGroupResponse {
     pub members: Vec<MemberResponse>,
 }
 
-impl Message for LeaveGroupResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for LeaveGroupResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("LeaveGroupResponse", version, 0..=5, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 1, Reader::i32)?,
             error_code: r.i16()?,
             members: r.field(version >= 3, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("LeaveGroupResponse", version, 0..=5, version >= 4)?;
         if version >= 1 {
             w.i32(self.throttle_time_ms);
@@ -131,12 +123,11 @@ impl Message for LeaveGroupResponse {
         } else {
             w.absent(self.members.is_empty(), "Members", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.members)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.members)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -169,27 +160,24 @@ impl Default for MemberResponse {
     }
 }
 
-impl Part for MemberResponse {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for MemberResponse {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             group_instance_id: r.nullable_string()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         w.nullable_string(self.group_instance_id.as_ref())?;
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.member_id.len()
+    fn fields_len(&self) -> usize {
+        12 + self.member_id.len()
             + self
                 .group_instance_id
                 .as_ref()

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ListConfigResources` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -12,29 +12,26 @@ pub struct ListConfigResourcesRequest {
     pub resource_types: Vec<i8>,
 }
 
-impl Message for ListConfigResourcesRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ListConfigResourcesRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ListConfigResourcesRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             resource_types: r.field(version >= 1, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListConfigResourcesRequest", version, 0..=1, true)?;
         if version >= 1 {
             w.array(&self.resource_types, version)?;
         } else {
             w.absent(self.resource_types.is_empty(), "ResourceTypes", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.resource_types)
+    fn fields_len(&self) -> usize {
+        array_len(&self.resource_types)
     }
 }
 
@@ -54,29 +51,26 @@ pub struct ListConfigResourcesResponse {
     pub config_resources: Vec<ConfigResource>,
 }
 
-impl Message for ListConfigResourcesResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ListConfigResourcesResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ListConfigResourcesResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             config_resources: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListConfigResourcesResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.array(&self.config_resources, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.config_resources)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.config_resources)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -106,26 +100,23 @@ impl Default for ConfigResource {
     }
 }
 
-impl Part for ConfigResource {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ConfigResource {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             resource_name: r.string()?,
             resource_type: r.field_or(version >= 1, 16, Reader::i8)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.resource_name)?;
         if version >= 1 {
             w.i8(self.resource_type);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.resource_name.len()
+    fn fields_len(&self) -> usize {
+        6 + self.resource_name.len()
     }
 }

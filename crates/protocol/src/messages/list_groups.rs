@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ListGroups` request, versions 0-5.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,18 +14,16 @@ pub struct ListGroupsRequest {
     pub types_filter: Vec<Str>,
 }
 
-impl Message for ListGroupsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ListGroupsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ListGroupsRequest", version, 0..=5, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             states_filter: r.field(version >= 4, |r| r.array(version))?,
             types_filter: r.field(version >= 5, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListGroupsRequest", version, 0..=5, version >= 3)?;
         if version >= 4 {
             w.array(&self.states_filter, version)?;
@@ -37,12 +35,11 @@ impl Message for ListGroupsRequest {
         } else {
             w.absent(self.types_filter.is_empty(), "TypesFilter", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.states_filter) + array_len(&self.types_filter)
+    fn fields_len(&self) -> usize {
+        array_len(&self.states_filter) + array_len(&self.types_filter)
     }
 }
 
@@ -62,31 +59,28 @@ pub struct ListGroupsResponse {
     pub groups: Vec<ListedGroup>,
 }
 
-impl Message for ListGroupsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ListGroupsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ListGroupsResponse", version, 0..=5, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 1, Reader::i32)?,
             error_code: r.i16()?,
             groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListGroupsResponse", version, 0..=5, version >= 3)?;
         if version >= 1 {
             w.i32(self.throttle_time_ms);
         }
         w.error_code(self.error_code);
         w.array(&self.groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.groups)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -111,19 +105,17 @@ pub struct ListedGroup {
     pub group_type: Str,
 }
 
-impl Part for ListedGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ListedGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             group_id: r.string()?,
             protocol_type: r.string()?,
             group_state: r.field(version >= 4, Reader::string)?,
             group_type: r.field(version >= 5, Reader::string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
         w.string(&self.protocol_type)?;
         if version >= 4 {
@@ -132,12 +124,11 @@ impl Part for ListedGroup {
         if version >= 5 {
             w.string(&self.group_type)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        21 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        20 + self.group_id.len()
             + self.protocol_type.len()
             + self.group_state.len()
             + self.group_type.len()

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ListTransactions` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,20 +29,18 @@ impl Default for ListTransactionsRequest {
     }
 }
 
-impl Message for ListTransactionsRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ListTransactionsRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ListTransactionsRequest", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             state_filters: r.array(version)?,
             producer_id_filters: r.array(version)?,
             duration_filter: r.field_or(version >= 1, -1, Reader::i64)?,
             transactional_id_pattern: r.field(version >= 2, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListTransactionsRequest", version, 0..=2, true)?;
         w.array(&self.state_filters, version)?;
         w.array(&self.producer_id_filters, version)?;
@@ -60,12 +58,11 @@ impl Message for ListTransactionsRequest {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + array_len(&self.state_filters)
+    fn fields_len(&self) -> usize {
+        13 + array_len(&self.state_filters)
             + array_len(&self.producer_id_filters)
             + self
                 .transactional_id_pattern
@@ -92,31 +89,28 @@ pub struct ListTransactionsResponse {
     pub transaction_states: Vec<TransactionState>,
 }
 
-impl Message for ListTransactionsResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ListTransactionsResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ListTransactionsResponse", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             unknown_state_filters: r.array(version)?,
             transaction_states: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListTransactionsResponse", version, 0..=2, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.array(&self.unknown_state_filters, version)?;
         w.array(&self.transaction_states, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.unknown_state_filters) + array_len(&self.transaction_states)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.unknown_state_filters) + array_len(&self.transaction_states)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -139,26 +133,23 @@ pub struct TransactionState {
     pub transaction_state: Str,
 }
 
-impl Part for TransactionState {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TransactionState {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             transactional_id: r.string()?,
             producer_id: r.i64()?,
             transaction_state: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.transactional_id)?;
         w.i64(self.producer_id);
         w.string(&self.transaction_state)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19 + self.transactional_id.len() + self.transaction_state.len()
+    fn fields_len(&self) -> usize {
+        18 + self.transactional_id.len() + self.transaction_state.len()
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `Metadata` request, versions 0-13.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,21 +31,19 @@ impl Default for MetadataRequest {
     }
 }
 
-impl Message for MetadataRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for MetadataRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("MetadataRequest", version, 0..=13, version >= 9)?;
-        let message = Self {
+        Ok(Self {
             topics: r.null_if(version >= 1, |r| r.nullable_array(version))?,
             allow_auto_topic_creation: r.field_or(version >= 4, true, Reader::bool)?,
             include_cluster_authorized_operations: r
                 .field((8..=10).contains(&version), Reader::bool)?,
             include_topic_authorized_operations: r.field(version >= 8, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("MetadataRequest", version, 0..=13, version >= 9)?;
         w.null_if(version >= 1, &self.topics, "Topics", version)?;
         w.nullable_array(self.topics.as_deref(), version)?;
@@ -76,12 +74,11 @@ impl Message for MetadataRequest {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        4 + array_len(self.topics.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        3 + array_len(self.topics.as_deref().unwrap_or_default())
     }
 }
 
@@ -108,28 +105,25 @@ impl Default for MetadataRequestTopic {
     }
 }
 
-impl Part for MetadataRequestTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for MetadataRequestTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.field(version >= 10, Reader::uuid)?,
             name: r.null_if(version >= 10, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version >= 10 {
             w.uuid(self.topic_id);
         }
         w.null_if(version >= 10, &self.name, "Name", version)?;
         w.nullable_string(self.name.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        21 + self.name.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -166,10 +160,10 @@ impl Default for MetadataResponse {
     }
 }
 
-impl Message for MetadataResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for MetadataResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("MetadataResponse", version, 0..=13, version >= 9)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 3, Reader::i32)?,
             brokers: r.array(version)?,
             cluster_id: r.field(version >= 2, Reader::nullable_string)?,
@@ -181,12 +175,10 @@ impl Message for MetadataResponse {
                 Reader::i32,
             )?,
             error_code: r.field(version >= 13, Reader::i16)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("MetadataResponse", version, 0..=13, version >= 9)?;
         if version >= 3 {
             w.i32(self.throttle_time_ms);
@@ -211,12 +203,11 @@ impl Message for MetadataResponse {
         if version >= 13 {
             w.error_code(self.error_code);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + array_len(&self.brokers)
+    fn fields_len(&self) -> usize {
+        19 + array_len(&self.brokers)
             + self.cluster_id.as_ref().map_or(0, |value| value.len())
             + array_len(&self.topics)
     }
@@ -243,31 +234,28 @@ pub struct MetadataResponseBroker {
     pub rack: Option<Str>,
 }
 
-impl Part for MetadataResponseBroker {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for MetadataResponseBroker {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             node_id: r.i32()?,
             host: r.string()?,
             port: r.i32()?,
             rack: r.field(version >= 1, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.node_id);
         w.string(&self.host)?;
         w.i32(self.port);
         if version >= 1 {
             w.nullable_string(self.rack.as_ref())?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        18 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -301,21 +289,19 @@ impl Default for MetadataResponseTopic {
     }
 }
 
-impl Part for MetadataResponseTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for MetadataResponseTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             name: r.null_if(version >= 12, Reader::nullable_string)?,
             topic_id: r.field(version >= 10, Reader::uuid)?,
             is_internal: r.field(version >= 1, Reader::bool)?,
             partitions: r.array(version)?,
             topic_authorized_operations: r.field_or(version >= 8, i32::MIN, Reader::i32)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.null_if(version >= 12, &self.name, "Name", version)?;
         w.nullable_string(self.name.as_ref())?;
@@ -335,12 +321,11 @@ impl Part for MetadataResponseTopic {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        29 + self.name.as_ref().map_or(0, |value| value.len()) + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        28 + self.name.as_ref().map_or(0, |value| value.len()) + array_len(&self.partitions)
     }
 }
 
@@ -377,9 +362,9 @@ impl Default for MetadataResponsePartition {
     }
 }
 
-impl Part for MetadataResponsePartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for MetadataResponsePartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             partition_index: r.i32()?,
             leader_id: r.i32()?,
@@ -387,12 +372,10 @@ impl Part for MetadataResponsePartition {
             replica_nodes: r.array(version)?,
             isr_nodes: r.array(version)?,
             offline_replicas: r.field(version >= 5, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.i32(self.partition_index);
         w.i32(self.leader_id);
@@ -404,12 +387,11 @@ impl Part for MetadataResponsePartition {
         if version >= 5 {
             w.array(&self.offline_replicas, version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15 + array_len(&self.replica_nodes)
+    fn fields_len(&self) -> usize {
+        14 + array_len(&self.replica_nodes)
             + array_len(&self.isr_nodes)
             + array_len(&self.offline_replicas)
     }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `OffsetCommit` request, versions 2-10.
 #[derive(Debug, Clone, PartialEq)]
@@ -37,22 +37,20 @@ impl Default for OffsetCommitRequest {
     }
 }
 
-impl Message for OffsetCommitRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for OffsetCommitRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("OffsetCommitRequest", version, 2..=10, version >= 8)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             generation_id_or_member_epoch: r.i32()?,
             member_id: r.string()?,
             group_instance_id: r.field(version >= 7, Reader::nullable_string)?,
             retention_time_ms: r.field_or(version <= 4, -1, Reader::i64)?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetCommitRequest", version, 2..=10, version >= 8)?;
         w.string(&self.group_id)?;
         w.i32(self.generation_id_or_member_epoch);
@@ -66,12 +64,11 @@ impl Message for OffsetCommitRequest {
             w.i64(self.retention_time_ms);
         }
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        28 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        27 + self.group_id.len()
             + self.member_id.len()
             + self
                 .group_instance_id
@@ -97,18 +94,16 @@ pub struct OffsetCommitRequestTopic {
     pub partitions: Vec<OffsetCommitRequestPartition>,
 }
 
-impl Part for OffsetCommitRequestTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetCommitRequestTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 9, Reader::string)?,
             topic_id: r.field(version >= 10, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 9 {
             w.string(&self.name)?;
         }
@@ -116,12 +111,11 @@ impl Part for OffsetCommitRequestTopic {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -149,31 +143,28 @@ impl Default for OffsetCommitRequestPartition {
     }
 }
 
-impl Part for OffsetCommitRequestPartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetCommitRequestPartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             committed_offset: r.i64()?,
             committed_leader_epoch: r.field_or(version >= 6, -1, Reader::i32)?,
             committed_metadata: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.committed_offset);
         if version >= 6 {
             w.i32(self.committed_leader_epoch);
         }
         w.nullable_string(self.committed_metadata.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self
+    fn fields_len(&self) -> usize {
+        21 + self
             .committed_metadata
             .as_ref()
             .map_or(0, |value| value.len())
@@ -189,29 +180,26 @@ pub struct OffsetCommitResponse {
     pub topics: Vec<OffsetCommitResponseTopic>,
 }
 
-impl Message for OffsetCommitResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for OffsetCommitResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("OffsetCommitResponse", version, 2..=10, version >= 8)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 3, Reader::i32)?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetCommitResponse", version, 2..=10, version >= 8)?;
         if version >= 3 {
             w.i32(self.throttle_time_ms);
         }
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -234,18 +222,16 @@ pub struct OffsetCommitResponseTopic {
     pub partitions: Vec<OffsetCommitResponsePartition>,
 }
 
-impl Part for OffsetCommitResponseTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetCommitResponseTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 9, Reader::string)?,
             topic_id: r.field(version >= 10, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 9 {
             w.string(&self.name)?;
         }
@@ -253,12 +239,11 @@ impl Part for OffsetCommitResponseTopic {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -271,24 +256,21 @@ pub struct OffsetCommitResponsePartition {
     pub error_code: i16,
 }
 
-impl Part for OffsetCommitResponsePartition {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetCommitResponsePartition {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `OffsetFetch` request, versions 1-10.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,22 +31,20 @@ impl Default for OffsetFetchRequest {
     }
 }
 
-impl Message for OffsetFetchRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for OffsetFetchRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("OffsetFetchRequest", version, 1..=10, version >= 6)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.field(version <= 7, Reader::string)?,
             topics: r.field_or(version <= 7, Some(Vec::new()), |r| {
                 r.null_if(version >= 2, |r| r.nullable_array(version))
             })?,
             groups: r.field(version >= 8, |r| r.array(version))?,
             require_stable: r.field(version >= 7, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetFetchRequest", version, 1..=10, version >= 6)?;
         if version <= 7 {
             w.string(&self.group_id)?;
@@ -73,12 +71,11 @@ impl Message for OffsetFetchRequest {
         } else {
             w.absent(!self.require_stable, "RequireStable", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        6 + self.group_id.len()
             + array_len(self.topics.as_deref().unwrap_or_default())
             + array_len(&self.groups)
     }
@@ -98,25 +95,22 @@ pub struct OffsetFetchRequestTopic {
     pub partition_indexes: Vec<i32>,
 }
 
-impl Part for OffsetFetchRequestTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchRequestTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partition_indexes: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partition_indexes, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partition_indexes)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partition_indexes)
     }
 }
 
@@ -144,19 +138,17 @@ impl Default for OffsetFetchRequestGroup {
     }
 }
 
-impl Part for OffsetFetchRequestGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchRequestGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             group_id: r.string()?,
             member_id: r.field(version >= 9, Reader::nullable_string)?,
             member_epoch: r.field_or(version >= 9, -1, Reader::i32)?,
             topics: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
         if version >= 9 {
             w.nullable_string(self.member_id.as_ref())?;
@@ -165,12 +157,11 @@ impl Part for OffsetFetchRequestGroup {
             w.i32(self.member_epoch);
         }
         w.nullable_array(self.topics.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        14 + self.group_id.len()
             + self.member_id.as_ref().map_or(0, |value| value.len())
             + array_len(self.topics.as_deref().unwrap_or_default())
     }
@@ -187,18 +178,16 @@ pub struct OffsetFetchRequestTopics {
     pub partition_indexes: Vec<i32>,
 }
 
-impl Part for OffsetFetchRequestTopics {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchRequestTopics {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 9, Reader::string)?,
             topic_id: r.field(version >= 10, Reader::uuid)?,
             partition_indexes: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 9 {
             w.string(&self.name)?;
         }
@@ -206,12 +195,11 @@ impl Part for OffsetFetchRequestTopics {
             w.uuid(self.topic_id);
         }
         w.array(&self.partition_indexes, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partition_indexes)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partition_indexes)
     }
 }
 
@@ -228,20 +216,18 @@ pub struct OffsetFetchResponse {
     pub groups: Vec<OffsetFetchResponseGroup>,
 }
 
-impl Message for OffsetFetchResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for OffsetFetchResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("OffsetFetchResponse", version, 1..=10, version >= 6)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 3, Reader::i32)?,
             topics: r.field(version <= 7, |r| r.array(version))?,
             error_code: r.field((2..=7).contains(&version), Reader::i16)?,
             groups: r.field(version >= 8, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetFetchResponse", version, 1..=10, version >= 6)?;
         if version >= 3 {
             w.i32(self.throttle_time_ms);
@@ -259,12 +245,11 @@ impl Message for OffsetFetchResponse {
         } else {
             w.absent(self.groups.is_empty(), "Groups", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + array_len(&self.topics) + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        6 + array_len(&self.topics) + array_len(&self.groups)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -285,25 +270,22 @@ pub struct OffsetFetchResponseTopic {
     pub partitions: Vec<OffsetFetchResponsePartition>,
 }
 
-impl Part for OffsetFetchResponseTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchResponseTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -334,20 +316,18 @@ impl Default for OffsetFetchResponsePartition {
     }
 }
 
-impl Part for OffsetFetchResponsePartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchResponsePartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             committed_offset: r.i64()?,
             committed_leader_epoch: r.field_or(version >= 5, -1, Reader::i32)?,
             metadata: r.nullable_string()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.committed_offset);
         if version >= 5 {
@@ -355,12 +335,11 @@ impl Part for OffsetFetchResponsePartition {
         }
         w.nullable_string(self.metadata.as_ref())?;
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        24 + self.metadata.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        23 + self.metadata.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -375,27 +354,24 @@ pub struct OffsetFetchResponseGroup {
     pub error_code: i16,
 }
 
-impl Part for OffsetFetchResponseGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchResponseGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             group_id: r.string()?,
             topics: r.array(version)?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
         w.array(&self.topics, version)?;
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.group_id.len() + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        7 + self.group_id.len() + array_len(&self.topics)
     }
 }
 
@@ -410,18 +386,16 @@ pub struct OffsetFetchResponseTopics {
     pub partitions: Vec<OffsetFetchResponsePartitions>,
 }
 
-impl Part for OffsetFetchResponseTopics {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchResponseTopics {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 9, Reader::string)?,
             topic_id: r.field(version >= 10, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 9 {
             w.string(&self.name)?;
         }
@@ -429,12 +403,11 @@ impl Part for OffsetFetchResponseTopics {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -465,30 +438,27 @@ impl Default for OffsetFetchResponsePartitions {
     }
 }
 
-impl Part for OffsetFetchResponsePartitions {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetFetchResponsePartitions {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             committed_offset: r.i64()?,
             committed_leader_epoch: r.i32()?,
             metadata: r.nullable_string()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.committed_offset);
         w.i32(self.committed_leader_epoch);
         w.nullable_string(self.metadata.as_ref())?;
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        24 + self.metadata.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        23 + self.metadata.as_ref().map_or(0, |value| value.len())
     }
 }

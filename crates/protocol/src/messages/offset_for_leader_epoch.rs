@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `OffsetForLeaderEpoch` request, versions 2-4.
 #[derive(Debug, Clone, PartialEq)]
@@ -23,29 +23,26 @@ impl Default for OffsetForLeaderEpochRequest {
     }
 }
 
-impl Message for OffsetForLeaderEpochRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for OffsetForLeaderEpochRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("OffsetForLeaderEpochRequest", version, 2..=4, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             replica_id: r.field_or(version >= 3, -2, Reader::i32)?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetForLeaderEpochRequest", version, 2..=4, version >= 4)?;
         if version >= 3 {
             w.i32(self.replica_id);
         }
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics)
     }
 }
 
@@ -63,25 +60,22 @@ pub struct OffsetForLeaderTopic {
     pub partitions: Vec<OffsetForLeaderPartition>,
 }
 
-impl Part for OffsetForLeaderTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetForLeaderTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partitions)
     }
 }
 
@@ -106,27 +100,24 @@ impl Default for OffsetForLeaderPartition {
     }
 }
 
-impl Part for OffsetForLeaderPartition {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetForLeaderPartition {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition: r.i32()?,
             current_leader_epoch: r.i32()?,
             leader_epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.i32(self.current_leader_epoch);
         w.i32(self.leader_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13
+    fn fields_len(&self) -> usize {
+        12
     }
 }
 
@@ -139,27 +130,24 @@ pub struct OffsetForLeaderEpochResponse {
     pub topics: Vec<OffsetForLeaderTopicResult>,
 }
 
-impl Message for OffsetForLeaderEpochResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for OffsetForLeaderEpochResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("OffsetForLeaderEpochResponse", version, 2..=4, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetForLeaderEpochResponse", version, 2..=4, version >= 4)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -180,25 +168,22 @@ pub struct OffsetForLeaderTopicResult {
     pub partitions: Vec<EpochEndOffset>,
 }
 
-impl Part for OffsetForLeaderTopicResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for OffsetForLeaderTopicResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partitions)
     }
 }
 
@@ -226,28 +211,25 @@ impl Default for EpochEndOffset {
     }
 }
 
-impl Part for EpochEndOffset {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for EpochEndOffset {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             partition: r.i32()?,
             leader_epoch: r.i32()?,
             end_offset: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.i32(self.partition);
         w.i32(self.leader_epoch);
         w.i64(self.end_offset);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19
+    fn fields_len(&self) -> usize {
+        18
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, RecordSet, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Message, RecordSet, Request, Str, UntaggedMessage};
 
 /// Body of a `Produce` request, versions 3-13.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -20,31 +20,28 @@ pub struct ProduceRequest {
     pub topic_data: Vec<TopicProduceData>,
 }
 
-impl Message for ProduceRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ProduceRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ProduceRequest", version, 3..=13, version >= 9)?;
-        let message = Self {
+        Ok(Self {
             transactional_id: r.nullable_string()?,
             acks: r.i16()?,
             timeout_ms: r.i32()?,
             topic_data: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ProduceRequest", version, 3..=13, version >= 9)?;
         w.nullable_string(self.transactional_id.as_ref())?;
         w.i16(self.acks);
         w.i32(self.timeout_ms);
         w.array(&self.topic_data, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self
+    fn fields_len(&self) -> usize {
+        11 + self
             .transactional_id
             .as_ref()
             .map_or(0, |value| value.len())
@@ -68,18 +65,16 @@ pub struct TopicProduceData {
     pub partition_data: Vec<PartitionProduceData>,
 }
 
-impl Part for TopicProduceData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicProduceData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 12, Reader::string)?,
             topic_id: r.field(version >= 13, Reader::uuid)?,
             partition_data: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 12 {
             w.string(&self.name)?;
         }
@@ -87,12 +82,11 @@ impl Part for TopicProduceData {
             w.uuid(self.topic_id);
         }
         w.array(&self.partition_data, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partition_data)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partition_data)
     }
 }
 
@@ -105,25 +99,22 @@ pub struct PartitionProduceData {
     pub records: Option<RecordSet>,
 }
 
-impl Part for PartitionProduceData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionProduceData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             index: r.i32()?,
             records: r.nullable_records()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.index);
         w.nullable_records(self.records.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self.records.as_ref().map_or(0, RecordSet::copied_len)
+    fn fields_len(&self) -> usize {
+        9 + self.records.as_ref().map_or(0, RecordSet::copied_len)
     }
 }
 
@@ -200,18 +191,16 @@ pub struct TopicProduceResponse {
     pub partition_responses: Vec<PartitionProduceResponse>,
 }
 
-impl Part for TopicProduceResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicProduceResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 12, Reader::string)?,
             topic_id: r.field(version >= 13, Reader::uuid)?,
             partition_responses: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 12 {
             w.string(&self.name)?;
         }
@@ -219,12 +208,11 @@ impl Part for TopicProduceResponse {
             w.uuid(self.topic_id);
         }
         w.array(&self.partition_responses, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partition_responses)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partition_responses)
     }
 }
 
@@ -332,25 +320,22 @@ pub struct BatchIndexAndErrorMessage {
     pub batch_index_error_message: Option<Str>,
 }
 
-impl Part for BatchIndexAndErrorMessage {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for BatchIndexAndErrorMessage {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             batch_index: r.i32()?,
             batch_index_error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.batch_index);
         w.nullable_string(self.batch_index_error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self
+    fn fields_len(&self) -> usize {
+        9 + self
             .batch_index_error_message
             .as_ref()
             .map_or(0, |value| value.len())
@@ -375,25 +360,22 @@ impl Default for LeaderIdAndEpoch {
     }
 }
 
-impl Part for LeaderIdAndEpoch {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for LeaderIdAndEpoch {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             leader_id: r.i32()?,
             leader_epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        9
+    fn fields_len(&self) -> usize {
+        8
     }
 }
 
@@ -410,28 +392,25 @@ pub struct NodeEndpoint {
     pub rack: Option<Str>,
 }
 
-impl Part for NodeEndpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for NodeEndpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             node_id: r.i32()?,
             host: r.string()?,
             port: r.i32()?,
             rack: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.node_id);
         w.string(&self.host)?;
         w.i32(self.port);
         w.nullable_string(self.rack.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        18 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
     }
 }

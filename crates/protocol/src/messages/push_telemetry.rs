@@ -6,7 +6,7 @@ use bytes::Bytes;
 use types::Uuid;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request};
+use crate::{ApiKey, Request, UntaggedMessage};
 
 /// Body of a `PushTelemetry` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -23,33 +23,30 @@ pub struct PushTelemetryRequest {
     pub metrics: Bytes,
 }
 
-impl Message for PushTelemetryRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for PushTelemetryRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("PushTelemetryRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             client_instance_id: r.uuid()?,
             subscription_id: r.i32()?,
             terminating: r.bool()?,
             compression_type: r.i8()?,
             metrics: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("PushTelemetryRequest", version, 0..=0, true)?;
         w.uuid(self.client_instance_id);
         w.i32(self.subscription_id);
         w.bool(self.terminating);
         w.i8(self.compression_type);
         w.bytes(&self.metrics)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        28 + self.metrics.len()
+    fn fields_len(&self) -> usize {
+        27 + self.metrics.len()
     }
 }
 
@@ -67,27 +64,24 @@ pub struct PushTelemetryResponse {
     pub error_code: i16,
 }
 
-impl Message for PushTelemetryResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for PushTelemetryResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("PushTelemetryResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("PushTelemetryResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 
     fn throttle_time_ms(&self) -> i32 {

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ReadShareGroupState` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,27 +16,24 @@ pub struct ReadShareGroupStateRequest {
     pub topics: Vec<ReadStateData>,
 }
 
-impl Message for ReadShareGroupStateRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ReadShareGroupStateRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ReadShareGroupStateRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ReadShareGroupStateRequest", version, 0..=0, true)?;
         w.string(&self.group_id)?;
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.group_id.len() + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        5 + self.group_id.len() + array_len(&self.topics)
     }
 }
 
@@ -54,25 +51,22 @@ pub struct ReadStateData {
     pub partitions: Vec<PartitionData>,
 }
 
-impl Part for ReadStateData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReadStateData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -85,25 +79,22 @@ pub struct PartitionData {
     pub leader_epoch: i32,
 }
 
-impl Part for PartitionData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition: r.i32()?,
             leader_epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.i32(self.leader_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        9
+    fn fields_len(&self) -> usize {
+        8
     }
 }
 
@@ -114,25 +105,22 @@ pub struct ReadShareGroupStateResponse {
     pub results: Vec<ReadStateResult>,
 }
 
-impl Message for ReadShareGroupStateResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ReadShareGroupStateResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ReadShareGroupStateResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ReadShareGroupStateResponse", version, 0..=0, true)?;
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        array_len(&self.results)
     }
 }
 
@@ -145,25 +133,22 @@ pub struct ReadStateResult {
     pub partitions: Vec<PartitionResult>,
 }
 
-impl Part for ReadStateResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReadStateResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -184,33 +169,30 @@ pub struct PartitionResult {
     pub state_batches: Vec<StateBatch>,
 }
 
-impl Part for PartitionResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             state_epoch: r.i32()?,
             start_offset: r.i64()?,
             state_batches: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.i32(self.state_epoch);
         w.i64(self.start_offset);
         w.array(&self.state_batches, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        24 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        23 + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(&self.state_batches)
     }
 }
@@ -228,28 +210,25 @@ pub struct StateBatch {
     pub delivery_count: i16,
 }
 
-impl Part for StateBatch {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for StateBatch {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             first_offset: r.i64()?,
             last_offset: r.i64()?,
             delivery_state: r.i8()?,
             delivery_count: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
         w.i8(self.delivery_state);
         w.i16(self.delivery_count);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20
+    fn fields_len(&self) -> usize {
+        19
     }
 }

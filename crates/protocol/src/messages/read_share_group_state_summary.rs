@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ReadShareGroupStateSummary` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,27 +16,24 @@ pub struct ReadShareGroupStateSummaryRequest {
     pub topics: Vec<ReadStateSummaryData>,
 }
 
-impl Message for ReadShareGroupStateSummaryRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ReadShareGroupStateSummaryRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ReadShareGroupStateSummaryRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ReadShareGroupStateSummaryRequest", version, 0..=1, true)?;
         w.string(&self.group_id)?;
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.group_id.len() + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        5 + self.group_id.len() + array_len(&self.topics)
     }
 }
 
@@ -54,25 +51,22 @@ pub struct ReadStateSummaryData {
     pub partitions: Vec<PartitionData>,
 }
 
-impl Part for ReadStateSummaryData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReadStateSummaryData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -85,25 +79,22 @@ pub struct PartitionData {
     pub leader_epoch: i32,
 }
 
-impl Part for PartitionData {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionData {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition: r.i32()?,
             leader_epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.i32(self.leader_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        9
+    fn fields_len(&self) -> usize {
+        8
     }
 }
 
@@ -114,25 +105,22 @@ pub struct ReadShareGroupStateSummaryResponse {
     pub results: Vec<ReadStateSummaryResult>,
 }
 
-impl Message for ReadShareGroupStateSummaryResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ReadShareGroupStateSummaryResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ReadShareGroupStateSummaryResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             results: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ReadShareGroupStateSummaryResponse", version, 0..=1, true)?;
         w.array(&self.results, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        array_len(&self.results)
     }
 }
 
@@ -145,25 +133,22 @@ pub struct ReadStateSummaryResult {
     pub partitions: Vec<PartitionResult>,
 }
 
-impl Part for ReadStateSummaryResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ReadStateSummaryResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -200,9 +185,9 @@ impl Default for PartitionResult {
     }
 }
 
-impl Part for PartitionResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
@@ -210,12 +195,10 @@ impl Part for PartitionResult {
             leader_epoch: r.i32()?,
             start_offset: r.i64()?,
             delivery_complete_count: r.field_or(version >= 1, -1, Reader::i32)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
@@ -225,11 +208,10 @@ impl Part for PartitionResult {
         if version >= 1 {
             w.i32(self.delivery_complete_count);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        32 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        31 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

@@ -5,7 +5,7 @@
 use types::Uuid;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `RemoveRaftVoter` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,29 +28,26 @@ impl Default for RemoveRaftVoterRequest {
     }
 }
 
-impl Message for RemoveRaftVoterRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RemoveRaftVoterRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RemoveRaftVoterRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             cluster_id: r.nullable_string()?,
             voter_id: r.i32()?,
             voter_directory_id: r.uuid()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RemoveRaftVoterRequest", version, 0..=0, true)?;
         w.nullable_string(self.cluster_id.as_ref())?;
         w.i32(self.voter_id);
         w.uuid(self.voter_directory_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        26 + self.cluster_id.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        25 + self.cluster_id.as_ref().map_or(0, |value| value.len())
     }
 }
 
@@ -80,29 +77,26 @@ impl Default for RemoveRaftVoterResponse {
     }
 }
 
-impl Message for RemoveRaftVoterResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RemoveRaftVoterResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RemoveRaftVoterResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RemoveRaftVoterResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 
     fn throttle_time_ms(&self) -> i32 {

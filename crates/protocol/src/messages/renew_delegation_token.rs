@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request};
+use crate::{ApiKey, Request, UntaggedMessage};
 
 /// Body of a `RenewDelegationToken` request, versions 1-2.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,27 +16,24 @@ pub struct RenewDelegationTokenRequest {
     pub renew_period_ms: i64,
 }
 
-impl Message for RenewDelegationTokenRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RenewDelegationTokenRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RenewDelegationTokenRequest", version, 1..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             hmac: r.bytes()?,
             renew_period_ms: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RenewDelegationTokenRequest", version, 1..=2, version >= 2)?;
         w.bytes(&self.hmac)?;
         w.i64(self.renew_period_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        14 + self.hmac.len()
+    fn fields_len(&self) -> usize {
+        13 + self.hmac.len()
     }
 }
 
@@ -56,29 +53,26 @@ pub struct RenewDelegationTokenResponse {
     pub throttle_time_ms: i32,
 }
 
-impl Message for RenewDelegationTokenResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for RenewDelegationTokenResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("RenewDelegationTokenResponse", version, 1..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             error_code: r.i16()?,
             expiry_timestamp_ms: r.i64()?,
             throttle_time_ms: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RenewDelegationTokenResponse", version, 1..=2, version >= 2)?;
         w.error_code(self.error_code);
         w.i64(self.expiry_timestamp_ms);
         w.i32(self.throttle_time_ms);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15
+    fn fields_len(&self) -> usize {
+        14
     }
 
     fn throttle_time_ms(&self) -> i32 {

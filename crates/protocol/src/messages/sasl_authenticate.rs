@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `SaslAuthenticate` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -14,25 +14,22 @@ pub struct SaslAuthenticateRequest {
     pub auth_bytes: Bytes,
 }
 
-impl Message for SaslAuthenticateRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for SaslAuthenticateRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("SaslAuthenticateRequest", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             auth_bytes: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("SaslAuthenticateRequest", version, 0..=2, version >= 2)?;
         w.bytes(&self.auth_bytes)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.auth_bytes.len()
+    fn fields_len(&self) -> usize {
+        5 + self.auth_bytes.len()
     }
 }
 
@@ -65,20 +62,18 @@ impl Default for SaslAuthenticateResponse {
     }
 }
 
-impl Message for SaslAuthenticateResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for SaslAuthenticateResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("SaslAuthenticateResponse", version, 0..=2, version >= 2)?;
-        let message = Self {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             auth_bytes: r.bytes()?,
             session_lifetime_ms: r.field(version >= 1, Reader::i64)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("SaslAuthenticateResponse", version, 0..=2, version >= 2)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
@@ -86,11 +81,10 @@ impl Message for SaslAuthenticateResponse {
         if version >= 1 {
             w.i64(self.session_lifetime_ms);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        21 + self.error_message.as_ref().map_or(0, |value| value.len()) + self.auth_bytes.len()
+    fn fields_len(&self) -> usize {
+        20 + self.error_message.as_ref().map_or(0, |value| value.len()) + self.auth_bytes.len()
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ShareAcknowledge` request, versions 1-2.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,21 +34,19 @@ impl Default for ShareAcknowledgeRequest {
     }
 }
 
-impl Message for ShareAcknowledgeRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareAcknowledgeRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareAcknowledgeRequest", version, 1..=2, true)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.nullable_string()?,
             member_id: r.nullable_string()?,
             share_session_epoch: r.i32()?,
             is_renew_ack: r.field(version >= 2, Reader::bool)?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareAcknowledgeRequest", version, 1..=2, true)?;
         w.nullable_string(self.group_id.as_ref())?;
         w.nullable_string(self.member_id.as_ref())?;
@@ -59,12 +57,11 @@ impl Message for ShareAcknowledgeRequest {
             w.absent(!self.is_renew_ack, "IsRenewAck", version)?;
         }
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        16 + self.group_id.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        15 + self.group_id.as_ref().map_or(0, |value| value.len())
             + self.member_id.as_ref().map_or(0, |value| value.len())
             + array_len(&self.topics)
     }
@@ -84,25 +81,22 @@ pub struct AcknowledgeTopic {
     pub partitions: Vec<AcknowledgePartition>,
 }
 
-impl Part for AcknowledgeTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AcknowledgeTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -115,25 +109,22 @@ pub struct AcknowledgePartition {
     pub acknowledgement_batches: Vec<AcknowledgementBatch>,
 }
 
-impl Part for AcknowledgePartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AcknowledgePartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             acknowledgement_batches: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.array(&self.acknowledgement_batches, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.acknowledgement_batches)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.acknowledgement_batches)
     }
 }
 
@@ -148,27 +139,24 @@ pub struct AcknowledgementBatch {
     pub acknowledge_types: Vec<i8>,
 }
 
-impl Part for AcknowledgementBatch {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AcknowledgementBatch {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             first_offset: r.i64()?,
             last_offset: r.i64()?,
             acknowledge_types: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
         w.array(&self.acknowledge_types, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.acknowledge_types)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.acknowledge_types)
     }
 }
 
@@ -189,22 +177,20 @@ pub struct ShareAcknowledgeResponse {
     pub node_endpoints: Vec<NodeEndpoint>,
 }
 
-impl Message for ShareAcknowledgeResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareAcknowledgeResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareAcknowledgeResponse", version, 1..=2, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             acquisition_lock_timeout_ms: r.field(version >= 2, Reader::i32)?,
             responses: r.array(version)?,
             node_endpoints: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareAcknowledgeResponse", version, 1..=2, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -214,12 +200,11 @@ impl Message for ShareAcknowledgeResponse {
         }
         w.array(&self.responses, version)?;
         w.array(&self.node_endpoints, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        16 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        15 + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(&self.responses)
             + array_len(&self.node_endpoints)
     }
@@ -242,25 +227,22 @@ pub struct ShareAcknowledgeTopicResponse {
     pub partitions: Vec<PartitionData>,
 }
 
-impl Part for ShareAcknowledgeTopicResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ShareAcknowledgeTopicResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -277,29 +259,26 @@ pub struct PartitionData {
     pub current_leader: LeaderIdAndEpoch,
 }
 
-impl Part for PartitionData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             current_leader: LeaderIdAndEpoch::decode(r, version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         self.current_leader.encode(w, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.current_leader.encoded_len()
     }
 }
@@ -313,25 +292,22 @@ pub struct LeaderIdAndEpoch {
     pub leader_epoch: i32,
 }
 
-impl Part for LeaderIdAndEpoch {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for LeaderIdAndEpoch {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             leader_id: r.i32()?,
             leader_epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        9
+    fn fields_len(&self) -> usize {
+        8
     }
 }
 
@@ -348,28 +324,25 @@ pub struct NodeEndpoint {
     pub rack: Option<Str>,
 }
 
-impl Part for NodeEndpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for NodeEndpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             node_id: r.i32()?,
             host: r.string()?,
             port: r.i32()?,
             rack: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.node_id);
         w.string(&self.host)?;
         w.i32(self.port);
         w.nullable_string(self.rack.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        18 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
     }
 }

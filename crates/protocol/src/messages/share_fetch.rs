@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, RecordSet, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, RecordSet, Request, Str, UntaggedMessage};
 
 /// Body of a `ShareFetch` request, versions 1-2.
 #[derive(Debug, Clone, PartialEq)]
@@ -55,10 +55,10 @@ impl Default for ShareFetchRequest {
     }
 }
 
-impl Message for ShareFetchRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareFetchRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareFetchRequest", version, 1..=2, true)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.nullable_string()?,
             member_id: r.nullable_string()?,
             share_session_epoch: r.i32()?,
@@ -71,12 +71,10 @@ impl Message for ShareFetchRequest {
             is_renew_ack: r.field(version >= 2, Reader::bool)?,
             topics: r.array(version)?,
             forgotten_topics_data: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareFetchRequest", version, 1..=2, true)?;
         w.nullable_string(self.group_id.as_ref())?;
         w.nullable_string(self.member_id.as_ref())?;
@@ -96,12 +94,11 @@ impl Message for ShareFetchRequest {
         }
         w.array(&self.topics, version)?;
         w.array(&self.forgotten_topics_data, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        37 + self.group_id.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        36 + self.group_id.as_ref().map_or(0, |value| value.len())
             + self.member_id.as_ref().map_or(0, |value| value.len())
             + array_len(&self.topics)
             + array_len(&self.forgotten_topics_data)
@@ -122,25 +119,22 @@ pub struct FetchTopic {
     pub partitions: Vec<FetchPartition>,
 }
 
-impl Part for FetchTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for FetchTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -153,25 +147,22 @@ pub struct FetchPartition {
     pub acknowledgement_batches: Vec<AcknowledgementBatch>,
 }
 
-impl Part for FetchPartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for FetchPartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             acknowledgement_batches: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.array(&self.acknowledgement_batches, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.acknowledgement_batches)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.acknowledgement_batches)
     }
 }
 
@@ -186,27 +177,24 @@ pub struct AcknowledgementBatch {
     pub acknowledge_types: Vec<i8>,
 }
 
-impl Part for AcknowledgementBatch {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AcknowledgementBatch {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             first_offset: r.i64()?,
             last_offset: r.i64()?,
             acknowledge_types: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
         w.array(&self.acknowledge_types, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.acknowledge_types)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.acknowledge_types)
     }
 }
 
@@ -219,25 +207,22 @@ pub struct ForgottenTopic {
     pub partitions: Vec<i32>,
 }
 
-impl Part for ForgottenTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ForgottenTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -258,22 +243,20 @@ pub struct ShareFetchResponse {
     pub node_endpoints: Vec<NodeEndpoint>,
 }
 
-impl Message for ShareFetchResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareFetchResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareFetchResponse", version, 1..=2, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             acquisition_lock_timeout_ms: r.i32()?,
             responses: r.array(version)?,
             node_endpoints: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareFetchResponse", version, 1..=2, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -281,12 +264,11 @@ impl Message for ShareFetchResponse {
         w.i32(self.acquisition_lock_timeout_ms);
         w.array(&self.responses, version)?;
         w.array(&self.node_endpoints, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        16 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        15 + self.error_message.as_ref().map_or(0, |value| value.len())
             + array_len(&self.responses)
             + array_len(&self.node_endpoints)
     }
@@ -309,25 +291,22 @@ pub struct ShareFetchableTopicResponse {
     pub partitions: Vec<PartitionData>,
 }
 
-impl Part for ShareFetchableTopicResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for ShareFetchableTopicResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }
 
@@ -352,9 +331,9 @@ pub struct PartitionData {
     pub acquired_records: Vec<AcquiredRecords>,
 }
 
-impl Part for PartitionData {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for PartitionData {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
@@ -363,12 +342,10 @@ impl Part for PartitionData {
             current_leader: LeaderIdAndEpoch::decode(r, version)?,
             records: r.records()?,
             acquired_records: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
@@ -377,12 +354,11 @@ impl Part for PartitionData {
         self.current_leader.encode(w, version)?;
         w.records(&self.records)?;
         w.array(&self.acquired_records, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        24 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        23 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self
                 .acknowledge_error_message
                 .as_ref()
@@ -402,25 +378,22 @@ pub struct LeaderIdAndEpoch {
     pub leader_epoch: i32,
 }
 
-impl Part for LeaderIdAndEpoch {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for LeaderIdAndEpoch {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             leader_id: r.i32()?,
             leader_epoch: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        9
+    fn fields_len(&self) -> usize {
+        8
     }
 }
 
@@ -435,27 +408,24 @@ pub struct AcquiredRecords {
     pub delivery_count: i16,
 }
 
-impl Part for AcquiredRecords {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for AcquiredRecords {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             first_offset: r.i64()?,
             last_offset: r.i64()?,
             delivery_count: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
         w.i16(self.delivery_count);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19
+    fn fields_len(&self) -> usize {
+        18
     }
 }
 
@@ -472,28 +442,25 @@ pub struct NodeEndpoint {
     pub rack: Option<Str>,
 }
 
-impl Part for NodeEndpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for NodeEndpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             node_id: r.i32()?,
             host: r.string()?,
             port: r.i32()?,
             rack: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.node_id);
         w.string(&self.host)?;
         w.i32(self.port);
         w.nullable_string(self.rack.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        19 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        18 + self.host.len() + self.rack.as_ref().map_or(0, |value| value.len())
     }
 }

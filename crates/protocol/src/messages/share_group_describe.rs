@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ShareGroupDescribe` request, versions 1-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,27 +16,24 @@ pub struct ShareGroupDescribeRequest {
     pub include_authorized_operations: bool,
 }
 
-impl Message for ShareGroupDescribeRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupDescribeRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareGroupDescribeRequest", version, 1..=1, true)?;
-        let message = Self {
+        Ok(Self {
             group_ids: r.array(version)?,
             include_authorized_operations: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareGroupDescribeRequest", version, 1..=1, true)?;
         w.array(&self.group_ids, version)?;
         w.bool(self.include_authorized_operations);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        2 + array_len(&self.group_ids)
+    fn fields_len(&self) -> usize {
+        1 + array_len(&self.group_ids)
     }
 }
 
@@ -54,27 +51,24 @@ pub struct ShareGroupDescribeResponse {
     pub groups: Vec<DescribedGroup>,
 }
 
-impl Message for ShareGroupDescribeResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupDescribeResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareGroupDescribeResponse", version, 1..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareGroupDescribeResponse", version, 1..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.groups)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -125,9 +119,9 @@ impl Default for DescribedGroup {
     }
 }
 
-impl Part for DescribedGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribedGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             group_id: r.string()?,
@@ -137,12 +131,10 @@ impl Part for DescribedGroup {
             assignor_name: r.string()?,
             members: r.array(version)?,
             authorized_operations: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.string(&self.group_id)?;
@@ -152,12 +144,11 @@ impl Part for DescribedGroup {
         w.string(&self.assignor_name)?;
         w.array(&self.members, version)?;
         w.i32(self.authorized_operations);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        35 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        34 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.group_id.len()
             + self.group_state.len()
             + self.assignor_name.len()
@@ -184,9 +175,9 @@ pub struct Member {
     pub assignment: Assignment,
 }
 
-impl Part for Member {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Member {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             rack_id: r.nullable_string()?,
             member_epoch: r.i32()?,
@@ -194,12 +185,10 @@ impl Part for Member {
             client_host: r.string()?,
             subscribed_topic_names: r.array(version)?,
             assignment: Assignment::decode(r, version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         w.nullable_string(self.rack_id.as_ref())?;
         w.i32(self.member_epoch);
@@ -207,12 +196,11 @@ impl Part for Member {
         w.string(&self.client_host)?;
         w.array(&self.subscribed_topic_names, version)?;
         self.assignment.encode(w, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        25 + self.member_id.len()
+    fn fields_len(&self) -> usize {
+        24 + self.member_id.len()
             + self.rack_id.as_ref().map_or(0, |value| value.len())
             + self.client_id.len()
             + self.client_host.len()
@@ -228,23 +216,20 @@ pub struct Assignment {
     pub topic_partitions: Vec<TopicPartitions>,
 }
 
-impl Part for Assignment {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Assignment {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.topic_partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.topic_partitions)
+    fn fields_len(&self) -> usize {
+        array_len(&self.topic_partitions)
     }
 }
 
@@ -259,26 +244,23 @@ pub struct TopicPartitions {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartitions {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartitions {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             topic_name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.string(&self.topic_name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.topic_name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.topic_name.len() + array_len(&self.partitions)
     }
 }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `ShareGroupHeartbeat` request, versions 1-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -22,33 +22,30 @@ pub struct ShareGroupHeartbeatRequest {
     pub subscribed_topic_names: Option<Vec<Str>>,
 }
 
-impl Message for ShareGroupHeartbeatRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupHeartbeatRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareGroupHeartbeatRequest", version, 1..=1, true)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             member_id: r.string()?,
             member_epoch: r.i32()?,
             rack_id: r.nullable_string()?,
             subscribed_topic_names: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareGroupHeartbeatRequest", version, 1..=1, true)?;
         w.string(&self.group_id)?;
         w.string(&self.member_id)?;
         w.i32(self.member_epoch);
         w.nullable_string(self.rack_id.as_ref())?;
         w.nullable_array(self.subscribed_topic_names.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        20 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        19 + self.group_id.len()
             + self.member_id.len()
             + self.rack_id.as_ref().map_or(0, |value| value.len())
             + array_len(self.subscribed_topic_names.as_deref().unwrap_or_default())
@@ -79,10 +76,10 @@ pub struct ShareGroupHeartbeatResponse {
     pub assignment: Option<Assignment>,
 }
 
-impl Message for ShareGroupHeartbeatResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for ShareGroupHeartbeatResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("ShareGroupHeartbeatResponse", version, 1..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
@@ -90,12 +87,10 @@ impl Message for ShareGroupHeartbeatResponse {
             member_epoch: r.i32()?,
             heartbeat_interval_ms: r.i32()?,
             assignment: r.nullable_part(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ShareGroupHeartbeatResponse", version, 1..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -104,12 +99,11 @@ impl Message for ShareGroupHeartbeatResponse {
         w.i32(self.member_epoch);
         w.i32(self.heartbeat_interval_ms);
         w.nullable_part(self.assignment.as_ref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        26 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        25 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.member_id.as_ref().map_or(0, |value| value.len())
             + self.assignment.as_ref().map_or(0, Part::encoded_len)
     }
@@ -130,23 +124,20 @@ pub struct Assignment {
     pub topic_partitions: Vec<TopicPartitions>,
 }
 
-impl Part for Assignment {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Assignment {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.topic_partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.topic_partitions)
+    fn fields_len(&self) -> usize {
+        array_len(&self.topic_partitions)
     }
 }
 
@@ -159,24 +150,21 @@ pub struct TopicPartitions {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartitions {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartitions {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic_id: r.uuid()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.partitions)
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `StreamsGroupDescribe` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -16,19 +16,17 @@ pub struct StreamsGroupDescribeRequest {
     pub include_topology_description: bool,
 }
 
-impl Message for StreamsGroupDescribeRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupDescribeRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("StreamsGroupDescribeRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             group_ids: r.array(version)?,
             include_authorized_operations: r.bool()?,
             include_topology_description: r.field(version >= 1, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("StreamsGroupDescribeRequest", version, 0..=1, true)?;
         w.array(&self.group_ids, version)?;
         w.bool(self.include_authorized_operations);
@@ -41,12 +39,11 @@ impl Message for StreamsGroupDescribeRequest {
                 version,
             )?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        3 + array_len(&self.group_ids)
+    fn fields_len(&self) -> usize {
+        2 + array_len(&self.group_ids)
     }
 }
 
@@ -64,27 +61,24 @@ pub struct StreamsGroupDescribeResponse {
     pub groups: Vec<DescribedGroup>,
 }
 
-impl Message for StreamsGroupDescribeResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupDescribeResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("StreamsGroupDescribeResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("StreamsGroupDescribeResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.groups)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.groups)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -144,9 +138,9 @@ impl Default for DescribedGroup {
     }
 }
 
-impl Part for DescribedGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for DescribedGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             group_id: r.string()?,
@@ -159,12 +153,10 @@ impl Part for DescribedGroup {
             topology_description: r.field(version >= 1, |r| r.nullable_part(version))?,
             topology_description_status: r.field(version >= 1, Reader::i8)?,
             assignor_name: r.field(version >= 1, Reader::nullable_string)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.string(&self.group_id)?;
@@ -195,12 +187,11 @@ impl Part for DescribedGroup {
         if version >= 1 {
             w.nullable_string(self.assignor_name.as_ref())?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        38 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        37 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.group_id.len()
             + self.group_state.len()
             + self.topology.as_ref().map_or(0, Part::encoded_len)
@@ -222,25 +213,22 @@ pub struct Topology {
     pub subtopologies: Option<Vec<Subtopology>>,
 }
 
-impl Part for Topology {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Topology {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             epoch: r.i32()?,
             subtopologies: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.epoch);
         w.nullable_array(self.subtopologies.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(self.subtopologies.as_deref().unwrap_or_default())
+    fn fields_len(&self) -> usize {
+        4 + array_len(self.subtopologies.as_deref().unwrap_or_default())
     }
 }
 
@@ -259,31 +247,28 @@ pub struct Subtopology {
     pub repartition_source_topics: Vec<TopicInfo>,
 }
 
-impl Part for Subtopology {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Subtopology {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             source_topics: r.array(version)?,
             repartition_sink_topics: r.array(version)?,
             state_changelog_topics: r.array(version)?,
             repartition_source_topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.source_topics, version)?;
         w.array(&self.repartition_sink_topics, version)?;
         w.array(&self.state_changelog_topics, version)?;
         w.array(&self.repartition_source_topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len()
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len()
             + array_len(&self.source_topics)
             + array_len(&self.repartition_sink_topics)
             + array_len(&self.state_changelog_topics)
@@ -304,29 +289,26 @@ pub struct TopicInfo {
     pub topic_configs: Vec<KeyValue>,
 }
 
-impl Part for TopicInfo {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicInfo {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.i32()?,
             replication_factor: r.i16()?,
             topic_configs: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i32(self.partitions);
         w.i16(self.replication_factor);
         w.array(&self.topic_configs, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len() + array_len(&self.topic_configs)
+    fn fields_len(&self) -> usize {
+        11 + self.name.len() + array_len(&self.topic_configs)
     }
 }
 
@@ -339,25 +321,22 @@ pub struct KeyValue {
     pub value: Str,
 }
 
-impl Part for KeyValue {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for KeyValue {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             key: r.string()?,
             value: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key)?;
         w.string(&self.value)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.key.len() + self.value.len()
+    fn fields_len(&self) -> usize {
+        10 + self.key.len() + self.value.len()
     }
 }
 
@@ -396,9 +375,9 @@ pub struct Member {
     pub is_classic: bool,
 }
 
-impl Part for Member {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Member {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             member_epoch: r.i32()?,
             instance_id: r.nullable_string()?,
@@ -414,12 +393,10 @@ impl Part for Member {
             assignment: Assignment::decode(r, version)?,
             target_assignment: Assignment::decode(r, version)?,
             is_classic: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         w.i32(self.member_epoch);
         w.nullable_string(self.instance_id.as_ref())?;
@@ -435,12 +412,11 @@ impl Part for Member {
         self.assignment.encode(w, version)?;
         self.target_assignment.encode(w, version)?;
         w.bool(self.is_classic);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        41 + self.member_id.len()
+    fn fields_len(&self) -> usize {
+        40 + self.member_id.len()
             + self.instance_id.as_ref().map_or(0, |value| value.len())
             + self.rack_id.as_ref().map_or(0, |value| value.len())
             + self.client_id.len()
@@ -464,25 +440,22 @@ pub struct Endpoint {
     pub port: u16,
 }
 
-impl Part for Endpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Endpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             host: r.string()?,
             port: r.u16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.host)?;
         w.u16(self.port);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.host.len()
+    fn fields_len(&self) -> usize {
+        7 + self.host.len()
     }
 }
 
@@ -497,27 +470,24 @@ pub struct TaskOffset {
     pub offset: i64,
 }
 
-impl Part for TaskOffset {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TaskOffset {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             partition: r.i32()?,
             offset: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.i32(self.partition);
         w.i64(self.offset);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        18 + self.subtopology_id.len()
+    fn fields_len(&self) -> usize {
+        17 + self.subtopology_id.len()
     }
 }
 
@@ -532,27 +502,24 @@ pub struct Assignment {
     pub warmup_tasks: Vec<TaskIds>,
 }
 
-impl Part for Assignment {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Assignment {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             active_tasks: r.array(version)?,
             standby_tasks: r.array(version)?,
             warmup_tasks: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.active_tasks, version)?;
         w.array(&self.standby_tasks, version)?;
         w.array(&self.warmup_tasks, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.active_tasks)
+    fn fields_len(&self) -> usize {
+        array_len(&self.active_tasks)
             + array_len(&self.standby_tasks)
             + array_len(&self.warmup_tasks)
     }
@@ -567,25 +534,22 @@ pub struct TaskIds {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TaskIds {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TaskIds {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len() + array_len(&self.partitions)
     }
 }
 
@@ -598,25 +562,22 @@ pub struct TopologyDescription {
     pub global_stores: Vec<TopologyDescriptionGlobalStore>,
 }
 
-impl Part for TopologyDescription {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescription {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopologies: r.array(version)?,
             global_stores: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.subtopologies, version)?;
         w.array(&self.global_stores, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.subtopologies) + array_len(&self.global_stores)
+    fn fields_len(&self) -> usize {
+        array_len(&self.subtopologies) + array_len(&self.global_stores)
     }
 }
 
@@ -629,25 +590,22 @@ pub struct TopologyDescriptionSubtopology {
     pub nodes: Vec<TopologyDescriptionNode>,
 }
 
-impl Part for TopologyDescriptionSubtopology {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescriptionSubtopology {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             nodes: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.nodes, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len() + array_len(&self.nodes)
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len() + array_len(&self.nodes)
     }
 }
 
@@ -668,33 +626,30 @@ pub struct TopologyDescriptionNode {
     pub successors: Vec<Str>,
 }
 
-impl Part for TopologyDescriptionNode {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescriptionNode {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             node_type: r.i8()?,
             source_topics: r.array(version)?,
             sink_topic: r.nullable_string()?,
             stores: r.array(version)?,
             successors: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i8(self.node_type);
         w.array(&self.source_topics, version)?;
         w.nullable_string(self.sink_topic.as_ref())?;
         w.array(&self.stores, version)?;
         w.array(&self.successors, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len()
+    fn fields_len(&self) -> usize {
+        11 + self.name.len()
             + array_len(&self.source_topics)
             + self.sink_topic.as_ref().map_or(0, |value| value.len())
             + array_len(&self.stores)
@@ -711,24 +666,21 @@ pub struct TopologyDescriptionGlobalStore {
     pub processor: TopologyDescriptionNode,
 }
 
-impl Part for TopologyDescriptionGlobalStore {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescriptionGlobalStore {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             source: TopologyDescriptionNode::decode(r, version)?,
             processor: TopologyDescriptionNode::decode(r, version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         self.source.encode(w, version)?;
         self.processor.encode(w, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + self.source.encoded_len() + self.processor.encoded_len()
+    fn fields_len(&self) -> usize {
+        self.source.encoded_len() + self.processor.encoded_len()
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `StreamsGroupHeartbeat` request, versions 0-1.
 #[derive(Debug, Clone, PartialEq)]
@@ -68,10 +68,10 @@ impl Default for StreamsGroupHeartbeatRequest {
     }
 }
 
-impl Message for StreamsGroupHeartbeatRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupHeartbeatRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("StreamsGroupHeartbeatRequest", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             member_id: r.string()?,
             member_epoch: r.i32()?,
@@ -89,12 +89,10 @@ impl Message for StreamsGroupHeartbeatRequest {
             task_offsets: r.nullable_array(version)?,
             task_end_offsets: r.nullable_array(version)?,
             shutdown_application: r.bool()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("StreamsGroupHeartbeatRequest", version, 0..=1, true)?;
         w.string(&self.group_id)?;
         w.string(&self.member_id)?;
@@ -113,12 +111,11 @@ impl Message for StreamsGroupHeartbeatRequest {
         w.nullable_array(self.task_offsets.as_deref(), version)?;
         w.nullable_array(self.task_end_offsets.as_deref(), version)?;
         w.bool(self.shutdown_application);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        41 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        40 + self.group_id.len()
             + self.member_id.len()
             + self.instance_id.as_ref().map_or(0, |value| value.len())
             + self.rack_id.as_ref().map_or(0, |value| value.len())
@@ -148,25 +145,22 @@ pub struct Topology {
     pub subtopologies: Vec<Subtopology>,
 }
 
-impl Part for Topology {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Topology {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             epoch: r.i32()?,
             subtopologies: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.epoch);
         w.array(&self.subtopologies, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.subtopologies)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.subtopologies)
     }
 }
 
@@ -189,9 +183,9 @@ pub struct Subtopology {
     pub copartition_groups: Vec<CopartitionGroup>,
 }
 
-impl Part for Subtopology {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Subtopology {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             source_topics: r.array(version)?,
             source_topic_regex: r.array(version)?,
@@ -199,12 +193,10 @@ impl Part for Subtopology {
             repartition_sink_topics: r.array(version)?,
             repartition_source_topics: r.array(version)?,
             copartition_groups: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.source_topics, version)?;
         w.array(&self.source_topic_regex, version)?;
@@ -212,12 +204,11 @@ impl Part for Subtopology {
         w.array(&self.repartition_sink_topics, version)?;
         w.array(&self.repartition_source_topics, version)?;
         w.array(&self.copartition_groups, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len()
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len()
             + array_len(&self.source_topics)
             + array_len(&self.source_topic_regex)
             + array_len(&self.state_changelog_topics)
@@ -240,29 +231,26 @@ pub struct TopicInfo {
     pub topic_configs: Vec<KeyValue>,
 }
 
-impl Part for TopicInfo {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicInfo {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.i32()?,
             replication_factor: r.i16()?,
             topic_configs: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i32(self.partitions);
         w.i16(self.replication_factor);
         w.array(&self.topic_configs, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len() + array_len(&self.topic_configs)
+    fn fields_len(&self) -> usize {
+        11 + self.name.len() + array_len(&self.topic_configs)
     }
 }
 
@@ -275,25 +263,22 @@ pub struct KeyValue {
     pub value: Str,
 }
 
-impl Part for KeyValue {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for KeyValue {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             key: r.string()?,
             value: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.key)?;
         w.string(&self.value)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.key.len() + self.value.len()
+    fn fields_len(&self) -> usize {
+        10 + self.key.len() + self.value.len()
     }
 }
 
@@ -308,27 +293,24 @@ pub struct CopartitionGroup {
     pub repartition_source_topics: Vec<i16>,
 }
 
-impl Part for CopartitionGroup {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for CopartitionGroup {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             source_topics: r.array(version)?,
             source_topic_regex: r.array(version)?,
             repartition_source_topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.source_topics, version)?;
         w.array(&self.source_topic_regex, version)?;
         w.array(&self.repartition_source_topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.source_topics)
+    fn fields_len(&self) -> usize {
+        array_len(&self.source_topics)
             + array_len(&self.source_topic_regex)
             + array_len(&self.repartition_source_topics)
     }
@@ -343,25 +325,22 @@ pub struct TaskIds {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TaskIds {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TaskIds {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len() + array_len(&self.partitions)
     }
 }
 
@@ -374,25 +353,22 @@ pub struct Endpoint {
     pub port: u16,
 }
 
-impl Part for Endpoint {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Endpoint {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             host: r.string()?,
             port: r.u16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.host)?;
         w.u16(self.port);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        8 + self.host.len()
+    fn fields_len(&self) -> usize {
+        7 + self.host.len()
     }
 }
 
@@ -407,27 +383,24 @@ pub struct TaskOffset {
     pub offset: i64,
 }
 
-impl Part for TaskOffset {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TaskOffset {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             partition: r.i32()?,
             offset: r.i64()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.i32(self.partition);
         w.i64(self.offset);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        18 + self.subtopology_id.len()
+    fn fields_len(&self) -> usize {
+        17 + self.subtopology_id.len()
     }
 }
 
@@ -491,10 +464,10 @@ impl Default for StreamsGroupHeartbeatResponse {
     }
 }
 
-impl Message for StreamsGroupHeartbeatResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupHeartbeatResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("StreamsGroupHeartbeatResponse", version, 0..=1, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
@@ -511,12 +484,10 @@ impl Message for StreamsGroupHeartbeatResponse {
             topology_description_required: r.field(version >= 1, Reader::bool)?,
             endpoint_information_epoch: r.i32()?,
             partitions_by_user_endpoint: r.nullable_array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("StreamsGroupHeartbeatResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -552,12 +523,11 @@ impl Message for StreamsGroupHeartbeatResponse {
         }
         w.i32(self.endpoint_information_epoch);
         w.nullable_array(self.partitions_by_user_endpoint.as_deref(), version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        46 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        45 + self.error_message.as_ref().map_or(0, |value| value.len())
             + self.member_id.len()
             + array_len(self.status.as_deref().unwrap_or_default())
             + array_len(self.active_tasks.as_deref().unwrap_or_default())
@@ -588,25 +558,22 @@ pub struct Status {
     pub status_detail: Str,
 }
 
-impl Part for Status {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for Status {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             status_code: r.i8()?,
             status_detail: r.string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i8(self.status_code);
         w.string(&self.status_detail)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7 + self.status_detail.len()
+    fn fields_len(&self) -> usize {
+        6 + self.status_detail.len()
     }
 }
 
@@ -621,27 +588,24 @@ pub struct EndpointToPartitions {
     pub standby_partitions: Vec<TopicPartition>,
 }
 
-impl Part for EndpointToPartitions {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for EndpointToPartitions {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             user_endpoint: Endpoint::decode(r, version)?,
             active_partitions: r.array(version)?,
             standby_partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         self.user_endpoint.encode(w, version)?;
         w.array(&self.active_partitions, version)?;
         w.array(&self.standby_partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + self.user_endpoint.encoded_len()
+    fn fields_len(&self) -> usize {
+        self.user_endpoint.encoded_len()
             + array_len(&self.active_partitions)
             + array_len(&self.standby_partitions)
     }
@@ -656,24 +620,21 @@ pub struct TopicPartition {
     pub partitions: Vec<i32>,
 }
 
-impl Part for TopicPartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopicPartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             topic: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.topic)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.topic.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.topic.len() + array_len(&self.partitions)
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Part, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `StreamsGroupTopologyDescriptionUpdate` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -18,25 +18,23 @@ pub struct StreamsGroupTopologyDescriptionUpdateRequest {
     pub topology_description: TopologyDescription,
 }
 
-impl Message for StreamsGroupTopologyDescriptionUpdateRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupTopologyDescriptionUpdateRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "StreamsGroupTopologyDescriptionUpdateRequest",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             member_id: r.string()?,
             topology_epoch: r.i32()?,
             topology_description: TopologyDescription::decode(r, version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "StreamsGroupTopologyDescriptionUpdateRequest",
             version,
@@ -47,12 +45,11 @@ impl Message for StreamsGroupTopologyDescriptionUpdateRequest {
         w.string(&self.member_id)?;
         w.i32(self.topology_epoch);
         self.topology_description.encode(w, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        15 + self.group_id.len() + self.member_id.len() + self.topology_description.encoded_len()
+    fn fields_len(&self) -> usize {
+        14 + self.group_id.len() + self.member_id.len() + self.topology_description.encoded_len()
     }
 }
 
@@ -70,25 +67,22 @@ pub struct TopologyDescription {
     pub global_stores: Vec<TopologyDescriptionGlobalStore>,
 }
 
-impl Part for TopologyDescription {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescription {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopologies: r.array(version)?,
             global_stores: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(&self.subtopologies, version)?;
         w.array(&self.global_stores, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.subtopologies) + array_len(&self.global_stores)
+    fn fields_len(&self) -> usize {
+        array_len(&self.subtopologies) + array_len(&self.global_stores)
     }
 }
 
@@ -101,25 +95,22 @@ pub struct TopologyDescriptionSubtopology {
     pub nodes: Vec<TopologyDescriptionNode>,
 }
 
-impl Part for TopologyDescriptionSubtopology {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescriptionSubtopology {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             subtopology_id: r.string()?,
             nodes: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.subtopology_id)?;
         w.array(&self.nodes, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.subtopology_id.len() + array_len(&self.nodes)
+    fn fields_len(&self) -> usize {
+        5 + self.subtopology_id.len() + array_len(&self.nodes)
     }
 }
 
@@ -140,33 +131,30 @@ pub struct TopologyDescriptionNode {
     pub successors: Vec<Str>,
 }
 
-impl Part for TopologyDescriptionNode {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescriptionNode {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             node_type: r.i8()?,
             source_topics: r.array(version)?,
             sink_topic: r.nullable_string()?,
             stores: r.array(version)?,
             successors: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.i8(self.node_type);
         w.array(&self.source_topics, version)?;
         w.nullable_string(self.sink_topic.as_ref())?;
         w.array(&self.stores, version)?;
         w.array(&self.successors, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.name.len()
+    fn fields_len(&self) -> usize {
+        11 + self.name.len()
             + array_len(&self.source_topics)
             + self.sink_topic.as_ref().map_or(0, |value| value.len())
             + array_len(&self.stores)
@@ -183,25 +171,22 @@ pub struct TopologyDescriptionGlobalStore {
     pub processor: TopologyDescriptionNode,
 }
 
-impl Part for TopologyDescriptionGlobalStore {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TopologyDescriptionGlobalStore {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             source: TopologyDescriptionNode::decode(r, version)?,
             processor: TopologyDescriptionNode::decode(r, version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         self.source.encode(w, version)?;
         self.processor.encode(w, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + self.source.encoded_len() + self.processor.encoded_len()
+    fn fields_len(&self) -> usize {
+        self.source.encoded_len() + self.processor.encoded_len()
     }
 }
 
@@ -216,24 +201,22 @@ pub struct StreamsGroupTopologyDescriptionUpdateResponse {
     pub error_message: Option<Str>,
 }
 
-impl Message for StreamsGroupTopologyDescriptionUpdateResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for StreamsGroupTopologyDescriptionUpdateResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin(
             "StreamsGroupTopologyDescriptionUpdateResponse",
             version,
             0..=0,
             true,
         )?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin(
             "StreamsGroupTopologyDescriptionUpdateResponse",
             version,
@@ -243,12 +226,11 @@ impl Message for StreamsGroupTopologyDescriptionUpdateResponse {
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 
     fn throttle_time_ms(&self) -> i32 {

@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `SyncGroup` request, versions 0-5.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -26,10 +26,10 @@ pub struct SyncGroupRequest {
     pub assignments: Vec<SyncGroupRequestAssignment>,
 }
 
-impl Message for SyncGroupRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for SyncGroupRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("SyncGroupRequest", version, 0..=5, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             group_id: r.string()?,
             generation_id: r.i32()?,
             member_id: r.string()?,
@@ -37,12 +37,10 @@ impl Message for SyncGroupRequest {
             protocol_type: r.field(version >= 5, Reader::nullable_string)?,
             protocol_name: r.field(version >= 5, Reader::nullable_string)?,
             assignments: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("SyncGroupRequest", version, 0..=5, version >= 4)?;
         w.string(&self.group_id)?;
         w.i32(self.generation_id);
@@ -59,12 +57,11 @@ impl Message for SyncGroupRequest {
             w.nullable_string(self.protocol_name.as_ref())?;
         }
         w.array(&self.assignments, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        30 + self.group_id.len()
+    fn fields_len(&self) -> usize {
+        29 + self.group_id.len()
             + self.member_id.len()
             + self
                 .group_instance_id
@@ -90,25 +87,22 @@ pub struct SyncGroupRequestAssignment {
     pub assignment: Bytes,
 }
 
-impl Part for SyncGroupRequestAssignment {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for SyncGroupRequestAssignment {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             member_id: r.string()?,
             assignment: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         w.bytes(&self.assignment)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        11 + self.member_id.len() + self.assignment.len()
+    fn fields_len(&self) -> usize {
+        10 + self.member_id.len() + self.assignment.len()
     }
 }
 
@@ -127,21 +121,19 @@ pub struct SyncGroupResponse {
     pub assignment: Bytes,
 }
 
-impl Message for SyncGroupResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for SyncGroupResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("SyncGroupResponse", version, 0..=5, version >= 4)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.field(version >= 1, Reader::i32)?,
             error_code: r.i16()?,
             protocol_type: r.field(version >= 5, Reader::nullable_string)?,
             protocol_name: r.field(version >= 5, Reader::nullable_string)?,
             assignment: r.bytes()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("SyncGroupResponse", version, 0..=5, version >= 4)?;
         if version >= 1 {
             w.i32(self.throttle_time_ms);
@@ -154,12 +146,11 @@ impl Message for SyncGroupResponse {
             w.nullable_string(self.protocol_name.as_ref())?;
         }
         w.bytes(&self.assignment)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.protocol_type.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        21 + self.protocol_type.as_ref().map_or(0, |value| value.len())
             + self.protocol_name.as_ref().map_or(0, |value| value.len())
             + self.assignment.len()
     }

@@ -4,8 +4,8 @@
 
 use types::Uuid;
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `TxnOffsetCommit` request, versions 0-6.
 #[derive(Debug, Clone, PartialEq)]
@@ -43,10 +43,10 @@ impl Default for TxnOffsetCommitRequest {
     }
 }
 
-impl Message for TxnOffsetCommitRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for TxnOffsetCommitRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("TxnOffsetCommitRequest", version, 0..=6, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             transactional_id: r.string()?,
             group_id: r.string()?,
             producer_id: r.i64()?,
@@ -55,12 +55,10 @@ impl Message for TxnOffsetCommitRequest {
             member_id: r.field(version >= 3, Reader::string)?,
             group_instance_id: r.field(version >= 3, Reader::nullable_string)?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("TxnOffsetCommitRequest", version, 0..=6, version >= 3)?;
         w.string(&self.transactional_id)?;
         w.string(&self.group_id)?;
@@ -86,12 +84,11 @@ impl Message for TxnOffsetCommitRequest {
             w.absent(self.group_instance_id.is_none(), "GroupInstanceId", version)?;
         }
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        35 + self.transactional_id.len()
+    fn fields_len(&self) -> usize {
+        34 + self.transactional_id.len()
             + self.group_id.len()
             + self.member_id.len()
             + self
@@ -118,18 +115,16 @@ pub struct TxnOffsetCommitRequestTopic {
     pub partitions: Vec<TxnOffsetCommitRequestPartition>,
 }
 
-impl Part for TxnOffsetCommitRequestTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TxnOffsetCommitRequestTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 5, Reader::string)?,
             topic_id: r.field(version >= 6, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 5 {
             w.string(&self.name)?;
         }
@@ -137,12 +132,11 @@ impl Part for TxnOffsetCommitRequestTopic {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -170,31 +164,28 @@ impl Default for TxnOffsetCommitRequestPartition {
     }
 }
 
-impl Part for TxnOffsetCommitRequestPartition {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TxnOffsetCommitRequestPartition {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             committed_offset: r.i64()?,
             committed_leader_epoch: r.field_or(version >= 2, -1, Reader::i32)?,
             committed_metadata: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.committed_offset);
         if version >= 2 {
             w.i32(self.committed_leader_epoch);
         }
         w.nullable_string(self.committed_metadata.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self
+    fn fields_len(&self) -> usize {
+        21 + self
             .committed_metadata
             .as_ref()
             .map_or(0, |value| value.len())
@@ -210,27 +201,24 @@ pub struct TxnOffsetCommitResponse {
     pub topics: Vec<TxnOffsetCommitResponseTopic>,
 }
 
-impl Message for TxnOffsetCommitResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for TxnOffsetCommitResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("TxnOffsetCommitResponse", version, 0..=6, version >= 3)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("TxnOffsetCommitResponse", version, 0..=6, version >= 3)?;
         w.i32(self.throttle_time_ms);
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        4 + array_len(&self.topics)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -253,18 +241,16 @@ pub struct TxnOffsetCommitResponseTopic {
     pub partitions: Vec<TxnOffsetCommitResponsePartition>,
 }
 
-impl Part for TxnOffsetCommitResponseTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TxnOffsetCommitResponseTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.field(version <= 5, Reader::string)?,
             topic_id: r.field(version >= 6, Reader::uuid)?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 5 {
             w.string(&self.name)?;
         }
@@ -272,12 +258,11 @@ impl Part for TxnOffsetCommitResponseTopic {
             w.uuid(self.topic_id);
         }
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        22 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        21 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -290,24 +275,21 @@ pub struct TxnOffsetCommitResponsePartition {
     pub error_code: i16,
 }
 
-impl Part for TxnOffsetCommitResponsePartition {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for TxnOffsetCommitResponsePartition {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 }

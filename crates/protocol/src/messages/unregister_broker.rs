@@ -3,7 +3,7 @@
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `UnregisterBroker` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -12,25 +12,22 @@ pub struct UnregisterBrokerRequest {
     pub broker_id: i32,
 }
 
-impl Message for UnregisterBrokerRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UnregisterBrokerRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UnregisterBrokerRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             broker_id: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UnregisterBrokerRequest", version, 0..=0, true)?;
         w.i32(self.broker_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5
+    fn fields_len(&self) -> usize {
+        4
     }
 }
 
@@ -60,29 +57,26 @@ impl Default for UnregisterBrokerResponse {
     }
 }
 
-impl Message for UnregisterBrokerResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UnregisterBrokerResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UnregisterBrokerResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UnregisterBrokerResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 
     fn throttle_time_ms(&self) -> i32 {

@@ -3,7 +3,7 @@
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
 use crate::wire::{DecodeError, EncodeError, Reader, Writer};
-use crate::{ApiKey, Message, Request, Str};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `UnregisterController` request, versions 0-0.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -12,25 +12,22 @@ pub struct UnregisterControllerRequest {
     pub controller_id: i32,
 }
 
-impl Message for UnregisterControllerRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UnregisterControllerRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UnregisterControllerRequest", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             controller_id: r.i32()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UnregisterControllerRequest", version, 0..=0, true)?;
         w.i32(self.controller_id);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        5
+    fn fields_len(&self) -> usize {
+        4
     }
 }
 
@@ -60,29 +57,26 @@ impl Default for UnregisterControllerResponse {
     }
 }
 
-impl Message for UnregisterControllerResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UnregisterControllerResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UnregisterControllerResponse", version, 0..=0, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UnregisterControllerResponse", version, 0..=0, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 
     fn throttle_time_ms(&self) -> i32 {

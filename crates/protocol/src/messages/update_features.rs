@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `UpdateFeatures` request, versions 0-2.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,19 +26,17 @@ impl Default for UpdateFeaturesRequest {
     }
 }
 
-impl Message for UpdateFeaturesRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UpdateFeaturesRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UpdateFeaturesRequest", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             timeout_ms: r.i32()?,
             feature_updates: r.array(version)?,
             validate_only: r.field(version >= 1, Reader::bool)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UpdateFeaturesRequest", version, 0..=2, true)?;
         w.i32(self.timeout_ms);
         w.array(&self.feature_updates, version)?;
@@ -47,12 +45,11 @@ impl Message for UpdateFeaturesRequest {
         } else {
             w.absent(!self.validate_only, "ValidateOnly", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + array_len(&self.feature_updates)
+    fn fields_len(&self) -> usize {
+        5 + array_len(&self.feature_updates)
     }
 }
 
@@ -85,19 +82,17 @@ impl Default for FeatureUpdateKey {
     }
 }
 
-impl Part for FeatureUpdateKey {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for FeatureUpdateKey {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             feature: r.string()?,
             max_version_level: r.i16()?,
             allow_downgrade: r.field(version <= 0, Reader::bool)?,
             upgrade_type: r.field_or(version >= 1, 1, Reader::i8)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.feature)?;
         w.i16(self.max_version_level);
         if version <= 0 {
@@ -110,12 +105,11 @@ impl Part for FeatureUpdateKey {
         } else {
             w.absent(self.upgrade_type == 1, "UpgradeType", version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        10 + self.feature.len()
+    fn fields_len(&self) -> usize {
+        9 + self.feature.len()
     }
 }
 
@@ -143,20 +137,18 @@ impl Default for UpdateFeaturesResponse {
     }
 }
 
-impl Message for UpdateFeaturesResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for UpdateFeaturesResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("UpdateFeaturesResponse", version, 0..=2, true)?;
-        let message = Self {
+        Ok(Self {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
             results: r.field(version <= 1, |r| r.array(version))?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("UpdateFeaturesResponse", version, 0..=2, true)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
@@ -164,12 +156,11 @@ impl Message for UpdateFeaturesResponse {
         if version <= 1 {
             w.array(&self.results, version)?;
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        12 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.results)
+    fn fields_len(&self) -> usize {
+        11 + self.error_message.as_ref().map_or(0, |value| value.len()) + array_len(&self.results)
     }
 
     fn throttle_time_ms(&self) -> i32 {
@@ -202,26 +193,23 @@ impl Default for UpdatableFeatureResult {
     }
 }
 
-impl Part for UpdatableFeatureResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for UpdatableFeatureResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             feature: r.string()?,
             error_code: r.i16()?,
             error_message: r.nullable_string()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(&self.feature)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        13 + self.feature.len() + self.error_message.as_ref().map_or(0, |value| value.len())
+    fn fields_len(&self) -> usize {
+        12 + self.feature.len() + self.error_message.as_ref().map_or(0, |value| value.len())
     }
 }

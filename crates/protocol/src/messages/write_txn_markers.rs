@@ -2,8 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
-use crate::wire::{DecodeError, EncodeError, Part, Reader, Writer, array_len};
-use crate::{ApiKey, Message, Request, Str};
+use crate::wire::{DecodeError, EncodeError, Reader, UntaggedPart, Writer, array_len};
+use crate::{ApiKey, Request, Str, UntaggedMessage};
 
 /// Body of a `WriteTxnMarkers` request, versions 1-2.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -12,25 +12,22 @@ pub struct WriteTxnMarkersRequest {
     pub markers: Vec<WritableTxnMarker>,
 }
 
-impl Message for WriteTxnMarkersRequest {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for WriteTxnMarkersRequest {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("WriteTxnMarkersRequest", version, 1..=2, true)?;
-        let message = Self {
+        Ok(Self {
             markers: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("WriteTxnMarkersRequest", version, 1..=2, true)?;
         w.array(&self.markers, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.markers)
+    fn fields_len(&self) -> usize {
+        array_len(&self.markers)
     }
 }
 
@@ -56,21 +53,19 @@ pub struct WritableTxnMarker {
     pub transaction_version: i8,
 }
 
-impl Part for WritableTxnMarker {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for WritableTxnMarker {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
             transaction_result: r.bool()?,
             topics: r.array(version)?,
             coordinator_epoch: r.i32()?,
             transaction_version: r.field(version >= 2, Reader::i8)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.bool(self.transaction_result);
@@ -79,12 +74,11 @@ impl Part for WritableTxnMarker {
         if version >= 2 {
             w.i8(self.transaction_version);
         }
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        17 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        16 + array_len(&self.topics)
     }
 }
 
@@ -97,25 +91,22 @@ pub struct WritableTxnMarkerTopic {
     pub partition_indexes: Vec<i32>,
 }
 
-impl Part for WritableTxnMarkerTopic {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for WritableTxnMarkerTopic {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partition_indexes: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partition_indexes, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partition_indexes)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partition_indexes)
     }
 }
 
@@ -126,25 +117,22 @@ pub struct WriteTxnMarkersResponse {
     pub markers: Vec<WritableTxnMarkerResult>,
 }
 
-impl Message for WriteTxnMarkersResponse {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+impl UntaggedMessage for WriteTxnMarkersResponse {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         r.begin("WriteTxnMarkersResponse", version, 1..=2, true)?;
-        let message = Self {
+        Ok(Self {
             markers: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("WriteTxnMarkersResponse", version, 1..=2, true)?;
         w.array(&self.markers, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        1 + array_len(&self.markers)
+    fn fields_len(&self) -> usize {
+        array_len(&self.markers)
     }
 }
 
@@ -157,25 +145,22 @@ pub struct WritableTxnMarkerResult {
     pub topics: Vec<WritableTxnMarkerTopicResult>,
 }
 
-impl Part for WritableTxnMarkerResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for WritableTxnMarkerResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             producer_id: r.i64()?,
             topics: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i64(self.producer_id);
         w.array(&self.topics, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        9 + array_len(&self.topics)
+    fn fields_len(&self) -> usize {
+        8 + array_len(&self.topics)
     }
 }
 
@@ -188,25 +173,22 @@ pub struct WritableTxnMarkerTopicResult {
     pub partitions: Vec<WritableTxnMarkerPartitionResult>,
 }
 
-impl Part for WritableTxnMarkerTopicResult {
-    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for WritableTxnMarkerTopicResult {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             name: r.string()?,
             partitions: r.array(version)?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
         w.array(&self.partitions, version)?;
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        6 + self.name.len() + array_len(&self.partitions)
+    fn fields_len(&self) -> usize {
+        5 + self.name.len() + array_len(&self.partitions)
     }
 }
 
@@ -219,24 +201,21 @@ pub struct WritableTxnMarkerPartitionResult {
     pub error_code: i16,
 }
 
-impl Part for WritableTxnMarkerPartitionResult {
-    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let message = Self {
+impl UntaggedPart for WritableTxnMarkerPartitionResult {
+    fn decode_fields(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        Ok(Self {
             partition_index: r.i32()?,
             error_code: r.i16()?,
-        };
-        r.skip_tags()?;
-        Ok(message)
+        })
     }
 
-    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn encode_fields(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        w.no_tags();
         Ok(())
     }
 
-    fn encoded_len(&self) -> usize {
-        7
+    fn fields_len(&self) -> usize {
+        6
     }
 }

@@ -23,6 +23,7 @@ mod tests;
 
 pub use error::{DecodeError, EncodeError};
 pub use file_region::FileRegion;
+pub(crate) use part::UntaggedPart;
 pub use part::{Part, array_len, bytes_len};
 pub use reader::Reader;
 pub use record_set::RecordSet;

@@ -18,6 +18,36 @@ pub trait Part: Sized {
     fn encoded_len(&self) -> usize;
 }
 
+/// A struct that has flexible versions but no known tagged fields. Its [`Part`] implementation adds the tag section.
+pub(crate) trait UntaggedPart: Sized {
+    fn decode_fields(r: &mut Reader, version: i16) -> Result<Self, DecodeError>;
+
+    fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
+
+    fn fields_len(&self) -> usize;
+}
+
+impl<T: UntaggedPart> Part for T {
+    #[inline]
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let part = Self::decode_fields(r, version)?;
+        r.skip_tags()?;
+        Ok(part)
+    }
+
+    #[inline]
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        self.encode_fields(w, version)?;
+        w.no_tags();
+        Ok(())
+    }
+
+    #[inline]
+    fn encoded_len(&self) -> usize {
+        self.fields_len() + 1
+    }
+}
+
 /// Upper limit for the size of an array in bytes.
 pub fn array_len<T: Part>(items: &[T]) -> usize {
     5 + items.iter().map(Part::encoded_len).sum::<usize>()

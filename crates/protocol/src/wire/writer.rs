@@ -301,6 +301,7 @@ impl Writer {
     }
 
     /// Ends a struct without known tagged fields.
+    #[inline]
     pub fn no_tags(&mut self) {
         if self.flexible {
             self.buffer.put_u8(0);

@@ -4,11 +4,7 @@ use crate::codegen::schema::{Field, Kind, Message, Struct};
 use crate::codegen::versions::Versions;
 
 /// Statements and a final expression. `root` is the message that the struct is the outermost of.
-pub(super) fn body(
-    part: &Struct,
-    flexible: Versions,
-    root: Option<&Message>,
-) -> anyhow::Result<String> {
+pub(super) fn body(part: &Struct, root: Option<&Message>) -> anyhow::Result<String> {
     let mut text = String::new();
     if let Some(message) = root {
         text += &begin("r", message);
@@ -21,14 +17,11 @@ pub(super) fn body(
         };
         members += &format!("{}: {value},\n", field.ident());
     }
-    let has_tags = part.fields.iter().any(|field| field.tag.is_some());
-    Ok(if has_tags {
+    Ok(if part.has_tags() {
         let tags = tags(part);
         format!("{text}let mut message = Self {{\n{members}}};\n{tags}Ok(message)\n")
-    } else if flexible.is_empty() {
-        format!("{text}Ok(Self {{\n{members}}})\n")
     } else {
-        format!("{text}let message = Self {{\n{members}}};\nr.skip_tags()?;\nOk(message)\n")
+        format!("{text}Ok(Self {{\n{members}}})\n")
     })
 }
 

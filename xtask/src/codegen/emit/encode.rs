@@ -25,8 +25,6 @@ pub(super) fn body(
     tagged.sort_by_key(|field| field.tag);
     if !tagged.is_empty() {
         text += &tags(&tagged, part.live, flexible)?;
-    } else if !flexible.is_empty() {
-        text += "w.no_tags();\n";
     }
     Ok(text + "Ok(())\n")
 }
@@ -136,9 +134,9 @@ fn call(field: &Field) -> String {
 }
 
 /// A sum: what is the same for all values of this type, then what is not.
-pub(super) fn len(part: &Struct, flexible: Versions) -> String {
+pub(super) fn len(part: &Struct) -> String {
     // The count of tagged fields.
-    let mut fixed = usize::from(!flexible.is_empty());
+    let mut fixed = usize::from(part.has_tags());
     let mut terms = Vec::new();
     for field in &part.fields {
         // A tag and a size.
@@ -181,6 +179,8 @@ pub(super) fn len(part: &Struct, flexible: Versions) -> String {
             }
         }
     }
-    terms.insert(0, fixed.to_string());
+    if fixed > 0 || terms.is_empty() {
+        terms.insert(0, fixed.to_string());
+    }
     terms.join(" + ")
 }

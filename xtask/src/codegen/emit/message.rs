@@ -186,10 +186,16 @@ fn implementation(message: &Message, part: &Struct, is_root: bool) -> anyhow::Re
             field.name
         );
     }
-    let decode = decode::body(part, flexible, root)?;
+    let decode = decode::body(part, root)?;
     let encode = encode::body(part, flexible, root)?;
-    let len = encode::len(part, flexible);
+    let len = encode::len(part);
     let trait_name = if is_root { "Message" } else { "Part" };
+    // The `Untagged` traits add the empty tag section.
+    let (prefix, decode_fn, encode_fn, len_fn) = if flexible.is_empty() || part.has_tags() {
+        ("", "decode", "encode", "encoded_len")
+    } else {
+        ("Untagged", "decode_fields", "encode_fields", "fields_len")
+    };
     let mut fields = part.fields.iter();
     let throttle = match is_root && fields.any(|field| field.ident() == "throttle_time_ms") {
         true => {
@@ -213,14 +219,14 @@ self.throttle_time_ms = ms;
         }
     };
     Ok(format!(
-        "impl {trait_name} for {name} {{
-fn decode(r: &mut Reader, {}: i16) -> Result<Self, DecodeError> {{
+        "impl {prefix}{trait_name} for {name} {{
+fn {decode_fn}(r: &mut Reader, {}: i16) -> Result<Self, DecodeError> {{
 {decode}}}
 
-fn encode(&self, w: &mut Writer, {}: i16) -> Result<(), EncodeError> {{
+fn {encode_fn}(&self, w: &mut Writer, {}: i16) -> Result<(), EncodeError> {{
 {encode}}}
 
-fn encoded_len(&self) -> usize {{
+fn {len_fn}(&self) -> usize {{
 {len}
 }}
 {throttle}}}
@@ -266,15 +272,27 @@ fn imports(body: &str) -> String {
     if text.len() > std {
         text.push('\n');
     }
-    let wire = used(&[
+    let mut wire = used(&[
         "DecodeError",
         "EncodeError",
         "Part",
         "Reader",
+        "UntaggedPart",
         "Writer",
         "array_len",
     ]);
-    let ours = used(&["ApiKey", "Message", "RecordSet", "Request", "Str"]);
+    // The methods of a nested struct need the trait without naming it.
+    if body.contains(".encoded_len()") && !mentions(body, "Part") {
+        wire += ", Part";
+    }
+    let ours = used(&[
+        "ApiKey",
+        "Message",
+        "RecordSet",
+        "Request",
+        "Str",
+        "UntaggedMessage",
+    ]);
     text + &format!("use crate::wire::{{{wire}}};\nuse crate::{{{ours}}};\n")
 }
 
