@@ -52,15 +52,9 @@ impl Message for ConsumerProtocolSubscription {
         w.begin("ConsumerProtocolSubscription", version, 0..=3, false)?;
         w.array(&self.topics, version)?;
         w.nullable_bytes(self.user_data.as_ref())?;
-        if version >= 1 {
-            w.array(&self.owned_partitions, version)?;
-        }
-        if version >= 2 {
-            w.i32(self.generation_id);
-        }
-        if version >= 3 {
-            w.nullable_string(self.rack_id.as_ref())?;
-        }
+        w.field(version >= 1, &self.owned_partitions, version)?;
+        w.field(version >= 2, &self.generation_id, version)?;
+        w.field(version >= 3, &self.rack_id, version)?;
         Ok(())
     }
 

@@ -89,9 +89,7 @@ impl UntaggedMessage for GroupMetadataValue {
         w.i32(self.generation);
         w.nullable_string(self.protocol.as_ref())?;
         w.nullable_string(self.leader.as_ref())?;
-        if version >= 2 {
-            w.i64(self.current_state_timestamp);
-        }
+        w.field(version >= 2, &self.current_state_timestamp, version)?;
         w.array(&self.members, version)?;
         Ok(())
     }
@@ -161,14 +159,10 @@ impl UntaggedPart for MemberMetadata {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
-        if version >= 3 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        }
+        w.field(version >= 3, &self.group_instance_id, version)?;
         w.string(&self.client_id)?;
         w.string(&self.client_host)?;
-        if version >= 1 {
-            w.i32(self.rebalance_timeout);
-        }
+        w.field(version >= 1, &self.rebalance_timeout, version)?;
         w.i32(self.session_timeout);
         w.bytes(&self.subscription)?;
         w.bytes(&self.assignment)?;

@@ -88,26 +88,24 @@ impl Message for RegisterBrokerRecord {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("RegisterBrokerRecord", version, 0..=4, true)?;
         w.i32(self.broker_id);
-        if version >= 2 {
-            w.bool(self.is_migrating_zk_broker);
-        } else {
-            w.absent(!self.is_migrating_zk_broker, "IsMigratingZkBroker", version)?;
-        }
+        w.strict_field(
+            version >= 2,
+            &self.is_migrating_zk_broker,
+            "IsMigratingZkBroker",
+            version,
+        )?;
         w.uuid(self.incarnation_id);
         w.i64(self.broker_epoch);
         w.array(&self.end_points, version)?;
         w.array(&self.features, version)?;
         w.nullable_string(self.rack.as_ref())?;
         w.bool(self.fenced);
-        if version >= 1 {
-            w.bool(self.in_controlled_shutdown);
-        } else {
-            w.absent(
-                !self.in_controlled_shutdown,
-                "InControlledShutdown",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 1,
+            &self.in_controlled_shutdown,
+            "InControlledShutdown",
+            version,
+        )?;
         w.absent(version >= 3 || self.log_dirs.is_empty(), "LogDirs", version)?;
         w.absent(
             version >= 4 || self.cordoned_log_dirs.is_none(),

@@ -177,11 +177,7 @@ impl Message for PartitionRecord {
         w.i32(self.leader);
         w.i32(self.leader_epoch);
         w.i32(self.partition_epoch);
-        if version >= 1 {
-            w.array(&self.directories, version)?;
-        } else {
-            w.absent(self.directories.is_empty(), "Directories", version)?;
-        }
+        w.strict_field(version >= 1, &self.directories, "Directories", version)?;
         w.absent(
             version >= 2 || self.eligible_leader_replicas.is_none(),
             "EligibleLeaderReplicas",

@@ -106,14 +106,10 @@ impl Message for OffsetCommitValue {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetCommitValue", version, 0..=4, version >= 4)?;
         w.i64(self.offset);
-        if version >= 3 {
-            w.i32(self.leader_epoch);
-        }
+        w.field(version >= 3, &self.leader_epoch, version)?;
         w.string(&self.metadata)?;
         w.i64(self.commit_timestamp);
-        if version == 1 {
-            w.i64(self.expire_timestamp);
-        }
+        w.field(version == 1, &self.expire_timestamp, version)?;
         if version >= 4 {
             let mut tags = w.begin_tags();
             if !self.topic_id.is_zero() {

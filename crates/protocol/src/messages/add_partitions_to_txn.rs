@@ -34,47 +34,31 @@ impl UntaggedMessage for AddPartitionsToTxnRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AddPartitionsToTxnRequest", version, 0..=5, version >= 3)?;
-        if version >= 4 {
-            w.array(&self.transactions, version)?;
-        } else {
-            w.absent(self.transactions.is_empty(), "Transactions", version)?;
-        }
-        if version <= 3 {
-            w.string(&self.v3_and_below_transactional_id)?;
-        } else {
-            w.absent(
-                self.v3_and_below_transactional_id.is_empty(),
-                "V3AndBelowTransactionalId",
-                version,
-            )?;
-        }
-        if version <= 3 {
-            w.i64(self.v3_and_below_producer_id);
-        } else {
-            w.absent(
-                self.v3_and_below_producer_id == 0,
-                "V3AndBelowProducerId",
-                version,
-            )?;
-        }
-        if version <= 3 {
-            w.i16(self.v3_and_below_producer_epoch);
-        } else {
-            w.absent(
-                self.v3_and_below_producer_epoch == 0,
-                "V3AndBelowProducerEpoch",
-                version,
-            )?;
-        }
-        if version <= 3 {
-            w.array(&self.v3_and_below_topics, version)?;
-        } else {
-            w.absent(
-                self.v3_and_below_topics.is_empty(),
-                "V3AndBelowTopics",
-                version,
-            )?;
-        }
+        w.strict_field(version >= 4, &self.transactions, "Transactions", version)?;
+        w.strict_field(
+            version <= 3,
+            &self.v3_and_below_transactional_id,
+            "V3AndBelowTransactionalId",
+            version,
+        )?;
+        w.strict_field(
+            version <= 3,
+            &self.v3_and_below_producer_id,
+            "V3AndBelowProducerId",
+            version,
+        )?;
+        w.strict_field(
+            version <= 3,
+            &self.v3_and_below_producer_epoch,
+            "V3AndBelowProducerEpoch",
+            version,
+        )?;
+        w.strict_field(
+            version <= 3,
+            &self.v3_and_below_topics,
+            "V3AndBelowTopics",
+            version,
+        )?;
         Ok(())
     }
 
@@ -188,24 +172,18 @@ impl UntaggedMessage for AddPartitionsToTxnResponse {
         if version >= 4 {
             w.error_code(self.error_code);
         }
-        if version >= 4 {
-            w.array(&self.results_by_transaction, version)?;
-        } else {
-            w.absent(
-                self.results_by_transaction.is_empty(),
-                "ResultsByTransaction",
-                version,
-            )?;
-        }
-        if version <= 3 {
-            w.array(&self.results_by_topic_v3_and_below, version)?;
-        } else {
-            w.absent(
-                self.results_by_topic_v3_and_below.is_empty(),
-                "ResultsByTopicV3AndBelow",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 4,
+            &self.results_by_transaction,
+            "ResultsByTransaction",
+            version,
+        )?;
+        w.strict_field(
+            version <= 3,
+            &self.results_by_topic_v3_and_below,
+            "ResultsByTopicV3AndBelow",
+            version,
+        )?;
         Ok(())
     }
 

@@ -160,9 +160,7 @@ impl UntaggedMessage for AlterPartitionReassignmentsResponse {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("AlterPartitionReassignmentsResponse", version, 0..=1, true)?;
         w.i32(self.throttle_time_ms);
-        if version >= 1 {
-            w.bool(self.allow_replication_factor_change);
-        }
+        w.field(version >= 1, &self.allow_replication_factor_change, version)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.array(&self.responses, version)?;

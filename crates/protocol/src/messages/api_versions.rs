@@ -42,18 +42,10 @@ impl UntaggedMessage for ApiVersionsRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ApiVersionsRequest", version, 0..=5, version >= 3)?;
-        if version >= 3 {
-            w.string(&self.client_software_name)?;
-        }
-        if version >= 3 {
-            w.string(&self.client_software_version)?;
-        }
-        if version >= 5 {
-            w.nullable_string(self.cluster_id.as_ref())?;
-        }
-        if version >= 5 {
-            w.i32(self.node_id);
-        }
+        w.field(version >= 3, &self.client_software_name, version)?;
+        w.field(version >= 3, &self.client_software_version, version)?;
+        w.field(version >= 5, &self.cluster_id, version)?;
+        w.field(version >= 5, &self.node_id, version)?;
         Ok(())
     }
 
@@ -139,9 +131,7 @@ impl Message for ApiVersionsResponse {
         w.begin("ApiVersionsResponse", version, 0..=5, version >= 3)?;
         w.error_code(self.error_code);
         w.array(&self.api_keys, version)?;
-        if version >= 1 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 1, &self.throttle_time_ms, version)?;
         if version >= 3 {
             let mut tags = w.begin_tags();
             if !self.supported_features.is_empty() {

@@ -229,9 +229,7 @@ impl UntaggedPart for Member {
         w.nullable_string(self.subscribed_topic_regex.as_ref())?;
         self.assignment.encode(w, version)?;
         self.target_assignment.encode(w, version)?;
-        if version >= 1 {
-            w.i8(self.member_type);
-        }
+        w.field(version >= 1, &self.member_type, version)?;
         Ok(())
     }
 

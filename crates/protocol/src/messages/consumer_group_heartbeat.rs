@@ -75,15 +75,12 @@ impl UntaggedMessage for ConsumerGroupHeartbeatRequest {
         w.nullable_string(self.rack_id.as_ref())?;
         w.i32(self.rebalance_timeout_ms);
         w.nullable_array(self.subscribed_topic_names.as_deref(), version)?;
-        if version >= 1 {
-            w.nullable_string(self.subscribed_topic_regex.as_ref())?;
-        } else {
-            w.absent(
-                self.subscribed_topic_regex.is_none(),
-                "SubscribedTopicRegex",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 1,
+            &self.subscribed_topic_regex,
+            "SubscribedTopicRegex",
+            version,
+        )?;
         w.nullable_string(self.server_assignor.as_ref())?;
         w.nullable_array(self.topic_partitions.as_deref(), version)?;
         Ok(())

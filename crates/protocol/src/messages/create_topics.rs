@@ -263,17 +263,11 @@ impl Part for CreatableTopicResult {
 
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.name)?;
-        if version >= 7 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version >= 7, &self.topic_id, version)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        if version >= 5 {
-            w.i32(self.num_partitions);
-        }
-        if version >= 5 {
-            w.i16(self.replication_factor);
-        }
+        w.field(version >= 5, &self.num_partitions, version)?;
+        w.field(version >= 5, &self.replication_factor, version)?;
         if version >= 5 {
             w.nullable_array(self.configs.as_deref(), version)?;
         }

@@ -97,9 +97,7 @@ impl UntaggedPart for DeletableGroupResult {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
         w.error_code(self.error_code);
-        if version >= 3 {
-            w.nullable_string(self.error_message.as_ref())?;
-        }
+        w.field(version >= 3, &self.error_message, version)?;
         Ok(())
     }
 

@@ -30,14 +30,8 @@ impl UntaggedMessage for DeleteTopicsRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DeleteTopicsRequest", version, 1..=6, version >= 4)?;
-        if version >= 6 {
-            w.array(&self.topics, version)?;
-        } else {
-            w.absent(self.topics.is_empty(), "Topics", version)?;
-        }
-        if version <= 5 {
-            w.array(&self.topic_names, version)?;
-        }
+        w.strict_field(version >= 6, &self.topics, "Topics", version)?;
+        w.field(version <= 5, &self.topic_names, version)?;
         w.i32(self.timeout_ms);
         Ok(())
     }
@@ -155,13 +149,9 @@ impl UntaggedPart for DeletableTopicResult {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.null_if(version >= 6, &self.name, "Name", version)?;
         w.nullable_string(self.name.as_ref())?;
-        if version >= 6 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version >= 6, &self.topic_id, version)?;
         w.error_code(self.error_code);
-        if version >= 5 {
-            w.nullable_string(self.error_message.as_ref())?;
-        }
+        w.field(version >= 5, &self.error_message, version)?;
         Ok(())
     }
 

@@ -44,15 +44,12 @@ impl UntaggedMessage for DescribeClusterRequest {
         } else {
             w.absent(self.endpoint_type == 1, "EndpointType", version)?;
         }
-        if version >= 2 {
-            w.bool(self.include_fenced_brokers);
-        } else {
-            w.absent(
-                !self.include_fenced_brokers,
-                "IncludeFencedBrokers",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 2,
+            &self.include_fenced_brokers,
+            "IncludeFencedBrokers",
+            version,
+        )?;
         Ok(())
     }
 
@@ -180,11 +177,7 @@ impl UntaggedPart for DescribeClusterBroker {
         w.string(&self.host)?;
         w.i32(self.port);
         w.nullable_string(self.rack.as_ref())?;
-        if version >= 2 {
-            w.bool(self.is_fenced);
-        } else {
-            w.absent(!self.is_fenced, "IsFenced", version)?;
-        }
+        w.strict_field(version >= 2, &self.is_fenced, "IsFenced", version)?;
         Ok(())
     }
 

@@ -30,11 +30,12 @@ impl UntaggedMessage for DescribeConfigsRequest {
         w.begin("DescribeConfigsRequest", version, 1..=4, version >= 4)?;
         w.array(&self.resources, version)?;
         w.bool(self.include_synonyms);
-        if version >= 3 {
-            w.bool(self.include_documentation);
-        } else {
-            w.absent(!self.include_documentation, "IncludeDocumentation", version)?;
-        }
+        w.strict_field(
+            version >= 3,
+            &self.include_documentation,
+            "IncludeDocumentation",
+            version,
+        )?;
         Ok(())
     }
 
@@ -240,12 +241,8 @@ impl UntaggedPart for DescribeConfigsResourceResult {
         w.i8(self.config_source);
         w.bool(self.is_sensitive);
         w.array(&self.synonyms, version)?;
-        if version >= 3 {
-            w.i8(self.config_type);
-        }
-        if version >= 3 {
-            w.nullable_string(self.documentation.as_ref())?;
-        }
+        w.field(version >= 3, &self.config_type, version)?;
+        w.field(version >= 3, &self.documentation, version)?;
         Ok(())
     }
 

@@ -180,24 +180,18 @@ impl UntaggedPart for DescribedDelegationToken {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.principal_type)?;
         w.string(&self.principal_name)?;
-        if version >= 3 {
-            w.string(&self.token_requester_principal_type)?;
-        } else {
-            w.absent(
-                self.token_requester_principal_type.is_empty(),
-                "TokenRequesterPrincipalType",
-                version,
-            )?;
-        }
-        if version >= 3 {
-            w.string(&self.token_requester_principal_name)?;
-        } else {
-            w.absent(
-                self.token_requester_principal_name.is_empty(),
-                "TokenRequesterPrincipalName",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 3,
+            &self.token_requester_principal_type,
+            "TokenRequesterPrincipalType",
+            version,
+        )?;
+        w.strict_field(
+            version >= 3,
+            &self.token_requester_principal_name,
+            "TokenRequesterPrincipalName",
+            version,
+        )?;
         w.i64(self.issue_timestamp);
         w.i64(self.expiry_timestamp);
         w.i64(self.max_timestamp);

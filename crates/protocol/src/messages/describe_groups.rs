@@ -28,15 +28,12 @@ impl UntaggedMessage for DescribeGroupsRequest {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeGroupsRequest", version, 0..=6, version >= 5)?;
         w.array(&self.groups, version)?;
-        if version >= 3 {
-            w.bool(self.include_authorized_operations);
-        } else {
-            w.absent(
-                !self.include_authorized_operations,
-                "IncludeAuthorizedOperations",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 3,
+            &self.include_authorized_operations,
+            "IncludeAuthorizedOperations",
+            version,
+        )?;
         Ok(())
     }
 
@@ -70,9 +67,7 @@ impl UntaggedMessage for DescribeGroupsResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeGroupsResponse", version, 0..=6, version >= 5)?;
-        if version >= 1 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 1, &self.throttle_time_ms, version)?;
         w.array(&self.groups, version)?;
         Ok(())
     }
@@ -142,11 +137,7 @@ impl UntaggedPart for DescribedGroup {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.error_code(self.error_code);
-        if version >= 6 {
-            w.nullable_string(self.error_message.as_ref())?;
-        } else {
-            w.absent(self.error_message.is_none(), "ErrorMessage", version)?;
-        }
+        w.strict_field(version >= 6, &self.error_message, "ErrorMessage", version)?;
         w.string(&self.group_id)?;
         w.string(&self.group_state)?;
         w.string(&self.protocol_type)?;
@@ -205,9 +196,7 @@ impl UntaggedPart for DescribedGroupMember {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
-        if version >= 4 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        }
+        w.field(version >= 4, &self.group_instance_id, version)?;
         w.string(&self.client_id)?;
         w.string(&self.client_host)?;
         w.bytes(&self.member_metadata)?;

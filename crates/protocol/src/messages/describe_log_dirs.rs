@@ -162,15 +162,9 @@ impl UntaggedPart for DescribeLogDirsResult {
         w.error_code(self.error_code);
         w.string(&self.log_dir)?;
         w.array(&self.topics, version)?;
-        if version >= 4 {
-            w.i64(self.total_bytes);
-        }
-        if version >= 4 {
-            w.i64(self.usable_bytes);
-        }
-        if version >= 5 {
-            w.bool(self.is_cordoned);
-        }
+        w.field(version >= 4, &self.total_bytes, version)?;
+        w.field(version >= 4, &self.usable_bytes, version)?;
+        w.field(version >= 5, &self.is_cordoned, version)?;
         Ok(())
     }
 

@@ -128,15 +128,9 @@ impl UntaggedMessage for DescribeQuorumResponse {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("DescribeQuorumResponse", version, 0..=2, true)?;
         w.error_code(self.error_code);
-        if version >= 2 {
-            w.nullable_string(self.error_message.as_ref())?;
-        }
+        w.field(version >= 2, &self.error_message, version)?;
         w.array(&self.topics, version)?;
-        if version >= 2 {
-            w.array(&self.nodes, version)?;
-        } else {
-            w.absent(self.nodes.is_empty(), "Nodes", version)?;
-        }
+        w.strict_field(version >= 2, &self.nodes, "Nodes", version)?;
         Ok(())
     }
 
@@ -228,9 +222,7 @@ impl UntaggedPart for ResponsePartitionData {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        if version >= 2 {
-            w.nullable_string(self.error_message.as_ref())?;
-        }
+        w.field(version >= 2, &self.error_message, version)?;
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
         w.i64(self.high_watermark);
@@ -286,22 +278,15 @@ impl UntaggedPart for ReplicaState {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.replica_id);
-        if version >= 2 {
-            w.uuid(self.replica_directory_id);
-        } else {
-            w.absent(
-                self.replica_directory_id.is_zero(),
-                "ReplicaDirectoryId",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 2,
+            &self.replica_directory_id,
+            "ReplicaDirectoryId",
+            version,
+        )?;
         w.i64(self.log_end_offset);
-        if version >= 1 {
-            w.i64(self.last_fetch_timestamp);
-        }
-        if version >= 1 {
-            w.i64(self.last_caught_up_timestamp);
-        }
+        w.field(version >= 1, &self.last_fetch_timestamp, version)?;
+        w.field(version >= 1, &self.last_caught_up_timestamp, version)?;
         Ok(())
     }
 

@@ -257,9 +257,7 @@ impl UntaggedPart for DescribeShareGroupOffsetsResponsePartition {
         w.i32(self.partition_index);
         w.i64(self.start_offset);
         w.i32(self.leader_epoch);
-        if version >= 1 {
-            w.i64(self.lag);
-        }
+        w.field(version >= 1, &self.lag, version)?;
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         Ok(())

@@ -38,11 +38,7 @@ impl UntaggedMessage for ElectLeadersRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ElectLeadersRequest", version, 0..=2, version >= 2)?;
-        if version >= 1 {
-            w.i8(self.election_type);
-        } else {
-            w.absent(self.election_type == 0, "ElectionType", version)?;
-        }
+        w.strict_field(version >= 1, &self.election_type, "ElectionType", version)?;
         w.nullable_array(self.topic_partitions.as_deref(), version)?;
         w.i32(self.timeout_ms);
         Ok(())

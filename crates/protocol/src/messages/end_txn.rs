@@ -87,12 +87,8 @@ impl UntaggedMessage for EndTxnResponse {
         w.begin("EndTxnResponse", version, 0..=5, version >= 3)?;
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
-        if version >= 5 {
-            w.i64(self.producer_id);
-        }
-        if version >= 5 {
-            w.i16(self.producer_epoch);
-        }
+        w.field(version >= 5, &self.producer_id, version)?;
+        w.field(version >= 5, &self.producer_epoch, version)?;
         Ok(())
     }
 

@@ -98,25 +98,16 @@ impl Message for FetchRequest {
         w.i32(self.min_bytes);
         w.i32(self.max_bytes);
         w.i8(self.isolation_level);
-        if version >= 7 {
-            w.i32(self.session_id);
-        }
-        if version >= 7 {
-            w.i32(self.session_epoch);
-        }
+        w.field(version >= 7, &self.session_id, version)?;
+        w.field(version >= 7, &self.session_epoch, version)?;
         w.array(&self.topics, version)?;
-        if version >= 7 {
-            w.array(&self.forgotten_topics_data, version)?;
-        } else {
-            w.absent(
-                self.forgotten_topics_data.is_empty(),
-                "ForgottenTopicsData",
-                version,
-            )?;
-        }
-        if version >= 11 {
-            w.string(&self.rack_id)?;
-        }
+        w.strict_field(
+            version >= 7,
+            &self.forgotten_topics_data,
+            "ForgottenTopicsData",
+            version,
+        )?;
+        w.field(version >= 11, &self.rack_id, version)?;
         w.absent(
             version >= 15 || self.replica_state == ReplicaState::default(),
             "ReplicaState",
@@ -208,12 +199,8 @@ impl UntaggedPart for FetchTopic {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 12 {
-            w.string(&self.topic)?;
-        }
-        if version >= 13 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 12, &self.topic, version)?;
+        w.field(version >= 13, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }
@@ -288,18 +275,14 @@ impl Part for FetchPartition {
 
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
-        if version >= 9 {
-            w.i32(self.current_leader_epoch);
-        }
+        w.field(version >= 9, &self.current_leader_epoch, version)?;
         w.i64(self.fetch_offset);
         if version >= 12 {
             w.i32(self.last_fetched_epoch);
         } else {
             w.absent(self.last_fetched_epoch == -1, "LastFetchedEpoch", version)?;
         }
-        if version >= 5 {
-            w.i64(self.log_start_offset);
-        }
+        w.field(version >= 5, &self.log_start_offset, version)?;
         w.i32(self.partition_max_bytes);
         if version >= 12 {
             let mut tags = w.begin_tags();
@@ -345,12 +328,8 @@ impl UntaggedPart for ForgottenTopic {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 12 {
-            w.string(&self.topic)?;
-        }
-        if version >= 13 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 12, &self.topic, version)?;
+        w.field(version >= 13, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }
@@ -403,11 +382,7 @@ impl Message for FetchResponse {
         if version >= 7 {
             w.error_code(self.error_code);
         }
-        if version >= 7 {
-            w.i32(self.session_id);
-        } else {
-            w.absent(self.session_id == 0, "SessionId", version)?;
-        }
+        w.strict_field(version >= 7, &self.session_id, "SessionId", version)?;
         w.array(&self.responses, version)?;
         w.absent(
             version >= 16 || self.node_endpoints.is_empty(),
@@ -457,12 +432,8 @@ impl UntaggedPart for FetchableTopicResponse {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 12 {
-            w.string(&self.topic)?;
-        }
-        if version >= 13 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 12, &self.topic, version)?;
+        w.field(version >= 13, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }
@@ -555,9 +526,7 @@ impl Part for PartitionData {
         w.error_code(self.error_code);
         w.i64(self.high_watermark);
         w.i64(self.last_stable_offset);
-        if version >= 5 {
-            w.i64(self.log_start_offset);
-        }
+        w.field(version >= 5, &self.log_start_offset, version)?;
         w.nullable_array(self.aborted_transactions.as_deref(), version)?;
         if version >= 11 {
             w.i32(self.preferred_read_replica);

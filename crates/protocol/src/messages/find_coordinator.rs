@@ -28,21 +28,14 @@ impl UntaggedMessage for FindCoordinatorRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("FindCoordinatorRequest", version, 0..=6, version >= 3)?;
-        if version <= 3 {
-            w.string(&self.key)?;
-        } else {
-            w.absent(self.key.is_empty(), "Key", version)?;
-        }
-        if version >= 1 {
-            w.i8(self.key_type);
-        } else {
-            w.absent(self.key_type == 0, "KeyType", version)?;
-        }
-        if version >= 4 {
-            w.array(&self.coordinator_keys, version)?;
-        } else {
-            w.absent(self.coordinator_keys.is_empty(), "CoordinatorKeys", version)?;
-        }
+        w.strict_field(version <= 3, &self.key, "Key", version)?;
+        w.strict_field(version >= 1, &self.key_type, "KeyType", version)?;
+        w.strict_field(
+            version >= 4,
+            &self.coordinator_keys,
+            "CoordinatorKeys",
+            version,
+        )?;
         Ok(())
     }
 
@@ -109,37 +102,17 @@ impl UntaggedMessage for FindCoordinatorResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("FindCoordinatorResponse", version, 0..=6, version >= 3)?;
-        if version >= 1 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 1, &self.throttle_time_ms, version)?;
         if version <= 3 {
             w.error_code(self.error_code);
         } else {
             w.absent(self.error_code == 0, "ErrorCode", version)?;
         }
-        if (1..=3).contains(&version) {
-            w.nullable_string(self.error_message.as_ref())?;
-        }
-        if version <= 3 {
-            w.i32(self.node_id);
-        } else {
-            w.absent(self.node_id == 0, "NodeId", version)?;
-        }
-        if version <= 3 {
-            w.string(&self.host)?;
-        } else {
-            w.absent(self.host.is_empty(), "Host", version)?;
-        }
-        if version <= 3 {
-            w.i32(self.port);
-        } else {
-            w.absent(self.port == 0, "Port", version)?;
-        }
-        if version >= 4 {
-            w.array(&self.coordinators, version)?;
-        } else {
-            w.absent(self.coordinators.is_empty(), "Coordinators", version)?;
-        }
+        w.field((1..=3).contains(&version), &self.error_message, version)?;
+        w.strict_field(version <= 3, &self.node_id, "NodeId", version)?;
+        w.strict_field(version <= 3, &self.host, "Host", version)?;
+        w.strict_field(version <= 3, &self.port, "Port", version)?;
+        w.strict_field(version >= 4, &self.coordinators, "Coordinators", version)?;
         Ok(())
     }
 

@@ -34,11 +34,12 @@ impl UntaggedMessage for HeartbeatRequest {
         w.string(&self.group_id)?;
         w.i32(self.generation_id);
         w.string(&self.member_id)?;
-        if version >= 3 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        } else {
-            w.absent(self.group_instance_id.is_none(), "GroupInstanceId", version)?;
-        }
+        w.strict_field(
+            version >= 3,
+            &self.group_instance_id,
+            "GroupInstanceId",
+            version,
+        )?;
         Ok(())
     }
 
@@ -77,9 +78,7 @@ impl UntaggedMessage for HeartbeatResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("HeartbeatResponse", version, 0..=4, version >= 4)?;
-        if version >= 1 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 1, &self.throttle_time_ms, version)?;
         w.error_code(self.error_code);
         Ok(())
     }

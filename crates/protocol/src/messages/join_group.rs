@@ -62,20 +62,17 @@ impl UntaggedMessage for JoinGroupRequest {
         w.begin("JoinGroupRequest", version, 0..=9, version >= 6)?;
         w.string(&self.group_id)?;
         w.i32(self.session_timeout_ms);
-        if version >= 1 {
-            w.i32(self.rebalance_timeout_ms);
-        }
+        w.field(version >= 1, &self.rebalance_timeout_ms, version)?;
         w.string(&self.member_id)?;
-        if version >= 5 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        } else {
-            w.absent(self.group_instance_id.is_none(), "GroupInstanceId", version)?;
-        }
+        w.strict_field(
+            version >= 5,
+            &self.group_instance_id,
+            "GroupInstanceId",
+            version,
+        )?;
         w.string(&self.protocol_type)?;
         w.array(&self.protocols, version)?;
-        if version >= 8 {
-            w.nullable_string(self.reason.as_ref())?;
-        }
+        w.field(version >= 8, &self.reason, version)?;
         Ok(())
     }
 
@@ -182,22 +179,19 @@ impl UntaggedMessage for JoinGroupResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("JoinGroupResponse", version, 0..=9, version >= 6)?;
-        if version >= 2 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 2, &self.throttle_time_ms, version)?;
         w.error_code(self.error_code);
         w.i32(self.generation_id);
-        if version >= 7 {
-            w.nullable_string(self.protocol_type.as_ref())?;
-        }
+        w.field(version >= 7, &self.protocol_type, version)?;
         w.null_if(version >= 7, &self.protocol_name, "ProtocolName", version)?;
         w.nullable_string(self.protocol_name.as_ref())?;
         w.string(&self.leader)?;
-        if version >= 9 {
-            w.bool(self.skip_assignment);
-        } else {
-            w.absent(!self.skip_assignment, "SkipAssignment", version)?;
-        }
+        w.strict_field(
+            version >= 9,
+            &self.skip_assignment,
+            "SkipAssignment",
+            version,
+        )?;
         w.string(&self.member_id)?;
         w.array(&self.members, version)?;
         Ok(())
@@ -242,9 +236,7 @@ impl UntaggedPart for JoinGroupResponseMember {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
-        if version >= 5 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        }
+        w.field(version >= 5, &self.group_instance_id, version)?;
         w.bytes(&self.metadata)?;
         Ok(())
     }

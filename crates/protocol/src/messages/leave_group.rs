@@ -29,16 +29,8 @@ impl UntaggedMessage for LeaveGroupRequest {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("LeaveGroupRequest", version, 0..=5, version >= 4)?;
         w.string(&self.group_id)?;
-        if version <= 2 {
-            w.string(&self.member_id)?;
-        } else {
-            w.absent(self.member_id.is_empty(), "MemberId", version)?;
-        }
-        if version >= 3 {
-            w.array(&self.members, version)?;
-        } else {
-            w.absent(self.members.is_empty(), "Members", version)?;
-        }
+        w.strict_field(version <= 2, &self.member_id, "MemberId", version)?;
+        w.strict_field(version >= 3, &self.members, "Members", version)?;
         Ok(())
     }
 
@@ -75,9 +67,7 @@ impl UntaggedPart for MemberIdentity {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.member_id)?;
         w.nullable_string(self.group_instance_id.as_ref())?;
-        if version >= 5 {
-            w.nullable_string(self.reason.as_ref())?;
-        }
+        w.field(version >= 5, &self.reason, version)?;
         Ok(())
     }
 
@@ -114,15 +104,9 @@ impl UntaggedMessage for LeaveGroupResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("LeaveGroupResponse", version, 0..=5, version >= 4)?;
-        if version >= 1 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 1, &self.throttle_time_ms, version)?;
         w.error_code(self.error_code);
-        if version >= 3 {
-            w.array(&self.members, version)?;
-        } else {
-            w.absent(self.members.is_empty(), "Members", version)?;
-        }
+        w.strict_field(version >= 3, &self.members, "Members", version)?;
         Ok(())
     }
 

@@ -22,11 +22,7 @@ impl UntaggedMessage for ListConfigResourcesRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListConfigResourcesRequest", version, 0..=1, true)?;
-        if version >= 1 {
-            w.array(&self.resource_types, version)?;
-        } else {
-            w.absent(self.resource_types.is_empty(), "ResourceTypes", version)?;
-        }
+        w.strict_field(version >= 1, &self.resource_types, "ResourceTypes", version)?;
         Ok(())
     }
 
@@ -110,9 +106,7 @@ impl UntaggedPart for ConfigResource {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.resource_name)?;
-        if version >= 1 {
-            w.i8(self.resource_type);
-        }
+        w.field(version >= 1, &self.resource_type, version)?;
         Ok(())
     }
 

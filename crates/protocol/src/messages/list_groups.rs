@@ -25,16 +25,8 @@ impl UntaggedMessage for ListGroupsRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListGroupsRequest", version, 0..=5, version >= 3)?;
-        if version >= 4 {
-            w.array(&self.states_filter, version)?;
-        } else {
-            w.absent(self.states_filter.is_empty(), "StatesFilter", version)?;
-        }
-        if version >= 5 {
-            w.array(&self.types_filter, version)?;
-        } else {
-            w.absent(self.types_filter.is_empty(), "TypesFilter", version)?;
-        }
+        w.strict_field(version >= 4, &self.states_filter, "StatesFilter", version)?;
+        w.strict_field(version >= 5, &self.types_filter, "TypesFilter", version)?;
         Ok(())
     }
 
@@ -71,9 +63,7 @@ impl UntaggedMessage for ListGroupsResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListGroupsResponse", version, 0..=5, version >= 3)?;
-        if version >= 1 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 1, &self.throttle_time_ms, version)?;
         w.error_code(self.error_code);
         w.array(&self.groups, version)?;
         Ok(())
@@ -118,12 +108,8 @@ impl UntaggedPart for ListedGroup {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
         w.string(&self.protocol_type)?;
-        if version >= 4 {
-            w.string(&self.group_state)?;
-        }
-        if version >= 5 {
-            w.string(&self.group_type)?;
-        }
+        w.field(version >= 4, &self.group_state, version)?;
+        w.field(version >= 5, &self.group_type, version)?;
         Ok(())
     }
 

@@ -32,15 +32,14 @@ impl UntaggedMessage for ListOffsetsRequest {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListOffsetsRequest", version, 1..=11, version >= 6)?;
         w.i32(self.replica_id);
-        if version >= 2 {
-            w.i8(self.isolation_level);
-        } else {
-            w.absent(self.isolation_level == 0, "IsolationLevel", version)?;
-        }
+        w.strict_field(
+            version >= 2,
+            &self.isolation_level,
+            "IsolationLevel",
+            version,
+        )?;
         w.array(&self.topics, version)?;
-        if version >= 10 {
-            w.i32(self.timeout_ms);
-        }
+        w.field(version >= 10, &self.timeout_ms, version)?;
         Ok(())
     }
 
@@ -114,9 +113,7 @@ impl UntaggedPart for ListOffsetsPartition {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        if version >= 4 {
-            w.i32(self.current_leader_epoch);
-        }
+        w.field(version >= 4, &self.current_leader_epoch, version)?;
         w.i64(self.timestamp);
         Ok(())
     }
@@ -146,9 +143,7 @@ impl UntaggedMessage for ListOffsetsResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("ListOffsetsResponse", version, 1..=11, version >= 6)?;
-        if version >= 2 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 2, &self.throttle_time_ms, version)?;
         w.array(&self.topics, version)?;
         Ok(())
     }

@@ -49,15 +49,12 @@ impl UntaggedMessage for ListTransactionsRequest {
         } else {
             w.absent(self.duration_filter == -1, "DurationFilter", version)?;
         }
-        if version >= 2 {
-            w.nullable_string(self.transactional_id_pattern.as_ref())?;
-        } else {
-            w.absent(
-                self.transactional_id_pattern.is_none(),
-                "TransactionalIdPattern",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 2,
+            &self.transactional_id_pattern,
+            "TransactionalIdPattern",
+            version,
+        )?;
         Ok(())
     }
 

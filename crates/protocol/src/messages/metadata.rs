@@ -56,24 +56,18 @@ impl UntaggedMessage for MetadataRequest {
                 version,
             )?;
         }
-        if (8..=10).contains(&version) {
-            w.bool(self.include_cluster_authorized_operations);
-        } else {
-            w.absent(
-                !self.include_cluster_authorized_operations,
-                "IncludeClusterAuthorizedOperations",
-                version,
-            )?;
-        }
-        if version >= 8 {
-            w.bool(self.include_topic_authorized_operations);
-        } else {
-            w.absent(
-                !self.include_topic_authorized_operations,
-                "IncludeTopicAuthorizedOperations",
-                version,
-            )?;
-        }
+        w.strict_field(
+            (8..=10).contains(&version),
+            &self.include_cluster_authorized_operations,
+            "IncludeClusterAuthorizedOperations",
+            version,
+        )?;
+        w.strict_field(
+            version >= 8,
+            &self.include_topic_authorized_operations,
+            "IncludeTopicAuthorizedOperations",
+            version,
+        )?;
         Ok(())
     }
 
@@ -114,9 +108,7 @@ impl UntaggedPart for MetadataRequestTopic {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version >= 10 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version >= 10, &self.topic_id, version)?;
         w.null_if(version >= 10, &self.name, "Name", version)?;
         w.nullable_string(self.name.as_ref())?;
         Ok(())
@@ -180,16 +172,10 @@ impl UntaggedMessage for MetadataResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("MetadataResponse", version, 0..=13, version >= 9)?;
-        if version >= 3 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 3, &self.throttle_time_ms, version)?;
         w.array(&self.brokers, version)?;
-        if version >= 2 {
-            w.nullable_string(self.cluster_id.as_ref())?;
-        }
-        if version >= 1 {
-            w.i32(self.controller_id);
-        }
+        w.field(version >= 2, &self.cluster_id, version)?;
+        w.field(version >= 1, &self.controller_id, version)?;
         w.array(&self.topics, version)?;
         if (8..=10).contains(&version) {
             w.i32(self.cluster_authorized_operations);
@@ -248,9 +234,7 @@ impl UntaggedPart for MetadataResponseBroker {
         w.i32(self.node_id);
         w.string(&self.host)?;
         w.i32(self.port);
-        if version >= 1 {
-            w.nullable_string(self.rack.as_ref())?;
-        }
+        w.field(version >= 1, &self.rack, version)?;
         Ok(())
     }
 
@@ -305,12 +289,8 @@ impl UntaggedPart for MetadataResponseTopic {
         w.error_code(self.error_code);
         w.null_if(version >= 12, &self.name, "Name", version)?;
         w.nullable_string(self.name.as_ref())?;
-        if version >= 10 {
-            w.uuid(self.topic_id);
-        }
-        if version >= 1 {
-            w.bool(self.is_internal);
-        }
+        w.field(version >= 10, &self.topic_id, version)?;
+        w.field(version >= 1, &self.is_internal, version)?;
         w.array(&self.partitions, version)?;
         if version >= 8 {
             w.i32(self.topic_authorized_operations);
@@ -379,14 +359,10 @@ impl UntaggedPart for MetadataResponsePartition {
         w.error_code(self.error_code);
         w.i32(self.partition_index);
         w.i32(self.leader_id);
-        if version >= 7 {
-            w.i32(self.leader_epoch);
-        }
+        w.field(version >= 7, &self.leader_epoch, version)?;
         w.array(&self.replica_nodes, version)?;
         w.array(&self.isr_nodes, version)?;
-        if version >= 5 {
-            w.array(&self.offline_replicas, version)?;
-        }
+        w.field(version >= 5, &self.offline_replicas, version)?;
         Ok(())
     }
 

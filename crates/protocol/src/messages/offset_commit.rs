@@ -55,14 +55,13 @@ impl UntaggedMessage for OffsetCommitRequest {
         w.string(&self.group_id)?;
         w.i32(self.generation_id_or_member_epoch);
         w.string(&self.member_id)?;
-        if version >= 7 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        } else {
-            w.absent(self.group_instance_id.is_none(), "GroupInstanceId", version)?;
-        }
-        if version <= 4 {
-            w.i64(self.retention_time_ms);
-        }
+        w.strict_field(
+            version >= 7,
+            &self.group_instance_id,
+            "GroupInstanceId",
+            version,
+        )?;
+        w.field(version <= 4, &self.retention_time_ms, version)?;
         w.array(&self.topics, version)?;
         Ok(())
     }
@@ -104,12 +103,8 @@ impl UntaggedPart for OffsetCommitRequestTopic {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 9 {
-            w.string(&self.name)?;
-        }
-        if version >= 10 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 9, &self.name, version)?;
+        w.field(version >= 10, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }
@@ -156,9 +151,7 @@ impl UntaggedPart for OffsetCommitRequestPartition {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.committed_offset);
-        if version >= 6 {
-            w.i32(self.committed_leader_epoch);
-        }
+        w.field(version >= 6, &self.committed_leader_epoch, version)?;
         w.nullable_string(self.committed_metadata.as_ref())?;
         Ok(())
     }
@@ -191,9 +184,7 @@ impl UntaggedMessage for OffsetCommitResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetCommitResponse", version, 2..=10, version >= 8)?;
-        if version >= 3 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 3, &self.throttle_time_ms, version)?;
         w.array(&self.topics, version)?;
         Ok(())
     }
@@ -232,12 +223,8 @@ impl UntaggedPart for OffsetCommitResponseTopic {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 9 {
-            w.string(&self.name)?;
-        }
-        if version >= 10 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 9, &self.name, version)?;
+        w.field(version >= 10, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }

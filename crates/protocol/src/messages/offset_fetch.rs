@@ -46,11 +46,7 @@ impl UntaggedMessage for OffsetFetchRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetFetchRequest", version, 1..=10, version >= 6)?;
-        if version <= 7 {
-            w.string(&self.group_id)?;
-        } else {
-            w.absent(self.group_id.is_empty(), "GroupId", version)?;
-        }
+        w.strict_field(version <= 7, &self.group_id, "GroupId", version)?;
         if version <= 7 {
             w.null_if(version >= 2, &self.topics, "Topics", version)?;
             w.nullable_array(self.topics.as_deref(), version)?;
@@ -61,16 +57,8 @@ impl UntaggedMessage for OffsetFetchRequest {
                 version,
             )?;
         }
-        if version >= 8 {
-            w.array(&self.groups, version)?;
-        } else {
-            w.absent(self.groups.is_empty(), "Groups", version)?;
-        }
-        if version >= 7 {
-            w.bool(self.require_stable);
-        } else {
-            w.absent(!self.require_stable, "RequireStable", version)?;
-        }
+        w.strict_field(version >= 8, &self.groups, "Groups", version)?;
+        w.strict_field(version >= 7, &self.require_stable, "RequireStable", version)?;
         Ok(())
     }
 
@@ -150,12 +138,8 @@ impl UntaggedPart for OffsetFetchRequestGroup {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.group_id)?;
-        if version >= 9 {
-            w.nullable_string(self.member_id.as_ref())?;
-        }
-        if version >= 9 {
-            w.i32(self.member_epoch);
-        }
+        w.field(version >= 9, &self.member_id, version)?;
+        w.field(version >= 9, &self.member_epoch, version)?;
         w.nullable_array(self.topics.as_deref(), version)?;
         Ok(())
     }
@@ -188,12 +172,8 @@ impl UntaggedPart for OffsetFetchRequestTopics {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 9 {
-            w.string(&self.name)?;
-        }
-        if version >= 10 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 9, &self.name, version)?;
+        w.field(version >= 10, &self.topic_id, version)?;
         w.array(&self.partition_indexes, version)?;
         Ok(())
     }
@@ -229,22 +209,12 @@ impl UntaggedMessage for OffsetFetchResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetFetchResponse", version, 1..=10, version >= 6)?;
-        if version >= 3 {
-            w.i32(self.throttle_time_ms);
-        }
-        if version <= 7 {
-            w.array(&self.topics, version)?;
-        } else {
-            w.absent(self.topics.is_empty(), "Topics", version)?;
-        }
+        w.field(version >= 3, &self.throttle_time_ms, version)?;
+        w.strict_field(version <= 7, &self.topics, "Topics", version)?;
         if (2..=7).contains(&version) {
             w.error_code(self.error_code);
         }
-        if version >= 8 {
-            w.array(&self.groups, version)?;
-        } else {
-            w.absent(self.groups.is_empty(), "Groups", version)?;
-        }
+        w.strict_field(version >= 8, &self.groups, "Groups", version)?;
         Ok(())
     }
 
@@ -330,9 +300,7 @@ impl UntaggedPart for OffsetFetchResponsePartition {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.committed_offset);
-        if version >= 5 {
-            w.i32(self.committed_leader_epoch);
-        }
+        w.field(version >= 5, &self.committed_leader_epoch, version)?;
         w.nullable_string(self.metadata.as_ref())?;
         w.error_code(self.error_code);
         Ok(())
@@ -396,12 +364,8 @@ impl UntaggedPart for OffsetFetchResponseTopics {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 9 {
-            w.string(&self.name)?;
-        }
-        if version >= 10 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 9, &self.name, version)?;
+        w.field(version >= 10, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }

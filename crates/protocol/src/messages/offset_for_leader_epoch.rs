@@ -34,9 +34,7 @@ impl UntaggedMessage for OffsetForLeaderEpochRequest {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("OffsetForLeaderEpochRequest", version, 2..=4, version >= 4)?;
-        if version >= 3 {
-            w.i32(self.replica_id);
-        }
+        w.field(version >= 3, &self.replica_id, version)?;
         w.array(&self.topics, version)?;
         Ok(())
     }

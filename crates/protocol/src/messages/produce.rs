@@ -75,12 +75,8 @@ impl UntaggedPart for TopicProduceData {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 12 {
-            w.string(&self.name)?;
-        }
-        if version >= 13 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 12, &self.name, version)?;
+        w.field(version >= 13, &self.topic_id, version)?;
         w.array(&self.partition_data, version)?;
         Ok(())
     }
@@ -201,12 +197,8 @@ impl UntaggedPart for TopicProduceResponse {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 12 {
-            w.string(&self.name)?;
-        }
-        if version >= 13 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 12, &self.name, version)?;
+        w.field(version >= 13, &self.topic_id, version)?;
         w.array(&self.partition_responses, version)?;
         Ok(())
     }
@@ -281,15 +273,9 @@ impl Part for PartitionProduceResponse {
         w.error_code(self.error_code);
         w.i64(self.base_offset);
         w.i64(self.log_append_time_ms);
-        if version >= 5 {
-            w.i64(self.log_start_offset);
-        }
-        if version >= 8 {
-            w.array(&self.record_errors, version)?;
-        }
-        if version >= 8 {
-            w.nullable_string(self.error_message.as_ref())?;
-        }
+        w.field(version >= 5, &self.log_start_offset, version)?;
+        w.field(version >= 8, &self.record_errors, version)?;
+        w.field(version >= 8, &self.error_message, version)?;
         w.absent(
             version >= 10 || self.current_leader == LeaderIdAndEpoch::default(),
             "CurrentLeader",

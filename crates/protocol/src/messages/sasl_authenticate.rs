@@ -78,9 +78,7 @@ impl UntaggedMessage for SaslAuthenticateResponse {
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
         w.bytes(&self.auth_bytes)?;
-        if version >= 1 {
-            w.i64(self.session_lifetime_ms);
-        }
+        w.field(version >= 1, &self.session_lifetime_ms, version)?;
         Ok(())
     }
 

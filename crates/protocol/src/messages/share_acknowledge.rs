@@ -51,11 +51,7 @@ impl UntaggedMessage for ShareAcknowledgeRequest {
         w.nullable_string(self.group_id.as_ref())?;
         w.nullable_string(self.member_id.as_ref())?;
         w.i32(self.share_session_epoch);
-        if version >= 2 {
-            w.bool(self.is_renew_ack);
-        } else {
-            w.absent(!self.is_renew_ack, "IsRenewAck", version)?;
-        }
+        w.strict_field(version >= 2, &self.is_renew_ack, "IsRenewAck", version)?;
         w.array(&self.topics, version)?;
         Ok(())
     }
@@ -195,9 +191,7 @@ impl UntaggedMessage for ShareAcknowledgeResponse {
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        if version >= 2 {
-            w.i32(self.acquisition_lock_timeout_ms);
-        }
+        w.field(version >= 2, &self.acquisition_lock_timeout_ms, version)?;
         w.array(&self.responses, version)?;
         w.array(&self.node_endpoints, version)?;
         Ok(())

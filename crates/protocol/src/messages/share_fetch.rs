@@ -84,14 +84,8 @@ impl UntaggedMessage for ShareFetchRequest {
         w.i32(self.max_bytes);
         w.i32(self.max_records);
         w.i32(self.batch_size);
-        if version >= 2 {
-            w.i8(self.share_acquire_mode);
-        }
-        if version >= 2 {
-            w.bool(self.is_renew_ack);
-        } else {
-            w.absent(!self.is_renew_ack, "IsRenewAck", version)?;
-        }
+        w.field(version >= 2, &self.share_acquire_mode, version)?;
+        w.strict_field(version >= 2, &self.is_renew_ack, "IsRenewAck", version)?;
         w.array(&self.topics, version)?;
         w.array(&self.forgotten_topics_data, version)?;
         Ok(())

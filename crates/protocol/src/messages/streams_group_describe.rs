@@ -30,15 +30,12 @@ impl UntaggedMessage for StreamsGroupDescribeRequest {
         w.begin("StreamsGroupDescribeRequest", version, 0..=1, true)?;
         w.array(&self.group_ids, version)?;
         w.bool(self.include_authorized_operations);
-        if version >= 1 {
-            w.bool(self.include_topology_description);
-        } else {
-            w.absent(
-                !self.include_topology_description,
-                "IncludeTopologyDescription",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 1,
+            &self.include_topology_description,
+            "IncludeTopologyDescription",
+            version,
+        )?;
         Ok(())
     }
 
@@ -175,18 +172,13 @@ impl UntaggedPart for DescribedGroup {
                 version,
             )?;
         }
-        if version >= 1 {
-            w.i8(self.topology_description_status);
-        } else {
-            w.absent(
-                self.topology_description_status == 0,
-                "TopologyDescriptionStatus",
-                version,
-            )?;
-        }
-        if version >= 1 {
-            w.nullable_string(self.assignor_name.as_ref())?;
-        }
+        w.strict_field(
+            version >= 1,
+            &self.topology_description_status,
+            "TopologyDescriptionStatus",
+            version,
+        )?;
+        w.field(version >= 1, &self.assignor_name, version)?;
         Ok(())
     }
 

@@ -495,32 +495,24 @@ impl UntaggedMessage for StreamsGroupHeartbeatResponse {
         w.string(&self.member_id)?;
         w.i32(self.member_epoch);
         w.i32(self.heartbeat_interval_ms);
-        if version <= 0 {
-            w.i32(self.acceptable_recovery_lag_legacy);
-        } else {
-            w.absent(
-                self.acceptable_recovery_lag_legacy == 0,
-                "AcceptableRecoveryLagLegacy",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version <= 0,
+            &self.acceptable_recovery_lag_legacy,
+            "AcceptableRecoveryLagLegacy",
+            version,
+        )?;
         w.i32(self.task_offset_interval_ms);
-        if version >= 1 {
-            w.i64(self.acceptable_recovery_lag);
-        }
+        w.field(version >= 1, &self.acceptable_recovery_lag, version)?;
         w.nullable_array(self.status.as_deref(), version)?;
         w.nullable_array(self.active_tasks.as_deref(), version)?;
         w.nullable_array(self.standby_tasks.as_deref(), version)?;
         w.nullable_array(self.warmup_tasks.as_deref(), version)?;
-        if version >= 1 {
-            w.bool(self.topology_description_required);
-        } else {
-            w.absent(
-                !self.topology_description_required,
-                "TopologyDescriptionRequired",
-                version,
-            )?;
-        }
+        w.strict_field(
+            version >= 1,
+            &self.topology_description_required,
+            "TopologyDescriptionRequired",
+            version,
+        )?;
         w.i32(self.endpoint_information_epoch);
         w.nullable_array(self.partitions_by_user_endpoint.as_deref(), version)?;
         Ok(())

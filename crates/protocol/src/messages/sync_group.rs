@@ -45,17 +45,14 @@ impl UntaggedMessage for SyncGroupRequest {
         w.string(&self.group_id)?;
         w.i32(self.generation_id);
         w.string(&self.member_id)?;
-        if version >= 3 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        } else {
-            w.absent(self.group_instance_id.is_none(), "GroupInstanceId", version)?;
-        }
-        if version >= 5 {
-            w.nullable_string(self.protocol_type.as_ref())?;
-        }
-        if version >= 5 {
-            w.nullable_string(self.protocol_name.as_ref())?;
-        }
+        w.strict_field(
+            version >= 3,
+            &self.group_instance_id,
+            "GroupInstanceId",
+            version,
+        )?;
+        w.field(version >= 5, &self.protocol_type, version)?;
+        w.field(version >= 5, &self.protocol_name, version)?;
         w.array(&self.assignments, version)?;
         Ok(())
     }
@@ -135,16 +132,10 @@ impl UntaggedMessage for SyncGroupResponse {
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.begin("SyncGroupResponse", version, 0..=5, version >= 4)?;
-        if version >= 1 {
-            w.i32(self.throttle_time_ms);
-        }
+        w.field(version >= 1, &self.throttle_time_ms, version)?;
         w.error_code(self.error_code);
-        if version >= 5 {
-            w.nullable_string(self.protocol_type.as_ref())?;
-        }
-        if version >= 5 {
-            w.nullable_string(self.protocol_name.as_ref())?;
-        }
+        w.field(version >= 5, &self.protocol_type, version)?;
+        w.field(version >= 5, &self.protocol_name, version)?;
         w.bytes(&self.assignment)?;
         Ok(())
     }

@@ -73,16 +73,13 @@ impl UntaggedMessage for TxnOffsetCommitRequest {
                 version,
             )?;
         }
-        if version >= 3 {
-            w.string(&self.member_id)?;
-        } else {
-            w.absent(self.member_id.is_empty(), "MemberId", version)?;
-        }
-        if version >= 3 {
-            w.nullable_string(self.group_instance_id.as_ref())?;
-        } else {
-            w.absent(self.group_instance_id.is_none(), "GroupInstanceId", version)?;
-        }
+        w.strict_field(version >= 3, &self.member_id, "MemberId", version)?;
+        w.strict_field(
+            version >= 3,
+            &self.group_instance_id,
+            "GroupInstanceId",
+            version,
+        )?;
         w.array(&self.topics, version)?;
         Ok(())
     }
@@ -125,12 +122,8 @@ impl UntaggedPart for TxnOffsetCommitRequestTopic {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 5 {
-            w.string(&self.name)?;
-        }
-        if version >= 6 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 5, &self.name, version)?;
+        w.field(version >= 6, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }
@@ -177,9 +170,7 @@ impl UntaggedPart for TxnOffsetCommitRequestPartition {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.committed_offset);
-        if version >= 2 {
-            w.i32(self.committed_leader_epoch);
-        }
+        w.field(version >= 2, &self.committed_leader_epoch, version)?;
         w.nullable_string(self.committed_metadata.as_ref())?;
         Ok(())
     }
@@ -251,12 +242,8 @@ impl UntaggedPart for TxnOffsetCommitResponseTopic {
     }
 
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if version <= 5 {
-            w.string(&self.name)?;
-        }
-        if version >= 6 {
-            w.uuid(self.topic_id);
-        }
+        w.field(version <= 5, &self.name, version)?;
+        w.field(version >= 6, &self.topic_id, version)?;
         w.array(&self.partitions, version)?;
         Ok(())
     }

@@ -40,11 +40,7 @@ impl UntaggedMessage for UpdateFeaturesRequest {
         w.begin("UpdateFeaturesRequest", version, 0..=2, true)?;
         w.i32(self.timeout_ms);
         w.array(&self.feature_updates, version)?;
-        if version >= 1 {
-            w.bool(self.validate_only);
-        } else {
-            w.absent(!self.validate_only, "ValidateOnly", version)?;
-        }
+        w.strict_field(version >= 1, &self.validate_only, "ValidateOnly", version)?;
         Ok(())
     }
 
@@ -95,11 +91,12 @@ impl UntaggedPart for FeatureUpdateKey {
     fn encode_fields(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(&self.feature)?;
         w.i16(self.max_version_level);
-        if version <= 0 {
-            w.bool(self.allow_downgrade);
-        } else {
-            w.absent(!self.allow_downgrade, "AllowDowngrade", version)?;
-        }
+        w.strict_field(
+            version <= 0,
+            &self.allow_downgrade,
+            "AllowDowngrade",
+            version,
+        )?;
         if version >= 1 {
             w.i8(self.upgrade_type);
         } else {
@@ -153,9 +150,7 @@ impl UntaggedMessage for UpdateFeaturesResponse {
         w.i32(self.throttle_time_ms);
         w.error_code(self.error_code);
         w.nullable_string(self.error_message.as_ref())?;
-        if version <= 1 {
-            w.array(&self.results, version)?;
-        }
+        w.field(version <= 1, &self.results, version)?;
         Ok(())
     }
 

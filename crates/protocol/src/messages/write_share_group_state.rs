@@ -117,9 +117,7 @@ impl UntaggedPart for PartitionData {
         w.i32(self.state_epoch);
         w.i32(self.leader_epoch);
         w.i64(self.start_offset);
-        if version >= 1 {
-            w.i32(self.delivery_complete_count);
-        }
+        w.field(version >= 1, &self.delivery_complete_count, version)?;
         w.array(&self.state_batches, version)?;
         Ok(())
     }

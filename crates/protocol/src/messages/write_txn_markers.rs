@@ -71,9 +71,7 @@ impl UntaggedPart for WritableTxnMarker {
         w.bool(self.transaction_result);
         w.array(&self.topics, version)?;
         w.i32(self.coordinator_epoch);
-        if version >= 2 {
-            w.i8(self.transaction_version);
-        }
+        w.field(version >= 2, &self.transaction_version, version)?;
         Ok(())
     }
 

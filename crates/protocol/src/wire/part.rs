@@ -100,8 +100,38 @@ impl Reader {
     }
 }
 
-/// Arrays, and structs that may be null.
+/// Fields that only some versions have, arrays, and structs that may be null.
 impl Writer {
+    /// Writes an ignorable field if `present`.
+    #[inline]
+    pub(crate) fn field<T: Part>(
+        &mut self,
+        present: bool,
+        value: &T,
+        version: i16,
+    ) -> Result<(), EncodeError> {
+        if present {
+            value.encode(self, version)?;
+        }
+        Ok(())
+    }
+
+    /// Writes a field if `present`; otherwise fails unless it has the type's default.
+    #[inline]
+    pub(crate) fn strict_field<T: Part + Default + PartialEq>(
+        &mut self,
+        present: bool,
+        value: &T,
+        field: &'static str,
+        version: i16,
+    ) -> Result<(), EncodeError> {
+        if present {
+            value.encode(self, version)
+        } else {
+            self.absent(*value == T::default(), field, version)
+        }
+    }
+
     /// An array.
     pub fn array<T: Part>(&mut self, items: &[T], version: i16) -> Result<(), EncodeError> {
         let items = self.writable(items);
@@ -153,13 +183,14 @@ impl Writer {
     }
 }
 
-macro_rules! integer_part {
+macro_rules! primitive_part {
     ($($kind:ident)*) => {$(
         impl Part for $kind {
             fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
                 r.$kind()
             }
 
+            #[inline]
             fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
                 w.$kind(*self);
                 Ok(())
@@ -172,13 +203,14 @@ macro_rules! integer_part {
     )*};
 }
 
-integer_part!(i8 i16 i32 i64);
+primitive_part!(bool i8 i16 i32 i64);
 
 impl Part for Uuid {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
         r.uuid()
     }
 
+    #[inline]
     fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(*self);
         Ok(())
@@ -194,11 +226,42 @@ impl Part for Str {
         r.string()
     }
 
+    #[inline]
     fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(self)
     }
 
     fn encoded_len(&self) -> usize {
         bytes_len(self.as_bytes())
+    }
+}
+
+impl Part for Option<Str> {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        r.nullable_string()
+    }
+
+    #[inline]
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.nullable_string(self.as_ref())
+    }
+
+    fn encoded_len(&self) -> usize {
+        bytes_len(self.as_deref().unwrap_or_default().as_bytes())
+    }
+}
+
+impl<T: Part> Part for Vec<T> {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        r.array(version)
+    }
+
+    #[inline]
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.array(self, version)
+    }
+
+    fn encoded_len(&self) -> usize {
+        array_len(self)
     }
 }

@@ -1,7 +1,7 @@
 //! The bodies of `encode` and `encoded_len`.
 
 use super::decode::begin;
-use crate::codegen::schema::{Field, Kind, Message, Struct};
+use crate::codegen::schema::{Field, Fixed, Kind, Message, Struct};
 use crate::codegen::versions::Versions;
 
 /// Statements and a final expression. `root` is the message that the struct is the outermost of.
@@ -42,6 +42,17 @@ fn statements(field: &Field, live: Versions) -> anyhow::Result<String> {
     let Some(present) = field.present(live) else {
         return Ok(write);
     };
+    if is_part(field) {
+        let (value, name) = (format!("&self.{}", field.ident()), &field.name);
+        if field.is_ignorable {
+            return Ok(format!("w.field({present}, {value}, version)?;\n"));
+        }
+        if field.is_default_trivial()? {
+            return Ok(format!(
+                "w.strict_field({present}, {value}, {name:?}, version)?;\n"
+            ));
+        }
+    }
     if field.is_ignorable {
         return Ok(format!("if {present} {{\n{write}}}\n"));
     }
@@ -99,6 +110,16 @@ fn is_set(field: &Field) -> anyhow::Result<String> {
             format!("!{has_default}")
         },
     )
+}
+
+/// Whether the field's type implements `Part`, and `Part::encode` is all that writing it takes.
+fn is_part(field: &Field) -> bool {
+    match field.kind {
+        Kind::Fixed(Fixed::Uint16 | Fixed::Float64) | Kind::Bytes | Kind::Records => false,
+        Kind::Fixed(_) => field.ident() != "error_code",
+        Kind::String => !field.is_nullable() || field.null_allowed().is_none(),
+        Kind::Struct(_) | Kind::Array(_) => !field.is_nullable(),
+    }
 }
 
 fn is_fallible(field: &Field) -> bool {
