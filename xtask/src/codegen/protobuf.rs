@@ -17,20 +17,28 @@ const SERVICES: &[&str] = &[
     "raudal/groups/v1/groups.proto",
     "raudal/lag/v1/lag.proto",
     "raudal/quorum/v1/quorum.proto",
+];
+/// Crate `rpc` has its own servers for these.
+const CLIENTS_ONLY: &[&str] = &[
     "raudal/replication/v1/replication.proto",
     "raudal/requests/v1/requests.proto",
 ];
 const HEADER: &str = "// Generated from `proto/` by `cargo xtask codegen`; do not edit.";
 
 pub(super) fn generate(root: &Path) -> Result<Files> {
-    let mut services = Config::new();
-    services
-        .extern_path(".raudal.metadata.v1", "::metadata::v1")
-        .service_generator(tonic_prost_build::configure().service_generator());
+    let services = |has_server| {
+        let tonic = tonic_prost_build::configure().build_server(has_server);
+        let mut config = Config::new();
+        config
+            .extern_path(".raudal.metadata.v1", "::metadata::v1")
+            .service_generator(tonic.service_generator());
+        config
+    };
     let mut files = Files::new();
     for (mut config, sources, folder) in [
         (Config::new(), RECORDS, RECORDS_FOLDER),
-        (services, SERVICES, SERVICES_FOLDER),
+        (services(true), SERVICES, SERVICES_FOLDER),
+        (services(false), CLIENTS_ONLY, SERVICES_FOLDER),
     ] {
         let descriptors = protox::compile(sources, [root.join("proto")])?.file;
         let requests = descriptors
