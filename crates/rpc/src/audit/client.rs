@@ -120,6 +120,7 @@ impl AuditClient {
         let messages = reply.map_err(|status| Error::from_status(&status))?;
         Ok(DigestStream {
             messages: messages.into_inner(),
+            unpack: |message| message.digests,
             ready: VecDeque::new(),
         })
     }
@@ -140,69 +141,48 @@ impl AuditClient {
         let messages = reply.map_err(|status| Error::from_status(&status))?;
         Ok(BatchStream {
             messages: messages.into_inner(),
+            unpack: |message| {
+                message
+                    .batches
+                    .iter()
+                    .map(convert::batch_from_wire)
+                    .collect()
+            },
             ready: VecDeque::new(),
         })
     }
 }
 
 /// The digests of a range.
-#[derive(Debug)]
-pub struct DigestStream {
-    messages: Streaming<wire::DigestsResponse>,
-    ready: VecDeque<wire::Digest>,
-}
-
-impl DigestStream {
-    /// The next digest; `None` at the end of the range.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] if the replica lost the rest of the range meanwhile, [`Error::Unreachable`].
-    ///
-    /// # Cancel safety
-    /// Cancel-safe: no digest is lost.
-    pub async fn next(&mut self) -> Result<Option<ChunkDigest>, Error> {
-        while self.ready.is_empty() {
-            let message = self.messages.message().await;
-            match message.map_err(|status| Error::from_status(&status))? {
-                Some(message) => self.ready.extend(message.digests),
-                None => return Ok(None),
-            }
-        }
-        Ok(self
-            .ready
-            .pop_front()
-            .as_ref()
-            .map(convert::digest_from_wire))
-    }
-}
+pub type DigestStream = AuditStream<wire::DigestsResponse, ChunkDigest>;
 
 /// The batches of a range.
+pub type BatchStream = AuditStream<wire::BatchesResponse, BatchSummary>;
+
+/// The items `T` of a range, which arrive in messages `M`.
 #[derive(Debug)]
-pub struct BatchStream {
-    messages: Streaming<wire::BatchesResponse>,
-    ready: VecDeque<wire::Batch>,
+pub struct AuditStream<M, T> {
+    messages: Streaming<M>,
+    unpack: fn(M) -> Vec<T>,
+    ready: VecDeque<T>,
 }
 
-impl BatchStream {
-    /// The next batch; `None` at the end of the range.
+impl<M, T> AuditStream<M, T> {
+    /// The next item; `None` at the end of the range.
     ///
     /// # Errors
     /// [`Error::Refused`] if the replica lost the rest of the range meanwhile, [`Error::Unreachable`].
     ///
     /// # Cancel safety
-    /// Cancel-safe: no batch is lost.
-    pub async fn next(&mut self) -> Result<Option<BatchSummary>, Error> {
+    /// Cancel-safe: no item is lost.
+    pub async fn next(&mut self) -> Result<Option<T>, Error> {
         while self.ready.is_empty() {
             let message = self.messages.message().await;
             match message.map_err(|status| Error::from_status(&status))? {
-                Some(message) => self.ready.extend(message.batches),
+                Some(message) => self.ready = (self.unpack)(message).into(),
                 None => return Ok(None),
             }
         }
-        Ok(self
-            .ready
-            .pop_front()
-            .as_ref()
-            .map(convert::batch_from_wire))
+        Ok(self.ready.pop_front())
     }
 }

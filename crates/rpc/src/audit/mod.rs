@@ -16,7 +16,7 @@ mod model;
 mod service;
 mod wire;
 
-pub use client::{AuditClient, BatchStream, DigestStream, Error};
+pub use client::{AuditClient, AuditStream, BatchStream, DigestStream, Error};
 pub use digest::ChunkDigester;
 pub use model::{
     AuditError, AuditRange, AuditedReplica, BatchSummary, ChunkDigest, DataLossReport,

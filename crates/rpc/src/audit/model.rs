@@ -94,19 +94,7 @@ pub struct BatchSummary {
 }
 
 /// The digest of the batches that begin in one chunk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ChunkDigest {
-    /// First offset of the chunk.
-    pub from_offset: Offset,
-    /// The number of batches that begin in it. Never 0, because chunks without batches are left out.
-    pub batch_count: u64,
-    /// Their size in bytes.
-    pub bytes: u64,
-    /// A checksum of all fields of their summaries.
-    pub digest: u64,
-    /// The first batch whose contents do not match its checksum. Reliable only if the range is deep.
-    pub damaged_offset: Option<Offset>,
-}
+pub type ChunkDigest = crate::proto::audit::v1::Digest;
 
 /// Why a broker refuses to read a range.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

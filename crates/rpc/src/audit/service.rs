@@ -165,7 +165,7 @@ impl Audit for AuditGrpcService {
 
 fn digests_message(digests: &[ChunkDigest]) -> wire::DigestsResponse {
     wire::DigestsResponse {
-        digests: digests.iter().map(convert::digest_to_wire).collect(),
+        digests: digests.to_vec(),
     }
 }
 

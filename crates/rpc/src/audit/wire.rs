@@ -4,8 +4,8 @@ use tonic::{Code, Status};
 use types::{LeaderEpoch, Offset, TopicId, Uuid};
 
 use super::model::{
-    AuditError, AuditRange, AuditedReplica, BatchSummary, ChunkDigest, DataLossReport,
-    MissingRecords, PartitionId, ReplicaState,
+    AuditError, AuditRange, AuditedReplica, BatchSummary, DataLossReport, MissingRecords,
+    PartitionId, ReplicaState,
 };
 use crate::proto::audit::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
@@ -160,26 +160,6 @@ pub(super) fn batch_from_wire(batch: &wire::Batch) -> BatchSummary {
         crc: batch.crc,
         size_bytes: batch.size_bytes,
         is_damaged: batch.is_damaged,
-    }
-}
-
-pub(super) const fn digest_to_wire(digest: &ChunkDigest) -> wire::Digest {
-    wire::Digest {
-        from_offset: digest.from_offset,
-        batch_count: digest.batch_count,
-        bytes: digest.bytes,
-        digest: digest.digest,
-        damaged_offset: digest.damaged_offset,
-    }
-}
-
-pub(super) const fn digest_from_wire(digest: &wire::Digest) -> ChunkDigest {
-    ChunkDigest {
-        from_offset: digest.from_offset,
-        batch_count: digest.batch_count,
-        bytes: digest.bytes,
-        digest: digest.digest,
-        damaged_offset: digest.damaged_offset,
     }
 }
 

@@ -145,8 +145,10 @@ pub struct Digest {
     /// First offset of the chunk.
     #[prost(int64, tag = "1")]
     pub from_offset: i64,
+    /// The number of batches that begin in it. Never 0, because chunks without batches are left out.
     #[prost(uint64, tag = "2")]
     pub batch_count: u64,
+    /// Their size in bytes.
     #[prost(uint64, tag = "3")]
     pub bytes: u64,
     /// CRC-64/NVME over base offset (8), last offset (8), leader epoch (4), stored checksum (4) and size
