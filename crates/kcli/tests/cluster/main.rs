@@ -6,6 +6,8 @@
 //! directories; they are stopped when the tests are over.
 
 mod kcli;
+#[path = "../scenario_table/mod.rs"]
+mod scenario_table;
 mod scenarios;
 mod target;
 

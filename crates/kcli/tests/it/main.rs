@@ -9,6 +9,8 @@ mod dev;
 mod operate;
 #[path = "../promises/mod.rs"]
 mod promises;
+#[path = "../scenario_table/mod.rs"]
+mod scenario_table;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -26,11 +28,11 @@ fn main() -> ExitCode {
     let server = find_server(ServerSoftware::Raudal);
     let mut trials = Vec::new();
     for (module, scenarios) in [
-        ("broken", broken::ALL.to_vec()),
-        ("dev", dev::ALL.to_vec()),
-        ("operate", operate::all()),
+        ("broken", broken::ALL),
+        ("dev", dev::ALL),
+        ("operate", operate::ALL),
     ] {
-        for (name, scenario) in scenarios {
+        for &(name, scenario) in scenarios {
             let given = server.clone();
             let trial = Trial::test(format!("{module}::{name}"), move || {
                 scenario(given?.program());

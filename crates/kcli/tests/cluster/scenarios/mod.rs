@@ -20,6 +20,7 @@ mod safety;
 mod tokens;
 mod transactions;
 
+use crate::scenario_table::scenarios;
 use crate::target::Cluster;
 
 /// A test body.
@@ -29,100 +30,49 @@ pub(crate) type Scenario = fn(&Cluster);
 pub(crate) type OwnScenario = fn(Cluster);
 
 /// Those that have a cluster of their own, because they ill-treat it.
-pub(crate) const WITH_OWN_CLUSTER: &[(&str, OwnScenario)] = &[
-    (
-        "written_events_survive_a_killed_broker_once_and_in_order",
-        reliability::written_events_survive_a_killed_broker_once_and_in_order,
-    ),
-    (
-        "a_token_is_made_renewed_and_ended",
-        tokens::a_token_is_made_renewed_and_ended,
-    ),
-    (
-        "a_manifest_is_applied_exported_checked_and_pruned",
-        manifests::a_manifest_is_applied_exported_checked_and_pruned,
-    ),
-    (
-        "a_manifest_deletes_nothing_unannounced",
-        manifests::a_manifest_deletes_nothing_unannounced,
-    ),
-];
+pub(crate) const WITH_OWN_CLUSTER: &[(&str, OwnScenario)] = scenarios! {
+    reliability::{
+        written_events_survive_a_killed_broker_once_and_in_order,
+    }
+    tokens::{
+        a_token_is_made_renewed_and_ended,
+    }
+    manifests::{
+        a_manifest_is_applied_exported_checked_and_pruned,
+        a_manifest_deletes_nothing_unannounced,
+    }
+};
 
 /// A test body with three brokers, which may do to them what it likes: they are mended afterwards.
 pub(crate) type ThreeScenario = fn(&mut Cluster);
 
 /// Those that need three brokers.
-pub(crate) const WITH_THREE_BROKERS: &[(&str, ThreeScenario)] = &[
-    (
-        "three_replicas_lie_on_three_brokers_and_four_do_not_fit",
-        placement::three_replicas_lie_on_three_brokers_and_four_do_not_fit,
-    ),
-    (
-        "a_partition_moves_with_its_events",
-        placement::a_partition_moves_with_its_events,
-    ),
-    (
-        "leadership_is_handed_over_and_given_back",
-        placement::leadership_is_handed_over_and_given_back,
-    ),
-    (
-        "a_lopsided_topic_is_spread",
-        placement::a_lopsided_topic_is_spread,
-    ),
-    (
-        "a_drained_broker_leads_nothing",
-        placement::a_drained_broker_leads_nothing,
-    ),
-    (
-        "any_broker_describes_the_quorum",
-        placement::any_broker_describes_the_quorum,
-    ),
-    (
-        "a_voter_leaves_and_returns",
-        placement::a_voter_leaves_and_returns,
-    ),
-    (
-        "the_doctor_finds_what_will_hurt",
-        placement::the_doctor_finds_what_will_hurt,
-    ),
-    (
-        "a_killed_broker_shows_until_it_is_back",
-        failover::a_killed_broker_shows_until_it_is_back,
-    ),
-    (
-        "writing_and_reading_go_on_through_a_killed_leader",
-        failover::writing_and_reading_go_on_through_a_killed_leader,
-    ),
-    (
-        "a_stopped_leader_is_left_for_the_next_one",
-        failover::a_stopped_leader_is_left_for_the_next_one,
-    ),
-    (
-        "an_offline_partition_is_named_and_read_when_it_returns",
-        failover::an_offline_partition_is_named_and_read_when_it_returns,
-    ),
-    (
-        "a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten",
-        safety::a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten,
-    ),
-    (
-        "a_cancelled_move_has_not_arrived",
-        safety::a_cancelled_move_has_not_arrived,
-    ),
-    (
-        "a_vote_is_not_taken_if_the_majority_goes_with_it",
-        safety::a_vote_is_not_taken_if_the_majority_goes_with_it,
-    ),
-];
+pub(crate) const WITH_THREE_BROKERS: &[(&str, ThreeScenario)] = scenarios! {
+    placement::{
+        three_replicas_lie_on_three_brokers_and_four_do_not_fit,
+        a_partition_moves_with_its_events,
+        leadership_is_handed_over_and_given_back,
+        a_lopsided_topic_is_spread,
+        a_drained_broker_leads_nothing,
+        any_broker_describes_the_quorum,
+        a_voter_leaves_and_returns,
+        the_doctor_finds_what_will_hurt,
+    }
+    failover::{
+        a_killed_broker_shows_until_it_is_back,
+        writing_and_reading_go_on_through_a_killed_leader,
+        a_stopped_leader_is_left_for_the_next_one,
+        an_offline_partition_is_named_and_read_when_it_returns,
+    }
+    safety::{
+        a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten,
+        a_cancelled_move_has_not_arrived,
+        a_vote_is_not_taken_if_the_majority_goes_with_it,
+    }
+};
 
-macro_rules! scenarios {
-    ($($module:ident::{$($name:ident),* $(,)?})*) => {
-        /// All of them, by name.
-        pub(crate) const ALL: &[(&str, Scenario)] = &[$($((stringify!($name), $module::$name),)*)*];
-    };
-}
-
-scenarios! {
+/// Those that share one broker.
+pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
     access::{
         a_user_is_made_changed_and_deleted,
         the_rule_that_decides_is_named,
@@ -231,4 +181,4 @@ scenarios! {
         members_read_all_of_a_topic_that_was_made_anew,
         what_a_group_decides_is_not_asked_of_it,
     }
-}
+};

@@ -41,7 +41,7 @@ fn wait_for_replicas(cluster: &Cluster, topic: &str, replicas: &[i32]) {
     });
 }
 
-pub(crate) fn only_manual_assignments_stay_pinned(binary: &Path) {
+pub(crate) fn balance_only_manual_assignments_stay_pinned(binary: &Path) {
     let cluster = start(binary);
     cluster
         .kcli("topic create t --replica-assignment 1,1,1")
@@ -75,7 +75,7 @@ pub(crate) fn only_manual_assignments_stay_pinned(binary: &Path) {
     assert_eq!(pinned(&cluster), "t/1\n");
 }
 
-pub(crate) fn decommissioning_outlives_the_command(binary: &Path) {
+pub(crate) fn balance_decommissioning_outlives_the_command(binary: &Path) {
     let cluster = start(binary);
     cluster.kcli("topic create t --replica-assignment 1:3").ok();
     cluster.kcli("perf produce t -n 8000 --size 1000").ok();
@@ -118,7 +118,7 @@ pub(crate) fn decommissioning_outlives_the_command(binary: &Path) {
     wait_for_replicas(&cluster, "t", &[1, 2]);
 }
 
-pub(crate) fn several_brokers_are_decommissioned_together_or_not_at_all(binary: &Path) {
+pub(crate) fn balance_several_brokers_are_decommissioned_together_or_not_at_all(binary: &Path) {
     let cluster = start(binary);
     let assert_not_drained = |id: i32| {
         let resumed = cluster.kcli(&format!("broker resume {id} -o json")).ok();
@@ -157,7 +157,7 @@ pub(crate) fn several_brokers_are_decommissioned_together_or_not_at_all(binary: 
     assert_not_drained(3);
 }
 
-pub(crate) fn a_dead_broker_is_healed_and_decommissioned(binary: &Path) {
+pub(crate) fn balance_a_dead_broker_is_healed_and_decommissioned(binary: &Path) {
     let cluster = start(binary);
     cluster.kcli("topic create t --replica-assignment 1:3").ok();
     cluster
@@ -201,7 +201,7 @@ pub(crate) fn a_dead_broker_is_healed_and_decommissioned(binary: &Path) {
     assert_eq!(done.json()[0]["result"], "decommissioned");
 }
 
-pub(crate) fn a_reassignment_file_moves_a_replica_between_log_dirs(binary: &Path) {
+pub(crate) fn balance_a_reassignment_file_moves_a_replica_between_log_dirs(binary: &Path) {
     let cluster = Cluster::new(1);
     let [first, second, missing] =
         ["a", "b", "c"].map(|name| cluster.path(name).display().to_string());

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::cluster::Cluster;
 
-pub(crate) fn needs_only_the_other_brokers(binary: &Path) {
+pub(crate) fn broker_drain_needs_only_the_other_brokers(binary: &Path) {
     let cluster = Cluster::new(2);
     // With these configs, only the drain can move a leadership from a paused broker.
     let configs = "-c broker.session.timeout.ms=600000 -c raudal.demotion.enable=false";

@@ -76,7 +76,7 @@ struct DryRunFixture {
     placeholders: Vec<(&'static str, String)>,
 }
 
-pub(crate) fn changes_nothing_in_any_command(binary: &Path) {
+pub(crate) fn dry_run_changes_nothing_in_any_command(binary: &Path) {
     let table = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/dev/dry_run.txt");
     let table = fs::read_to_string(table).expect("the table");
     let missing = commands_without_entry(&table);

@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 const ADMIN: &str = "--command-config dev/admin.properties";
 
 /// On a broker with logins and ACLs.
-pub(crate) fn history(binary: &Path) {
+pub(crate) fn the_history_tells_who_changed_a_topic_and_what_it_looked_like(binary: &Path) {
     let cluster = Cluster::new(1);
     cluster
         .kcli(&format!("{} --secure", cluster.start_line(binary)))

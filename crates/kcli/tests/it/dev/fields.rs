@@ -93,7 +93,7 @@ const LINES: &[&str] = &[
 ];
 
 /// Prints everything once for people and once for programs.
-pub(crate) fn stay(binary: &Path) {
+pub(crate) fn columns_and_json_fields_stay(binary: &Path) {
     let cluster = Cluster::new(3);
     // kcli asks the registry through the brokers' ports, so its own may be any.
     let registry = "-c schema.registry.listeners=HTTP://127.0.0.1:0";

@@ -50,7 +50,7 @@ fn expect(status: u16, cluster: &Cluster, line: &str, body: &Value) -> Value {
     response
 }
 
-pub(crate) fn console_redrives_and_deletes_offsets(binary: &Path) {
+pub(crate) fn the_console_redrives_and_deletes_offsets(binary: &Path) {
     let cluster = queue(binary);
     redrives_each_dead_letter_once(&cluster);
     deletes_the_offsets_of_one_topic(&cluster);

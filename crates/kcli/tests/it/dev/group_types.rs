@@ -68,7 +68,7 @@ fn share_groups_tool(cluster: &Cluster, options: &str) -> Vec<String> {
     words.collect()
 }
 
-pub(crate) fn share_group_is_reset_inspected_and_deleted(binary: &Path) {
+pub(crate) fn a_share_group_is_reset_inspected_and_deleted(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     cluster.kcli("topic create jobs -p 1").ok();
     let jobs = ["a", "b", "c", "d"].map(|value| json!({ "value": value }));
@@ -171,7 +171,7 @@ pub(crate) fn share_group_is_reset_inspected_and_deleted(binary: &Path) {
     assert_eq!(tool("--list"), [""; 0]);
 }
 
-pub(crate) fn groups_are_rewound_to_earlier_commits(binary: &Path) {
+pub(crate) fn group_rewind_returns_to_earlier_commits_and_never_moves_forward(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     cluster.kcli("topic create jobs -p 1").ok();
     produce(
@@ -305,7 +305,7 @@ pub(crate) fn dead_letters_are_redriven_once(binary: &Path) {
     assert_eq!(values, json!([["a"], ["b"], ["c"], ["d"], ["a"], ["b"]]));
 }
 
-pub(crate) fn streams_group_shows_its_tasks(binary: &Path) {
+pub(crate) fn a_streams_group_shows_its_tasks(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     cluster.kcli("topic create clicks -p 2").ok();
     cluster.kcli("topic create users -p 1").ok();

@@ -13,7 +13,7 @@ fn column(rows: &Value, key: &str) -> Value {
     rows.iter().map(|row| row[key].clone()).collect()
 }
 
-pub(crate) fn is_traced_to_topics_and_groups(binary: &Path) {
+pub(crate) fn topics_and_groups_are_sorted_by_load_and_log_levels_change(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     let json = |line: &str| cluster.kcli(&format!("{line} -o json")).ok().json();
     cluster.kcli("topic create a b c -p 2").ok();

@@ -199,7 +199,7 @@ fn assert_has(text: &str, parts: &[&str]) {
     }
 }
 
-pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
+pub(crate) fn a_cut_over_leaves_no_group_behind_and_moves_none_back(binary: &Path) {
     let options = "--controllers 1 -c offsets.topic.num.partitions=1";
     let clusters = MigrationClusters::start(binary, 2, options);
     let (source, target) = (&clusters.source, &clusters.target);
@@ -286,7 +286,7 @@ pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
     );
 }
 
-pub(crate) fn missing_permissions(binary: &Path) {
+pub(crate) fn a_cut_over_names_missing_permissions_before_it_closes_a_topic(binary: &Path) {
     let clusters = MigrationClusters::start(binary, 1, "-c offsets.topic.num.partitions=1");
     let (source, target) = (&clusters.source, &clusters.target);
     run_all(source, &["topic create t fixed secret kept payroll -p 1"]);
@@ -380,12 +380,12 @@ pub(crate) fn missing_permissions(binary: &Path) {
     );
 }
 
-pub(crate) fn deletions_in_the_source(binary: &Path) {
+pub(crate) fn a_cut_over_keeps_deleted_what_the_source_has_deleted(binary: &Path) {
     let clusters = MigrationClusters::start(binary, 1, "-c offsets.topic.num.partitions=1");
     migrate_deletions(&clusters, false);
 }
 
-pub(crate) fn deletions_with_translated_offsets(binary: &Path) {
+pub(crate) fn a_translating_cut_over_keeps_deleted_what_the_source_has_deleted(binary: &Path) {
     migrate_deletions(&MigrationClusters::start_translating(binary), true);
 }
 
@@ -469,13 +469,13 @@ fn migrate_deletions(clusters: &MigrationClusters, translates: bool) {
     assert_eq!(described.lines().count(), 1, "{described}");
 }
 
-pub(crate) fn settings_and_records_that_they_would_reject(binary: &Path) {
+pub(crate) fn a_cut_over_keeps_settings_and_the_records_that_they_would_reject(binary: &Path) {
     let clusters = MigrationClusters::start(binary, 1, "-c offsets.topic.num.partitions=1");
     assert!(!clusters.plan("").ok().stderr.contains(TRANSLATION_REMARK));
     migrate_rejected_records(&clusters);
 }
 
-pub(crate) fn translation_without_alter(binary: &Path) {
+pub(crate) fn a_cut_over_without_alter_translates_offsets(binary: &Path) {
     let clusters = MigrationClusters::start_translating(binary);
     run_all(&clusters.source, &["topic create first -p 1"]);
     assert_has(&clusters.plan("").ok().stderr, &[TRANSLATION_REMARK]);

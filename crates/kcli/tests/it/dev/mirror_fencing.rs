@@ -64,7 +64,9 @@ fn mirror_up_to(target: &Cluster, end: Offset) -> BackgroundKcli {
     mirror
 }
 
-pub(crate) fn late_batches_are_fenced_after_the_source_has_deleted_their_records(binary: &Path) {
+pub(crate) fn a_mirror_fences_late_batches_after_the_source_has_deleted_their_records(
+    binary: &Path,
+) {
     let (source, target) = start_clusters(binary);
     let produce = |values| write(&source, &format!("t --timestamp {TIME}"), values);
     let trim = || source.kcli("topic trim t --before end --yes").ok();

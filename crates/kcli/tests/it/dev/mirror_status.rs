@@ -142,7 +142,7 @@ pub(crate) fn status_and_metrics_report_what_is_not_copied_until_it_is(binary: &
     });
 }
 
-pub(crate) fn status_without_a_quorum_shows_what_the_live_broker_knows(binary: &Path) {
+pub(crate) fn mirror_status_without_a_quorum_shows_what_the_live_broker_knows(binary: &Path) {
     let (source, target) = (Cluster::new(1), Cluster::new(2));
     start(&source, binary, "");
     start(&target, binary, "--controllers 1");

@@ -11,7 +11,9 @@ use crate::cluster::{Cluster, Outcome};
 /// The first broker's schema registry is this far above the base port, and its REST proxy follows.
 const REGISTRY_ABOVE: u16 = 350;
 
-pub(crate) fn change_a_running_cluster(binary: &Path) {
+pub(crate) fn new_options_are_applied_to_a_running_cluster_and_bad_ones_leave_it_intact(
+    binary: &Path,
+) {
     let cluster = Cluster::new(1);
     let start = cluster.start_line(binary);
     // The server accepts this key, and then cannot bind the port.
@@ -69,7 +71,7 @@ pub(crate) fn change_a_running_cluster(binary: &Path) {
     assert_eq!(records.stdout, "verde\n");
 }
 
-pub(crate) fn tiered_storage(binary: &Path) {
+pub(crate) fn tiered_storage_is_added_and_wiped_with_the_cluster(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     let create = "topic create archive -c remote.storage.enable=true";
     says(
@@ -124,7 +126,7 @@ fn assert_retention_keys_are_explained(cluster: &Cluster) {
     }
 }
 
-pub(crate) fn fixed_options(binary: &Path) {
+pub(crate) fn options_that_cannot_change_are_named_with_commands_that_work(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     let first = nodes(&cluster);
     for (options, difference) in [

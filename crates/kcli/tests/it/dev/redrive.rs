@@ -58,7 +58,7 @@ fn redrive(cluster: &Cluster, arguments: &str, status: i32) -> Value {
     json!(summary)
 }
 
-pub(crate) fn keeps_only_the_records_that_fail(binary: &Path) {
+pub(crate) fn a_redrive_keeps_only_the_records_that_fail(binary: &Path) {
     let cluster = queue(binary);
     let jobs = [
         json!({ "key": "a", "value": "job" }),
@@ -127,7 +127,7 @@ pub(crate) fn keeps_only_the_records_that_fail(binary: &Path) {
     );
 }
 
-pub(crate) fn never_revives_an_aborted_record(binary: &Path) {
+pub(crate) fn a_redrive_never_revives_an_aborted_record(binary: &Path) {
     let cluster = queue(binary);
     let runtime = Runtime::new().expect("a runtime");
     let producer = TransactionalProducer::init(
@@ -192,7 +192,7 @@ pub(crate) fn never_revives_an_aborted_record(binary: &Path) {
     );
 }
 
-pub(crate) fn reports_a_record_that_was_lost_before_its_dead_letter(binary: &Path) {
+pub(crate) fn a_redrive_reports_a_record_that_was_lost_before_its_dead_letter(binary: &Path) {
     let cluster = queue(binary);
     let wait_for_event = |text: &str| {
         wait_for_value(&json!(true), || {
@@ -223,7 +223,7 @@ pub(crate) fn reports_a_record_that_was_lost_before_its_dead_letter(binary: &Pat
     assert_eq!(redrive(&cluster, "workers", 1), json!([1, [], []]));
 }
 
-pub(crate) fn recognizes_dead_letters_of_another_cluster(binary: &Path) {
+pub(crate) fn a_redrive_recognizes_dead_letters_of_another_cluster(binary: &Path) {
     let cluster = queue(binary);
     produce(&cluster, "jobs", &[json!({ "value": "local" })]);
     reject(&cluster, 1);
@@ -253,7 +253,7 @@ pub(crate) fn recognizes_dead_letters_of_another_cluster(binary: &Path) {
     assert_eq!(values("jobs"), json!([["local"], ["local"]]));
 }
 
-pub(crate) fn explains_keys_that_it_cannot_check(binary: &Path) {
+pub(crate) fn a_redrive_explains_keys_that_it_cannot_check(binary: &Path) {
     let cluster = queue(binary);
     cluster
         .kcli("config set topic/jobs cleanup.policy=compact,delete --yes")
@@ -291,7 +291,7 @@ pub(crate) fn explains_keys_that_it_cannot_check(binary: &Path) {
     assert_eq!(redrive(&cluster, "workers", 0), json!([2, [], []]));
 }
 
-pub(crate) fn settles_the_batch_of_a_killed_run(binary: &Path) {
+pub(crate) fn a_redrive_settles_the_batch_of_a_killed_run(binary: &Path) {
     let cluster = queue(binary);
     produce(&cluster, "jobs", &vec![json!({ "value": "job" }); 2]);
     reject(&cluster, 2);
@@ -337,7 +337,7 @@ pub(crate) fn settles_the_batch_of_a_killed_run(binary: &Path) {
     assert!(warnings.contains("since been deleted"), "{warnings}");
 }
 
-pub(crate) fn concurrent_runs_produce_each_record_once(binary: &Path) {
+pub(crate) fn concurrent_redrives_produce_each_record_once(binary: &Path) {
     let cluster = queue(binary);
     let jobs = Vec::from_iter((0..1000).map(|index| json!({ "value": format!("job {index}") })));
     produce(&cluster, "jobs", &jobs);
@@ -353,7 +353,7 @@ pub(crate) fn concurrent_runs_produce_each_record_once(binary: &Path) {
     assert_eq!(originals, redriven);
 }
 
-pub(crate) fn counts_foreign_records_and_rejects_an_unknown_group(binary: &Path) {
+pub(crate) fn a_redrive_counts_foreign_records_and_rejects_an_unknown_group(binary: &Path) {
     let cluster = queue(binary);
     produce(&cluster, "jobs", &vec![json!({ "value": "job" }); 3]);
     reject(&cluster, 3);

@@ -122,7 +122,7 @@ fn audit_finds_damaged_metadata_backups(cluster: &Cluster) {
     cluster.kcli("audit --remote t").ok();
 }
 
-pub(crate) fn audit_finds_removed_and_changed_objects(binary: &Path) {
+pub(crate) fn remote_audit_finds_removed_and_changed_objects(binary: &Path) {
     let cluster = start(binary, 1);
     let audit = "audit --remote t";
     fails(&cluster, audit, 10, "nothing was verified");
@@ -222,7 +222,7 @@ pub(crate) fn audit_finds_removed_and_changed_objects(binary: &Path) {
     assert!(health.stdout.contains(".log"), "{}", health.stdout);
 }
 
-pub(crate) fn an_unwritable_bucket_is_reported_until_it_recovers(binary: &Path) {
+pub(crate) fn remote_status_and_health_report_an_unwritable_bucket(binary: &Path) {
     let cluster = start(binary, 1);
     upload(&cluster, 10);
     until(&cluster, "remote status", |status| {
@@ -276,7 +276,7 @@ pub(crate) fn an_unwritable_bucket_is_reported_until_it_recovers(binary: &Path) 
     }
 }
 
-pub(crate) fn check_finds_brokers_that_do_not_share_the_bucket(binary: &Path) {
+pub(crate) fn remote_check_finds_brokers_that_do_not_share_the_bucket(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     for line in ["remote check", "remote status", "audit --remote"] {
         fails(&cluster, line, 1, "the cluster has no bucket");
@@ -321,7 +321,7 @@ pub(crate) fn check_finds_brokers_that_do_not_share_the_bucket(binary: &Path) {
     assert!(objects.is_empty(), "{objects:?}");
 }
 
-pub(crate) fn commands_require_their_acls(binary: &Path) {
+pub(crate) fn remote_commands_require_their_acls(binary: &Path) {
     let cluster = Cluster::new(1);
     cluster
         .kcli(&format!("{} --secure --tiered", cluster.start_line(binary)))
@@ -366,7 +366,7 @@ pub(crate) fn commands_require_their_acls(binary: &Path) {
 }
 
 /// Nothing is uploaded by itself here, because the delays are the defaults.
-pub(crate) fn a_flush_brings_the_recovery_point_up_to_now(binary: &Path) {
+pub(crate) fn remote_flush_brings_the_recovery_point_up_to_now(binary: &Path) {
     let cluster = Cluster::new(2);
     let (line, bucket) = (cluster.start_line(binary), cluster.path("bucket"));
     cluster

@@ -31,7 +31,7 @@ fn consume(cluster: &Cluster) -> String {
     cluster.kcli("consume kept --from-beginning -e").ok().stdout
 }
 
-pub(crate) fn keeps_every_record_on_every_replica(binary: &Path) {
+pub(crate) fn disabling_tiered_storage_can_download_the_history_first(binary: &Path) {
     let cluster = start(binary, 2);
     cluster.kcli(&format!("{CREATE} -r 2")).ok();
     for end in [10, 20, 30] {
@@ -61,7 +61,7 @@ pub(crate) fn keeps_every_record_on_every_replica(binary: &Path) {
     cluster.kcli("audit kept").ok();
 }
 
-pub(crate) fn survives_a_killed_former_leader(binary: &Path) {
+pub(crate) fn a_downloaded_history_survives_a_killed_former_leader(binary: &Path) {
     let cluster = start(binary, 3);
     let transfer_to = |id: u8| {
         eventually(Duration::from_mins(1), || {

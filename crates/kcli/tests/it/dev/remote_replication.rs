@@ -25,7 +25,7 @@ fn item(estimate: &Value, kind: &str) -> Value {
         .clone()
 }
 
-pub(crate) fn shows_in_the_bill_and_its_failure_in_health(binary: &Path) {
+pub(crate) fn bucket_replication_shows_in_the_bill_and_its_failure_in_health(binary: &Path) {
     let cluster = Cluster::new(2);
     let (line, bucket) = (cluster.start_line(binary), cluster.path("bucket"));
     let settings = format!(

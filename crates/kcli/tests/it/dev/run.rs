@@ -71,7 +71,7 @@ impl<'a> Workspace<'a> {
     }
 }
 
-pub(super) fn passes_on_streams_and_exit_codes_and_keeps_logs(binary: &Path) {
+pub(super) fn run_passes_on_streams_and_exit_codes_and_keeps_logs(binary: &Path) {
     let workspace = Workspace::new(binary);
     let rival = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = rival.local_addr().expect("an address");
@@ -103,7 +103,7 @@ pub(super) fn passes_on_streams_and_exit_codes_and_keeps_logs(binary: &Path) {
     }
 }
 
-pub(super) fn warns_about_a_misspelled_config(binary: &Path) {
+pub(super) fn run_warns_about_a_misspelled_config(binary: &Path) {
     let workspace = Workspace::new(binary);
     let shell = |script| workspace.shell(script).assert().success();
     shell("run --brokers 1 -c num.partitions=3 -- true").stderr("");
@@ -112,7 +112,7 @@ pub(super) fn warns_about_a_misspelled_config(binary: &Path) {
     assert!(stderr.contains("did you mean num.partitions?"), "{stderr}");
 }
 
-pub(super) fn passes_on_signals(binary: &Path) {
+pub(super) fn run_passes_on_signals(binary: &Path) {
     let workspace = Workspace::new(binary);
     for signal in [Signal::INT, Signal::TERM] {
         let mut kcli = workspace.spawn(
@@ -125,7 +125,7 @@ pub(super) fn passes_on_signals(binary: &Path) {
     }
 }
 
-pub(super) fn leaves_nothing_after_sigkill(binary: &Path) {
+pub(super) fn run_leaves_nothing_after_sigkill(binary: &Path) {
     let workspace = Workspace::new(binary);
     let run = r#"run --brokers 1 -- sh -ec 'kcli dev kill 1; kcli dev restart 1; kcli dev pause 1
         kcli dev run --raudal "$SERVER" --brokers 1 -- sh -c "sleep 300 & echo ready; wait"'"#;
@@ -145,7 +145,7 @@ pub(super) fn leaves_nothing_after_sigkill(binary: &Path) {
     }
 }
 
-pub(super) fn ignores_the_settings_of_other_clusters(binary: &Path) {
+pub(super) fn run_ignores_the_settings_of_other_clusters(binary: &Path) {
     let workspace = Workspace::new(binary);
     let script = r#"
         printf 'bootstrap-server="127.0.0.1:1"\nsecurity.protocol="SASL_SSL"\n' >.kcli.toml
@@ -161,7 +161,7 @@ pub(super) fn ignores_the_settings_of_other_clusters(binary: &Path) {
     workspace.shell(script).assert().success();
 }
 
-pub(super) fn serves_a_failover_until_its_input_closes(binary: &Path) {
+pub(super) fn run_serves_a_failover_until_its_input_closes(binary: &Path) {
     let workspace = Workspace::new(binary);
     let cluster = TestCluster::start(&mut workspace.shell("run"));
     let shell = |script| {
@@ -182,7 +182,7 @@ pub(super) fn serves_a_failover_until_its_input_closes(binary: &Path) {
     workspace.check_clean().expect("nothing is left");
 }
 
-pub(super) fn base_port_0_selects_free_ports(binary: &Path) {
+pub(super) fn start_base_port_0_selects_free_ports(binary: &Path) {
     let line = format!(
         "dev start --brokers 1 --base-port 0 -o json --raudal {}",
         binary.display()

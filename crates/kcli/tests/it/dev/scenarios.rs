@@ -8,311 +8,10 @@ use std::process::Command;
 use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
-use super::{
-    balance, events, fields, group_types, load, migrate, mirror, mirror_failover, mirror_promotion,
-    mirror_status, options, share_consume, transactions,
-};
-use crate::Scenario;
+use super::{events, fields};
 use crate::cluster::Cluster;
 
-/// All of them.
-pub(crate) const ALL: &[(&str, Scenario)] = &[
-    (
-        "dry_run_changes_nothing_in_any_command",
-        super::dry_run::changes_nothing_in_any_command,
-    ),
-    ("columns_and_json_fields_stay", fields::stay),
-    (
-        "broker_drain_needs_only_the_other_brokers",
-        super::drain::needs_only_the_other_brokers,
-    ),
-    (
-        "run_passes_on_streams_and_exit_codes_and_keeps_logs",
-        super::run::passes_on_streams_and_exit_codes_and_keeps_logs,
-    ),
-    (
-        "run_warns_about_a_misspelled_config",
-        super::run::warns_about_a_misspelled_config,
-    ),
-    ("run_passes_on_signals", super::run::passes_on_signals),
-    (
-        "run_leaves_nothing_after_sigkill",
-        super::run::leaves_nothing_after_sigkill,
-    ),
-    (
-        "run_ignores_the_settings_of_other_clusters",
-        super::run::ignores_the_settings_of_other_clusters,
-    ),
-    (
-        "run_serves_a_failover_until_its_input_closes",
-        super::run::serves_a_failover_until_its_input_closes,
-    ),
-    (
-        "start_base_port_0_selects_free_ports",
-        super::run::base_port_0_selects_free_ports,
-    ),
-    (
-        "whatif_forecasts_a_real_failover",
-        super::whatif::forecasts_a_real_failover,
-    ),
-    (
-        "balance_only_manual_assignments_stay_pinned",
-        balance::only_manual_assignments_stay_pinned,
-    ),
-    (
-        "balance_decommissioning_outlives_the_command",
-        balance::decommissioning_outlives_the_command,
-    ),
-    (
-        "balance_several_brokers_are_decommissioned_together_or_not_at_all",
-        balance::several_brokers_are_decommissioned_together_or_not_at_all,
-    ),
-    (
-        "balance_a_dead_broker_is_healed_and_decommissioned",
-        balance::a_dead_broker_is_healed_and_decommissioned,
-    ),
-    (
-        "balance_a_reassignment_file_moves_a_replica_between_log_dirs",
-        balance::a_reassignment_file_moves_a_replica_between_log_dirs,
-    ),
-    (
-        "ports_that_are_taken_are_named_before_anything_starts",
-        taken_ports,
-    ),
-    (
-        "topics_and_groups_are_sorted_by_load_and_log_levels_change",
-        load::is_traced_to_topics_and_groups,
-    ),
-    (
-        "group_rewind_returns_to_earlier_commits_and_never_moves_forward",
-        group_types::groups_are_rewound_to_earlier_commits,
-    ),
-    (
-        "a_share_group_is_reset_inspected_and_deleted",
-        group_types::share_group_is_reset_inspected_and_deleted,
-    ),
-    (
-        "remote_audit_finds_removed_and_changed_objects",
-        super::remote::audit_finds_removed_and_changed_objects,
-    ),
-    (
-        "remote_status_and_health_report_an_unwritable_bucket",
-        super::remote::an_unwritable_bucket_is_reported_until_it_recovers,
-    ),
-    (
-        "remote_check_finds_brokers_that_do_not_share_the_bucket",
-        super::remote::check_finds_brokers_that_do_not_share_the_bucket,
-    ),
-    (
-        "remote_flush_brings_the_recovery_point_up_to_now",
-        super::remote::a_flush_brings_the_recovery_point_up_to_now,
-    ),
-    (
-        "remote_commands_require_their_acls",
-        super::remote::commands_require_their_acls,
-    ),
-    (
-        "dead_letters_are_redriven_once",
-        group_types::dead_letters_are_redriven_once,
-    ),
-    (
-        "a_redrive_keeps_only_the_records_that_fail",
-        super::redrive::keeps_only_the_records_that_fail,
-    ),
-    (
-        "a_redrive_reports_a_record_that_was_lost_before_its_dead_letter",
-        super::redrive::reports_a_record_that_was_lost_before_its_dead_letter,
-    ),
-    (
-        "a_redrive_recognizes_dead_letters_of_another_cluster",
-        super::redrive::recognizes_dead_letters_of_another_cluster,
-    ),
-    (
-        "a_redrive_explains_keys_that_it_cannot_check",
-        super::redrive::explains_keys_that_it_cannot_check,
-    ),
-    (
-        "a_redrive_settles_the_batch_of_a_killed_run",
-        super::redrive::settles_the_batch_of_a_killed_run,
-    ),
-    (
-        "concurrent_redrives_produce_each_record_once",
-        super::redrive::concurrent_runs_produce_each_record_once,
-    ),
-    (
-        "a_redrive_never_revives_an_aborted_record",
-        super::redrive::never_revives_an_aborted_record,
-    ),
-    (
-        "a_redrive_counts_foreign_records_and_rejects_an_unknown_group",
-        super::redrive::counts_foreign_records_and_rejects_an_unknown_group,
-    ),
-    (
-        "the_console_redrives_and_deletes_offsets",
-        super::group_routes::console_redrives_and_deletes_offsets,
-    ),
-    (
-        "a_streams_group_shows_its_tasks",
-        group_types::streams_group_shows_its_tasks,
-    ),
-    (
-        "a_share_consumer_acknowledges_what_it_prints",
-        share_consume::acknowledges_what_it_prints,
-    ),
-    (
-        "a_blocked_share_group_is_reported_without_members",
-        share_consume::blocked_group_is_reported_without_members,
-    ),
-    (
-        "a_share_group_survives_a_killed_leader",
-        share_consume::survives_a_killed_leader,
-    ),
-    (
-        "disabling_tiered_storage_can_download_the_history_first",
-        super::remote_download::keeps_every_record_on_every_replica,
-    ),
-    (
-        "bucket_replication_shows_in_the_bill_and_its_failure_in_health",
-        super::remote_replication::shows_in_the_bill_and_its_failure_in_health,
-    ),
-    (
-        "a_downloaded_history_survives_a_killed_former_leader",
-        super::remote_download::survives_a_killed_former_leader,
-    ),
-    (
-        "topic_restore_undoes_the_chosen_deletion",
-        super::topic_restore::undoes_the_chosen_deletion,
-    ),
-    (
-        "a_topic_policy_is_applied_with_its_topics_and_reported",
-        super::topic_policy::is_applied_with_its_topics_and_reported,
-    ),
-    (
-        "a_topic_policy_on_retention_stops_a_migration_but_not_a_mirror",
-        super::topic_policy::on_retention_stops_a_migration_but_not_a_mirror,
-    ),
-    ("nodes_die_and_come_back_one_by_one", lifecycle),
-    (
-        "new_options_are_applied_to_a_running_cluster_and_bad_ones_leave_it_intact",
-        options::change_a_running_cluster,
-    ),
-    (
-        "options_that_cannot_change_are_named_with_commands_that_work",
-        options::fixed_options,
-    ),
-    (
-        "tiered_storage_is_added_and_wiped_with_the_cluster",
-        options::tiered_storage,
-    ),
-    (
-        "a_cluster_goes_on_with_the_server_that_is_named",
-        other_build,
-    ),
-    (
-        "a_killed_leader_loses_nothing_and_the_report_can_be_verified",
-        drill_kill,
-    ),
-    (
-        "a_secure_cluster_is_drilled_and_audited_by_its_administrator_alone",
-        secure,
-    ),
-    (
-        "the_history_tells_who_changed_a_topic_and_what_it_looked_like",
-        events::history,
-    ),
-    (
-        "a_transaction_whose_coordinator_is_down_or_hidden_does_not_count_as_hanging",
-        transactions::unseen_coordinator,
-    ),
-    (
-        "a_mirror_copies_each_record_once_under_kills_and_a_group_reads_each_once",
-        mirror::a_mirror_copies_each_record_once_under_kills_and_a_group_reads_each_once,
-    ),
-    (
-        "a_broker_mirrors_topics_that_come_change_and_go",
-        mirror::a_broker_mirrors_topics_that_come_change_and_go,
-    ),
-    (
-        "a_standby_reports_skipped_records_and_ignores_a_source_that_returns",
-        mirror_failover::a_standby_reports_skipped_records_and_ignores_a_source_that_returns,
-    ),
-    (
-        "a_mirror_fences_late_batches_after_the_source_has_deleted_their_records",
-        super::mirror_fencing::late_batches_are_fenced_after_the_source_has_deleted_their_records,
-    ),
-    (
-        "a_promotion_keeps_all_offsets_and_a_reversal_reports_what_was_left",
-        mirror_promotion::a_promotion_keeps_all_offsets_and_a_reversal_reports_what_was_left,
-    ),
-    (
-        "a_migration_moves_everything_once_and_can_be_taken_back",
-        mirror::a_migration_moves_everything_once_and_can_be_taken_back,
-    ),
-    (
-        "a_cut_over_leaves_no_group_behind_and_moves_none_back",
-        migrate::offline_coordinators_and_members_in_the_target,
-    ),
-    (
-        "a_cut_over_names_missing_permissions_before_it_closes_a_topic",
-        migrate::missing_permissions,
-    ),
-    (
-        "a_cut_over_keeps_deleted_what_the_source_has_deleted",
-        migrate::deletions_in_the_source,
-    ),
-    (
-        "a_cut_over_keeps_settings_and_the_records_that_they_would_reject",
-        migrate::settings_and_records_that_they_would_reject,
-    ),
-    (
-        "a_translating_cut_over_keeps_deleted_what_the_source_has_deleted",
-        migrate::deletions_with_translated_offsets,
-    ),
-    (
-        "a_cut_over_without_alter_translates_offsets",
-        migrate::translation_without_alter,
-    ),
-    (
-        "status_and_metrics_report_what_is_not_copied_until_it_is",
-        mirror_status::status_and_metrics_report_what_is_not_copied_until_it_is,
-    ),
-    (
-        "mirror_status_without_a_quorum_shows_what_the_live_broker_knows",
-        mirror_status::status_without_a_quorum_shows_what_the_live_broker_knows,
-    ),
-    (
-        "schemas_keep_their_ids_and_never_replace_those_of_the_target",
-        mirror_status::schemas_keep_their_ids_and_never_replace_those_of_the_target,
-    ),
-    (
-        "drill_isolate_fails_over_and_heals",
-        super::sick_broker::isolate,
-    ),
-    ("drill_isolates_and_kills_a_rack", super::sick_broker::rack),
-    (
-        "drill_corrupt_is_found_and_rebuilt",
-        super::sick_broker::corrupt,
-    ),
-    ("a_drill_asks_first_and_respects_protection", drill_asks),
-    (
-        "a_drill_that_met_another_process_does_not_pass_and_leaves_no_topic",
-        drill_misses,
-    ),
-    (
-        "an_audit_finds_the_batch_that_was_changed_on_one_replica",
-        audit,
-    ),
-    (
-        "an_audit_tells_lost_records_from_those_that_retention_deletes",
-        audit_of_starts,
-    ),
-    (
-        "events_are_trimmed_once_a_follower_that_hangs_has_deleted_them_too",
-        trim_while_a_follower_hangs,
-    ),
-];
-
-fn taken_ports(binary: &Path) {
+pub(super) fn ports_that_are_taken_are_named_before_anything_starts(binary: &Path) {
     let cluster = Cluster::new(3);
     let second = cluster.base_port() + 1;
     let taken = TcpListener::bind(("127.0.0.1", second)).expect("free");
@@ -327,7 +26,7 @@ fn taken_ports(binary: &Path) {
     cluster.kcli("dev status").exits(1);
 }
 
-fn lifecycle(binary: &Path) {
+pub(super) fn nodes_die_and_come_back_one_by_one(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     let again = cluster.kcli("dev start").ok();
     assert!(again.stderr.contains("already running"), "{}", again.stderr);
@@ -369,7 +68,7 @@ fn bundle(cluster: &Cluster) {
 }
 
 /// Its first build is gone, as after a clean-up.
-fn other_build(binary: &Path) {
+pub(super) fn a_cluster_goes_on_with_the_server_that_is_named(binary: &Path) {
     let cluster = Cluster::new(1);
     let former = cluster.path("former");
     std::os::unix::fs::symlink(binary, &former).expect("a link");
@@ -401,7 +100,7 @@ fn a_process_that_is_not_ours_is_left_alone(cluster: &Cluster) {
     fs::write(&file, text).expect("written");
 }
 
-fn drill_kill(binary: &Path) {
+pub(super) fn a_killed_leader_loses_nothing_and_the_report_can_be_verified(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 3 -r 3").ok();
     let line = "drill kill --topic t --duration 8s --before 2s --rate 200 --restore --yes -o json \
@@ -445,7 +144,7 @@ fn drill_kill(binary: &Path) {
     assert!(lost.stderr.contains("is lost"), "{}", lost.stderr);
 }
 
-fn drill_asks(binary: &Path) {
+pub(super) fn a_drill_asks_first_and_respects_protection(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     cluster.kcli("topic create t -p 1 -r 1").ok();
     let line = "drill kill --topic t --duration 2s";
@@ -471,7 +170,7 @@ fn drill_asks(binary: &Path) {
 }
 
 /// The signal goes to a process that has nothing to do with the cluster.
-fn drill_misses(binary: &Path) {
+pub(super) fn a_drill_that_met_another_process_does_not_pass_and_leaves_no_topic(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     let mut other = Command::new("sleep").arg("600").spawn().expect("sleeps");
     let line = format!(
@@ -488,7 +187,7 @@ fn drill_misses(binary: &Path) {
 }
 
 /// Clients log in, nodes have certificates, and the drill finds the administrator's file by itself.
-fn secure(binary: &Path) {
+pub(super) fn a_secure_cluster_is_drilled_and_audited_by_its_administrator_alone(binary: &Path) {
     let cluster = Cluster::new(3);
     let start = format!("{} --secure", cluster.start_line(binary));
     let refused = cluster.kcli(&format!("{start} -c super.users=User:ANONYMOUS"));
@@ -519,7 +218,7 @@ fn secure(binary: &Path) {
     assert!(!cluster.path("dev").exists_now(), "the folder is gone");
 }
 
-fn audit(binary: &Path) {
+pub(super) fn an_audit_finds_the_batch_that_was_changed_on_one_replica(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 1 -r 3").ok();
     // A drill writes many small batches, and leaves everything as it found it.
@@ -556,7 +255,7 @@ fn audit(binary: &Path) {
 }
 
 /// One replica loses the first half of its log: it gets it back if it knows of that, else an audit tells.
-fn audit_of_starts(binary: &Path) {
+pub(super) fn an_audit_tells_lost_records_from_those_that_retention_deletes(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     let line = "topic create t --replica-assignment 1:2:3 -c segment.bytes=1048576";
     cluster.kcli(line).ok();
@@ -589,7 +288,7 @@ fn audit_of_starts(binary: &Path) {
     }
 }
 
-fn trim_while_a_follower_hangs(binary: &Path) {
+pub(super) fn events_are_trimmed_once_a_follower_that_hangs_has_deleted_them_too(binary: &Path) {
     let cluster = Cluster::new(3);
     // So that the follower is not fenced while it hangs.
     let patient = "-c broker.session.timeout.ms=600000";

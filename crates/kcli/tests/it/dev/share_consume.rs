@@ -8,7 +8,7 @@ use testkit::{eventually, ok_if};
 
 use crate::cluster::Cluster;
 
-pub(crate) fn acknowledges_what_it_prints(binary: &Path) {
+pub(crate) fn a_share_consumer_acknowledges_what_it_prints(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     cluster.kcli("topic create jobs -p 1").ok();
     cluster
@@ -74,7 +74,7 @@ pub(crate) fn acknowledges_what_it_prints(binary: &Path) {
     }
 }
 
-pub(crate) fn survives_a_killed_leader(binary: &Path) {
+pub(crate) fn a_share_group_survives_a_killed_leader(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     let line =
         "drill kill --share-group --duration 6s --before 2s --rate 200 --restore --yes -o json";
@@ -98,7 +98,7 @@ pub(crate) fn survives_a_killed_leader(binary: &Path) {
     assert_eq!(groups, "");
 }
 
-pub(crate) fn blocked_group_is_reported_without_members(binary: &Path) {
+pub(crate) fn a_blocked_share_group_is_reported_without_members(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     fs::write(cluster.path("jobs.txt"), "a\n").expect("written");
     for line in [

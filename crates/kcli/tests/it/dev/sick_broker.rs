@@ -4,12 +4,12 @@ use std::path::Path;
 
 use crate::cluster::Cluster;
 
-pub(crate) fn isolate(binary: &Path) {
+pub(crate) fn drill_isolate_fails_over_and_heals(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     drill(&cluster, "isolate", &["leader", "restored", "isrFull"]);
 }
 
-pub(crate) fn corrupt(binary: &Path) {
+pub(crate) fn drill_corrupt_is_found_and_rebuilt(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create mine -p 1 -r 3").ok();
     let refused = cluster
@@ -24,7 +24,7 @@ pub(crate) fn corrupt(binary: &Path) {
     );
 }
 
-pub(crate) fn rack(binary: &Path) {
+pub(crate) fn drill_isolates_and_kills_a_rack(binary: &Path) {
     let cluster = Cluster::new(4);
     let start = cluster.start_line(binary);
     cluster

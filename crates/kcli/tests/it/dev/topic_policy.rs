@@ -12,7 +12,7 @@ use crate::cluster::Cluster;
 
 const APPLY: &str = "apply -f cluster.yaml --yes";
 
-pub(crate) fn is_applied_with_its_topics_and_reported(binary: &Path) {
+pub(crate) fn a_topic_policy_is_applied_with_its_topics_and_reported(binary: &Path) {
     let cluster = Cluster::new(1);
     let start = cluster.start_line(binary);
     let in_file = cluster.kcli(&format!("{start} -c raudal.topic.policy.max.partitions=2"));
@@ -77,7 +77,7 @@ pub(crate) fn is_applied_with_its_topics_and_reported(binary: &Path) {
     });
 }
 
-pub(crate) fn on_retention_stops_a_migration_but_not_a_mirror(binary: &Path) {
+pub(crate) fn a_topic_policy_on_retention_stops_a_migration_but_not_a_mirror(binary: &Path) {
     let [source, target] = [1, 1].map(|count| Cluster::start(binary, count));
     source
         .kcli("config set broker/default log.retention.ms=-1")

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::fields;
 use super::remote::{fails, start, upload};
 
-pub(crate) fn undoes_the_chosen_deletion(binary: &Path) {
+pub(crate) fn topic_restore_undoes_the_chosen_deletion(binary: &Path) {
     let cluster = start(binary, 1);
     let json = |line: &str| cluster.kcli(&format!("{line} -o json")).ok().json();
     let consume = |topic: &str| {

@@ -50,7 +50,9 @@ fn assert_unknown(cluster: &Cluster, user: &str, reason: &str) {
     assert!(!abort.exits(1).stdout.contains("would be aborted"));
 }
 
-pub(crate) fn unseen_coordinator(binary: &Path) {
+pub(crate) fn a_transaction_whose_coordinator_is_down_or_hidden_does_not_count_as_hanging(
+    binary: &Path,
+) {
     let cluster = Cluster::new(2);
     let start = cluster.start_line(binary);
     cluster

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::cluster::Cluster;
 
-pub(crate) fn forecasts_a_real_failover(binary: &Path) {
+pub(crate) fn whatif_forecasts_a_real_failover(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create safe -p 3 -r 3").ok();
     let any = cluster.kcli("whatif any -o json").ok().json();

@@ -8,24 +8,7 @@ use inspect::ClusterSnapshot;
 use serde_json::Value;
 use testkit::{eventually, ok_if};
 
-use crate::Scenario;
 use crate::cluster::Cluster;
-
-/// All of them.
-pub(crate) const ALL: &[(&str, Scenario)] = &[
-    (
-        "a_node_that_ran_alone_is_unhealthy_with_a_file_of_three_voters",
-        ran_alone,
-    ),
-    (
-        "a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first",
-        removed_voter,
-    ),
-    (
-        "cluster_snapshot_has_the_condition_of_a_real_broker",
-        condition,
-    ),
-];
 
 /// The default of `offsets.topic.num.partitions`.
 const OFFSETS_PARTITIONS: usize = 50;
@@ -35,7 +18,7 @@ const AUTHORIZER: &str = "-c authorizer.class.name=org.apache.kafka.metadata.aut
                           -c allow.everyone.if.no.acl.found=true";
 
 /// A report that cannot be parsed counts as that of an older broker, so only this test would notice it.
-fn condition(binary: &Path) {
+pub(super) fn cluster_snapshot_has_the_condition_of_a_real_broker(binary: &Path) {
     let cluster = Cluster::new(1);
     cluster.kcli(&cluster.start_line(binary)).ok();
     let config = Config::new(vec![Address::new("127.0.0.1", cluster.base_port())]);
@@ -48,7 +31,7 @@ fn condition(binary: &Path) {
     assert!(snapshot.expect("a snapshot").conditions.contains_key(&1));
 }
 
-fn ran_alone(binary: &Path) {
+pub(super) fn a_node_that_ran_alone_is_unhealthy_with_a_file_of_three_voters(binary: &Path) {
     let cluster = Cluster::new(1);
     cluster
         .kcli(&format!("{} {AUTHORIZER}", cluster.start_line(binary)))
@@ -90,7 +73,9 @@ fn ran_alone(binary: &Path) {
     assert!(!log.contains("api=DescribeConfigs"), "{log}");
 }
 
-fn removed_voter(binary: &Path) {
+pub(super) fn a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first(
+    binary: &Path,
+) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create cities -p 3 -r 3").ok();
     cluster.kcli("perf produce cities -n 1 --size 10").ok();

@@ -12,13 +12,7 @@ use testkit::{eventually, ok_if};
 use types::{Clock as _, SystemClock};
 
 use super::load::Traffic;
-use crate::Scenario;
 use crate::cluster::Cluster;
-
-pub(crate) const ALL: &[(&str, Scenario)] = &[(
-    "a_broker_is_in_maintenance_while_google_announces_an_event_on_its_host",
-    follows_notices,
-)];
 
 /// The values of `maintenance-event` and `preempted`.
 type Notices = [&'static str; 2];
@@ -62,7 +56,9 @@ impl Drop for Watcher {
     }
 }
 
-fn follows_notices(binary: &Path) {
+pub(super) fn a_broker_is_in_maintenance_while_google_announces_an_event_on_its_host(
+    binary: &Path,
+) {
     let cluster = Cluster::start(binary, 3);
     let traffic = Traffic::start(&cluster);
     let notices = Arc::new(Mutex::new(UNAVAILABLE));

@@ -6,19 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::repair::directory;
-use crate::Scenario;
 use crate::cluster::{Cluster, Outcome};
-
-pub(crate) const ALL: &[(&str, Scenario)] = &[
-    (
-        "kubectl_drill_and_roll_act_only_on_verified_pods",
-        drill_and_roll,
-    ),
-    (
-        "kubectl_replace_deletes_only_a_verified_claim_whose_records_have_another_replica",
-        replace,
-    ),
-];
 
 const PROD: &str = "--context lab --namespace prod";
 
@@ -69,7 +57,7 @@ fn deleted(cluster: &Cluster) -> String {
     fs::read_to_string(cluster.path("deleted")).unwrap_or_default()
 }
 
-fn drill_and_roll(binary: &Path) {
+pub(super) fn kubectl_drill_and_roll_act_only_on_verified_pods(binary: &Path) {
     let cluster = start(binary, "");
     let drill = "drill kill --target broker:2 --restore --duration 1s --rate 100 -y";
     for (options, status, message) in [
@@ -116,7 +104,9 @@ fn drill_and_roll(binary: &Path) {
     assert_eq!(deleted(&cluster), "prod/kafka-3\n");
 }
 
-fn replace(binary: &Path) {
+pub(super) fn kubectl_replace_deletes_only_a_verified_claim_whose_records_have_another_replica(
+    binary: &Path,
+) {
     // With the shortest delay, the server competes with kcli for the change of voters.
     let cluster = start(
         binary,

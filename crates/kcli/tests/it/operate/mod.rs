@@ -12,16 +12,37 @@ mod roll;
 mod running;
 
 use crate::Scenario;
+use crate::scenario_table::scenarios;
 
-pub(crate) fn all() -> Vec<(&'static str, Scenario)> {
-    [
-        roll::ALL,
-        repair::ALL,
-        recovery::ALL,
-        health::ALL,
-        host_maintenance::ALL,
-        kubernetes::ALL,
-        pages::ALL,
-    ]
-    .concat()
-}
+pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
+    roll::{
+        a_cluster_is_rolled_under_load_and_nothing_is_lost_or_doubled,
+        a_roll_whose_kcli_is_killed_goes_on_and_restarts_no_node_twice,
+        a_new_version_that_does_not_start_stops_the_roll_at_the_first_node,
+        a_replica_that_does_not_get_in_sync_stops_the_roll,
+        a_roll_ends_after_the_node_that_it_is_at_if_asked_and_if_another_one_dies,
+        a_broker_that_cannot_be_stopped_leads_again,
+        a_roll_reboots_each_machine_once_and_starts_a_node_whose_machine_refuses,
+    }
+    repair::{
+        a_node_that_is_gone_with_its_disk_is_replaced_by_one_command,
+    }
+    recovery::{
+        durable_topics_return_from_a_power_cut_and_health_says_why_others_do_not,
+    }
+    health::{
+        a_node_that_ran_alone_is_unhealthy_with_a_file_of_three_voters,
+        a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first,
+        cluster_snapshot_has_the_condition_of_a_real_broker,
+    }
+    host_maintenance::{
+        a_broker_is_in_maintenance_while_google_announces_an_event_on_its_host,
+    }
+    kubernetes::{
+        kubectl_drill_and_roll_act_only_on_verified_pods,
+        kubectl_replace_deletes_only_a_verified_claim_whose_records_have_another_replica,
+    }
+    pages::{
+        what_the_manual_says_about_operating_a_cluster_works_command_by_command,
+    }
+};

@@ -4,14 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use super::person::Person;
-use crate::Scenario;
 use crate::cluster::Cluster;
-
-/// All of them.
-pub(crate) const ALL: &[(&str, Scenario)] = &[(
-    "what_the_manual_says_about_operating_a_cluster_works_command_by_command",
-    pages,
-)];
 
 /// The order matters: all pages run against one cluster.
 const PAGES: [&str; 5] = [
@@ -62,7 +55,9 @@ const SITUATIONS: &[(&str, &[i32], &str)] = &[
     ),
 ];
 
-fn pages(binary: &Path) {
+pub(super) fn what_the_manual_says_about_operating_a_cluster_works_command_by_command(
+    binary: &Path,
+) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 4 -r 3").ok();
     fs::write(cluster.path("raudal.deb"), "").expect("written");

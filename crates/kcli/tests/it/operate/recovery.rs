@@ -5,16 +5,11 @@ use std::path::Path;
 
 use testkit::{eventually, ok_if};
 
-use crate::Scenario;
 use crate::cluster::Cluster;
 
-/// All of them.
-pub(crate) const ALL: &[(&str, Scenario)] = &[(
-    "durable_topics_return_from_a_power_cut_and_health_says_why_others_do_not",
-    power_cut,
-)];
-
-fn power_cut(binary: &Path) {
+pub(super) fn durable_topics_return_from_a_power_cut_and_health_says_why_others_do_not(
+    binary: &Path,
+) {
     let cluster = Cluster::start(binary, 3);
     cluster
         .kcli("topic create durable -p 1 -r 3 -c flush.messages=1")

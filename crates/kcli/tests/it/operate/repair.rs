@@ -7,17 +7,10 @@ use serde_json::Value;
 
 use super::load::Traffic;
 use super::running::Running;
-use crate::Scenario;
 use crate::cluster::Cluster;
 
-/// All of them.
-pub(crate) const ALL: &[(&str, Scenario)] = &[(
-    "a_node_that_is_gone_with_its_disk_is_replaced_by_one_command",
-    lost_disk,
-)];
-
 /// The node is a broker and a controller, and kcli is killed before it is back.
-fn lost_disk(binary: &Path) {
+pub(super) fn a_node_that_is_gone_with_its_disk_is_replaced_by_one_command(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     let traffic = Traffic::start(&cluster);
     cluster

@@ -7,37 +7,7 @@ use std::path::Path;
 
 use super::load::Traffic;
 use super::running::Running;
-use crate::Scenario;
 use crate::cluster::Cluster;
-
-/// All of them.
-pub(crate) const ALL: &[(&str, Scenario)] = &[
-    (
-        "a_cluster_is_rolled_under_load_and_nothing_is_lost_or_doubled",
-        under_load,
-    ),
-    (
-        "a_roll_whose_kcli_is_killed_goes_on_and_restarts_no_node_twice",
-        killed,
-    ),
-    (
-        "a_new_version_that_does_not_start_stops_the_roll_at_the_first_node",
-        bad_version,
-    ),
-    (
-        "a_replica_that_does_not_get_in_sync_stops_the_roll",
-        out_of_sync,
-    ),
-    (
-        "a_roll_ends_after_the_node_that_it_is_at_if_asked_and_if_another_one_dies",
-        ended_early,
-    ),
-    ("a_broker_that_cannot_be_stopped_leads_again", unstoppable),
-    (
-        "a_roll_reboots_each_machine_once_and_starts_a_node_whose_machine_refuses",
-        reboots,
-    ),
-];
 
 /// The process of each node.
 fn processes(cluster: &Cluster) -> BTreeMap<i64, i64> {
@@ -60,7 +30,7 @@ fn results(json: &serde_json::Value) -> Vec<(i64, String)> {
     items.map(result).collect()
 }
 
-fn under_load(binary: &Path) {
+pub(super) fn a_cluster_is_rolled_under_load_and_nothing_is_lost_or_doubled(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     let traffic = Traffic::start(&cluster);
     cluster.kcli("cluster roll").exits(5);
@@ -88,7 +58,7 @@ fn under_load(binary: &Path) {
     traffic.ends_with_all_there();
 }
 
-fn killed(binary: &Path) {
+pub(super) fn a_roll_whose_kcli_is_killed_goes_on_and_restarts_no_node_twice(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 3 -r 3").ok();
     let first = match cluster.kcli("quorum status -o json").json()["leader"].as_i64() {
@@ -122,7 +92,7 @@ fn killed(binary: &Path) {
     assert_eq!(left.json(), serde_json::json!([]));
 }
 
-fn bad_version(binary: &Path) {
+pub(super) fn a_new_version_that_does_not_start_stops_the_roll_at_the_first_node(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     let traffic = Traffic::start(&cluster);
     let bad = cluster.path("bad");
@@ -153,7 +123,7 @@ fn bad_version(binary: &Path) {
     traffic.ends_with_all_there();
 }
 
-fn out_of_sync(binary: &Path) {
+pub(super) fn a_replica_that_does_not_get_in_sync_stops_the_roll(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 1 -r 3").ok();
     cluster.kcli("perf produce t -n 10 --size 10").ok();
@@ -177,7 +147,9 @@ fn out_of_sync(binary: &Path) {
     cluster.kcli(line).ok();
 }
 
-fn ended_early(binary: &Path) {
+pub(super) fn a_roll_ends_after_the_node_that_it_is_at_if_asked_and_if_another_one_dies(
+    binary: &Path,
+) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 3 -r 3").ok();
     // While one person works on a node, another one does not stop the next.
@@ -215,7 +187,7 @@ fn ended_early(binary: &Path) {
 }
 
 /// On machines that are reached by ssh: here a script that knows one answer.
-fn unstoppable(binary: &Path) {
+pub(super) fn a_broker_that_cannot_be_stopped_leads_again(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create t -p 6 -r 3").ok();
     let ssh = cluster.path("ssh");
@@ -235,7 +207,9 @@ fn unstoppable(binary: &Path) {
     }
 }
 
-fn reboots(binary: &Path) {
+pub(super) fn a_roll_reboots_each_machine_once_and_starts_a_node_whose_machine_refuses(
+    binary: &Path,
+) {
     let cluster = Cluster::start(binary, 3);
     let person = super::person::Person::new(&cluster, binary);
     let programs = format!(
