@@ -1,7 +1,7 @@
 //! Running kcli against a cluster, and looking at what it said.
 
 use std::io::Write as _;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
@@ -115,6 +115,13 @@ pub(crate) fn kcli<'a>(cluster: &Cluster, args: impl IntoIterator<Item = &'a str
 /// Runs kcli with one string of words without blanks in them.
 pub(crate) fn run(cluster: &Cluster, line: &str) -> Outcome {
     kcli(cluster, line.split_whitespace())
+}
+
+/// Waits for a spawned kcli, and returns its exit code and standard error.
+pub(crate) fn ended(child: Child) -> (Option<i32>, String) {
+    let output = child.wait_with_output().expect("kcli ends");
+    let stderr = String::from_utf8(output.stderr).expect("text");
+    (output.status.code(), stderr)
 }
 
 /// How long something takes.

@@ -1,5 +1,7 @@
 //! A cluster for one test, wiped when the test is over, and kcli run against it.
 
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -9,6 +11,9 @@ use tempfile::TempDir;
 
 /// `kcli dev` puts each kind of listener at a multiple of this above the base port, up to the registries at 350.
 const ROWS_APART: u16 = 50;
+/// Where `kcli dev` puts the first node's listeners, above its base port.
+pub(crate) const METRICS_PORT_OFFSET: u16 = 300;
+pub(crate) const REST_PORT_OFFSET: u16 = 351;
 
 /// A place for a cluster, and kcli that knows it.
 pub(crate) struct Cluster {
@@ -84,6 +89,25 @@ impl Cluster {
             stdout: String::from_utf8(output.stdout).expect("text"),
             stderr: String::from_utf8(output.stderr).expect("text"),
         }
+    }
+
+    /// The value of a topic's config.
+    pub(crate) fn topic_config(&self, topic: &str, key: &str) -> String {
+        let line = format!("config get topic/{topic} {key} --no-header");
+        let row = self.kcli(&line).ok().stdout;
+        row.split_whitespace().nth(1).unwrap_or_default().to_owned()
+    }
+
+    /// The body of the response to a GET request.
+    pub(crate) fn http_get(&self, port_offset: u16, path: &str, accept: &str) -> String {
+        let address = ("127.0.0.1", self.base_port() + port_offset);
+        let mut stream = TcpStream::connect(address).expect("the node listens");
+        let request = format!("GET {path} HTTP/1.0\r\nHost: localhost\r\nAccept: {accept}\r\n\r\n");
+        stream.write_all(request.as_bytes()).expect("sent");
+        let mut response = String::new();
+        stream.read_to_string(&mut response).expect("a response");
+        let (_head, body) = response.split_once("\r\n\r\n").expect("a body");
+        body.to_owned()
     }
 
     /// A call of kcli that knows the cluster, without input.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::json;
 use testkit::{eventually, ok_if};
 
-use crate::kcli::{Kcli, consume, produce, run, timed, until_json};
+use crate::kcli::{Kcli, consume, ended, produce, run, timed, until_json};
 use crate::target::{Cluster, ServerSoftware, pause};
 
 /// Events of one run, and how many a second.
@@ -219,8 +219,7 @@ fn start_writer(cluster: &Cluster, topic: &str) -> (Child, String) {
 
 /// What it says at its end, which is a good one.
 fn finish(writer: Child) -> String {
-    let output = writer.wait_with_output().expect("ends");
-    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(0), "{stderr}");
+    let (status, stderr) = ended(writer);
+    assert_eq!(status, Some(0), "{stderr}");
     stderr
 }

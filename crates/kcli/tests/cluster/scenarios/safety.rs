@@ -5,21 +5,13 @@ use std::process::Child;
 
 use serde_json::json;
 
-use crate::kcli::{Kcli, produce, run, until, until_json};
+use crate::kcli::{Kcli, ended, produce, run, until, until_json};
 use crate::target::{Cluster, ServerSoftware};
 
 /// Runs kcli on, with these words.
 fn start(cluster: &Cluster, line: &str) -> Child {
     let call = Kcli::new(cluster).args(line.split_whitespace());
     call.into_command().spawn().expect("starts")
-}
-
-/// Its exit code, and what it says from now on.
-fn end(mut child: Child) -> (Option<i32>, String) {
-    let mut told = String::new();
-    let mut stderr = child.stderr.take().expect("piped");
-    stderr.read_to_string(&mut told).expect("text");
-    (child.wait().expect("ends").code(), told)
 }
 
 /// What other tests have left behind would not fit on two brokers.
@@ -88,7 +80,7 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
     let refused = run(cluster, "partition transfer stays/0 --to 2").fails(1);
     assert!(refused.contains("being reassigned to 1,3"), "{refused}");
     run(cluster, "partition cancel stays/0").ok();
-    let (status, told) = end(command);
+    let (status, told) = ended(command);
     assert_eq!(status, Some(1), "{told}");
     assert!(
         told.contains("stays/0 is on 1,2, not on 1,3: its reassignment was cancelled"),

@@ -9,7 +9,7 @@ use protocol::records::{BatchBuilder, Compression};
 use protocol::{RecordSet, Str};
 
 use super::exactly_once::connect;
-use crate::kcli::{Kcli, Outcome, consume, create, produce, run, until};
+use crate::kcli::{Kcli, Outcome, consume, create, ended, produce, run, until};
 use crate::target::{Cluster, RUNTIME};
 
 const COMMITTED: &str = "--isolation-level read_committed";
@@ -46,15 +46,6 @@ fn writing(cluster: &Cluster, topic: &str, options: &str) -> Child {
         consume(cluster, topic).contains("open")
     });
     child
-}
-
-/// Its exit code and standard error.
-fn ended(child: Child) -> (Option<i32>, String) {
-    let output = child.wait_with_output().expect("it ends");
-    (
-        output.status.code(),
-        String::from_utf8(output.stderr).expect("text"),
-    )
 }
 
 pub(crate) fn a_transaction_shows_all_its_events_or_none(cluster: &Cluster) {

@@ -11,7 +11,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use testkit::{eventually, ok_if};
 
-use super::mirror::{self, Running, wait_for};
+use super::background::BackgroundKcli;
+use super::mirror::{self, wait_for};
 use crate::cluster::{Cluster, Outcome};
 
 /// Otherwise leaders move by themselves.
@@ -189,12 +190,12 @@ impl DryRunFixture {
     /// Leaves copies, a promoted topic and a flow that a failover has stopped.
     fn run_mirrors(&self) {
         let mut mirrors = ["mirror run mm2", "mirror run renaming"]
-            .map(|line| Running::start(&self.cluster, line));
+            .map(|line| BackgroundKcli::start(&self.cluster, line));
         self.wait_for_output("consume orders --from-beginning -e", "last");
         self.wait_for_output("consume C.renamed --from-beginning -e", "last");
         self.kcli("mirror promote mm2 --from A -t promoted -y").ok();
         // A killed member would stay in its group, and expire during the test.
-        for Running(child) in &mut mirrors {
+        for BackgroundKcli { child, .. } in &mut mirrors {
             kill_process(Pid::from_child(child), Signal::TERM).expect("it runs");
             assert!(child.wait().expect("it ends").success());
         }
@@ -203,9 +204,8 @@ impl DryRunFixture {
 
     fn leave_a_transaction_open(&self) {
         let line = "produce t -p 1 --transactional-id open --transaction-timeout 15m";
-        let producer = self.cluster.command(line).stdin(Stdio::piped()).spawn();
-        let mut producer = Running(producer.expect("kcli runs"));
-        let input = producer.0.stdin.as_mut().expect("piped");
+        let mut producer = BackgroundKcli::spawn(self.cluster.command(line).stdin(Stdio::piped()));
+        let input = producer.child.stdin.as_mut().expect("piped");
         input.write_all(b"undecided\n").expect("kcli reads");
         self.wait_for_output("consume t -p 1 --from-beginning -e", "undecided");
     }

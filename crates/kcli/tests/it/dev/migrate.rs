@@ -1,12 +1,12 @@
 //! What `kcli migrate` finds before it closes the source, and what it repairs. `mirror.rs` has an ordinary migration.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::Path;
 
 use serde_json::Value;
 use testkit::eventually;
 
+use super::background::BackgroundKcli;
 use crate::cluster::{Cluster, Outcome};
 
 /// Without ACLs on a resource, everything is allowed. So a test restricts itself by creating one for another principal.
@@ -76,72 +76,7 @@ impl MigrationClusters {
     }
 
     fn is_open(&self, topic: &str) -> bool {
-        !["0", "78"].contains(&&*config(&self.source, topic, "max.message.bytes"))
-    }
-}
-
-/// A kcli whose standard error goes to a file. It is killed when it is dropped.
-pub(super) struct BackgroundKcli {
-    child: Child,
-    log: PathBuf,
-}
-
-impl BackgroundKcli {
-    pub(super) fn start(cluster: &Cluster, name: &str, line: &str) -> Self {
-        let log = cluster.path(name);
-        let file = fs::File::create(&log).expect("a log file");
-        let mut command = cluster.command(line);
-        let child = command.stdout(Stdio::null()).stderr(file).spawn();
-        Self {
-            child: child.expect("kcli runs"),
-            log,
-        }
-    }
-
-    fn log(&self) -> String {
-        fs::read_to_string(&self.log).expect("a log file")
-    }
-
-    #[track_caller]
-    fn await_line(&self, text: &str) {
-        eventually(testkit::TIMEOUT, || {
-            self.log()
-                .contains(text)
-                .then_some(())
-                .ok_or_else(|| self.log())
-        });
-    }
-
-    /// Waits for its exit code, and returns the log.
-    #[track_caller]
-    fn exits(mut self, expected: i32) -> String {
-        let mut code = None;
-        eventually(testkit::TIMEOUT, || {
-            code = self
-                .child
-                .try_wait()
-                .expect("a child")
-                .and_then(|status| status.code());
-            code.map(drop).ok_or_else(|| self.log())
-        });
-        assert_eq!(code, Some(expected), "{}", self.log());
-        self.log()
-    }
-
-    /// Ends it as Ctrl-C does, so that it leaves its group at once.
-    #[track_caller]
-    pub(super) fn interrupt(mut self) {
-        let pid = self.child.id().to_string();
-        let sent = Command::new("kill").args(["-INT", &pid]).status();
-        assert!(sent.expect("kill runs").success());
-        self.child.wait().expect("kcli ends");
-    }
-}
-
-impl Drop for BackgroundKcli {
-    fn drop(&mut self) {
-        self.child.kill().expect("a child");
-        self.child.wait().expect("kcli ends");
+        !["0", "78"].contains(&&*self.source.topic_config(topic, "max.message.bytes"))
     }
 }
 
@@ -171,18 +106,6 @@ pub(super) fn await_values(cluster: &Cluster, topic: &str, expected: &str) {
         let found = values(cluster, topic);
         (found == expected).then_some(()).ok_or(found)
     });
-}
-
-fn config(cluster: &Cluster, topic: &str, key: &str) -> String {
-    let table = cluster
-        .kcli(&format!("config get topic/{topic} {key} --no-header"))
-        .ok();
-    table
-        .stdout
-        .split_whitespace()
-        .nth(1)
-        .unwrap_or_default()
-        .to_owned()
 }
 
 /// The offset of a group that has one partition.
@@ -233,12 +156,12 @@ pub(crate) fn a_cut_over_leaves_no_group_behind_and_moves_none_back(binary: &Pat
     assert!(clusters.is_open("online"));
 
     // Copying needs no coordinator in the source.
-    let copying = BackgroundKcli::start(target, "copying", &clusters.line("run", ""));
+    let copying = BackgroundKcli::start(target, &clusters.line("run", ""));
     await_values(target, "online", "a");
     run_all(source, &["dev restart 2"]);
     await_values(target, "t", "a b c d");
     copying.interrupt();
-    let member = BackgroundKcli::start(target, "member", "consume t -g g1 --from-beginning");
+    let member = BackgroundKcli::start(target, "consume t -g g1 --from-beginning");
     eventually(testkit::TIMEOUT, || {
         (offset(target, "g1") == Some(4))
             .then_some(())
@@ -251,7 +174,7 @@ pub(crate) fn a_cut_over_leaves_no_group_behind_and_moves_none_back(binary: &Pat
             .then_some(())
             .ok_or(plan.stderr)
     });
-    let cut_over = BackgroundKcli::start(target, "cut-over", &clusters.cut_over_line(""));
+    let cut_over = BackgroundKcli::start(target, &clusters.cut_over_line(""));
     cut_over.await_line("the members of group g1 in the target to stop");
     assert!(clusters.is_open("t"));
     member.interrupt();
@@ -336,7 +259,7 @@ pub(crate) fn a_cut_over_names_missing_permissions_before_it_closes_a_topic(bina
          emit.checkpoints.interval.seconds=1\nsync.group.offsets.enabled=true\nsync.group.offsets.interval.seconds=1\n"
     );
     fs::write(target.path("flow"), flow).expect("written");
-    let mirror = BackgroundKcli::start(target, "mirror", "mirror run flow");
+    let mirror = BackgroundKcli::start(target, "mirror run flow");
     let await_sync = || {
         eventually(testkit::TIMEOUT, || {
             (offset(target, "g") == Some(1))
@@ -407,7 +330,7 @@ fn migrate_deletions(clusters: &MigrationClusters, translates: bool) {
     for topic in ["gone", "again", "fewer -p 1"] {
         write(source, topic, "old");
     }
-    let copying = BackgroundKcli::start(target, "copying", &clusters.line("run", ""));
+    let copying = BackgroundKcli::start(target, &clusters.line("run", ""));
     for topic in ["gone", "again", "fewer"] {
         await_values(target, topic, "old");
     }
@@ -462,7 +385,7 @@ fn migrate_deletions(clusters: &MigrationClusters, translates: bool) {
     assert_eq!(found, ["d e f", "new", "new"]);
     let keys = values(target, "keys");
     assert!(keys.contains('y') && !keys.contains('x'), "{keys}");
-    assert_eq!(config(target, "keys", "flush.messages"), "7");
+    assert_eq!(target.topic_config("keys", "flush.messages"), "7");
     assert_eq!(offset(target, "g"), Some(group_offset));
     assert!(!target.kcli("topic list").ok().stdout.contains("gone"));
     let described = target.kcli("topic offsets fewer --no-header").ok().stdout;
@@ -521,12 +444,12 @@ fn migrate_rejected_records(clusters: &MigrationClusters) {
         "prepared keeps flush.messages=1",
     ];
     assert_has(&clusters.plan("").ok().stderr, &remarks);
-    let copying = BackgroundKcli::start(target, "copying", &clusters.line("run", ""));
+    let copying = BackgroundKcli::start(target, &clusters.line("run", ""));
     await_values(target, "large", &large);
     await_values(target, "keyless", "a b");
     await_values(target, "huge", &huge);
     copying.interrupt();
-    assert_eq!(config(target, "large", "segment.ms"), "999999");
+    assert_eq!(target.topic_config("large", "segment.ms"), "999999");
     run_all(source, &["config unset topic/large segment.ms"]);
 
     clusters.cut_over("").ok();
@@ -543,15 +466,19 @@ fn migrate_rejected_records(clusters: &MigrationClusters) {
         ("prepared", "flush.messages", "1"),
         ("_schemas", "flush.messages", "1"),
     ] {
-        assert_eq!(config(target, topic, key), expected, "{key} of {topic}");
+        assert_eq!(
+            target.topic_config(topic, key),
+            expected,
+            "{key} of {topic}"
+        );
     }
 
     // The source is closed, so only the ledger knows the limit.
     run_all(target, &["topic delete large"]);
     clusters.cut_over("--topics large").ok();
     assert_eq!(values(target, "large"), large);
-    assert_eq!(config(target, "large", "max.message.bytes"), "1000");
+    assert_eq!(target.topic_config("large", "max.message.bytes"), "1000");
     run_all(target, &["topic delete large"]);
     target.kcli(&clusters.line("reopen", "")).ok();
-    assert_eq!(config(source, "large", "max.message.bytes"), "1000");
+    assert_eq!(source.topic_config("large", "max.message.bytes"), "1000");
 }

@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
-use std::process::Child;
 
 use serde_json::{Value, json};
 use testkit::{eventually, ok_if};
 
 use self::job_queue::JobQueue;
+use super::background::BackgroundKcli;
 use super::fields;
 use crate::cluster::{Cluster, Outcome};
 
@@ -22,22 +22,6 @@ const QUICK: &str = "-c group.initial.rebalance.delay.ms=0 -c offsets.topic.num.
                      -c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const FLOW: &str = "A->B.enabled = true\nrefresh.topics.interval.seconds = 1\nemit.checkpoints.interval.seconds = 1\n\
                     sync.topic.configs.interval.seconds = 1\n";
-
-/// A kcli that is killed when it is dropped.
-pub(crate) struct Running(pub(crate) Child);
-
-impl Running {
-    pub(crate) fn start(cluster: &Cluster, line: &str) -> Self {
-        Self(cluster.command(line).spawn().expect("kcli runs"))
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        self.0.kill().expect("it is ours");
-        self.0.wait().expect("it ends");
-    }
-}
 
 pub(crate) fn start(cluster: &Cluster, binary: &Path, more: &str) {
     let line = format!("{} {QUICK} {more}", cluster.start_line(binary));
@@ -131,16 +115,6 @@ fn wait_for_copy(a: &Cluster, b: &Cluster, topic: &str) {
     });
 }
 
-fn setting(cluster: &Cluster, topic: &str, key: &str) -> String {
-    let got = cluster.kcli(&format!("config get topic/{topic} {key}"));
-    let value = got
-        .stdout
-        .lines()
-        .nth(1)
-        .and_then(|row| row.split_whitespace().nth(1));
-    value.unwrap_or_default().to_owned()
-}
-
 fn queue(cluster: &Cluster) -> JobQueue {
     JobQueue::at(cluster.base_port())
 }
@@ -175,7 +149,7 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
     b.kcli("mirror status mm2").exits(10);
 
     begin_queue(&a);
-    let mut mirror = Running::start(&b, "mirror run mm2");
+    let mut mirror = BackgroundKcli::start(&b, "mirror run mm2");
     wait_for_copy(&a, &b, "t");
     for (round, struck) in [(1, &a), (2, &b)] {
         produce(&a, "t --commit-every 70", round * 1000..round * 1000 + 1000).ok();
@@ -187,13 +161,13 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
     wait_for_copy(&a, &b, "t");
     produce(&a, "t", 3000..4000).ok();
     drop(mirror);
-    mirror = Running::start(&b, "mirror run mm2");
+    mirror = BackgroundKcli::start(&b, "mirror run mm2");
     a.kcli("topic add-partitions t --to 3").ok();
     a.kcli("config set topic/t retention.ms=888888888").ok();
     produce(&a, "t -p 2", 4000..4100).ok();
     wait_for_copy(&a, &b, "t");
     wait_for("the setting", || {
-        setting(&b, "A.t", "retention.ms") == "888888888"
+        b.topic_config("A.t", "retention.ms") == "888888888"
     });
     assert!(b.kcli("acl list").ok().stdout.contains("A.t"));
     let verified = b.kcli("mirror verify mm2 -t t -o json").ok().json();
@@ -340,7 +314,7 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
     );
 
     let from = format!("{all} --topics t");
-    let copying = Running::start(&b, &format!("migrate run {from}"));
+    let copying = BackgroundKcli::start(&b, &format!("migrate run {from}"));
     wait_for("records", || !records(&b, "t").is_empty());
     produce(&a, "t", 1000..2000).ok();
     wait_for("all records", || records(&b, "t").len() == 2000);
@@ -372,7 +346,7 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
         "max.message.bytes",
     ];
     assert_eq!(
-        keys.map(|key| setting(&b, "t", key)),
+        keys.map(|key| b.topic_config("t", key)),
         ["LogAppendTime", "-1", "99999"]
     );
     let users = b.kcli("acl list -o json").ok().json();
@@ -400,7 +374,7 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
     b.kcli(&format!("migrate plan {all} --topics later")).ok();
     b.kcli(&format!("migrate reopen {from} --yes")).ok();
     migrate_a_queue(&a, &b);
-    assert_eq!(setting(&a, "t", "max.message.bytes"), "99999");
+    assert_eq!(a.topic_config("t", "max.message.bytes"), "99999");
     b.kcli(&format!("{cut_over} --yes")).ok();
     b.kcli("dev kill 1").ok();
     let alone = b

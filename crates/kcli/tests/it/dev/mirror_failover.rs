@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::mirror::{Running, produce, start, wait_for, write_file};
+use super::background::BackgroundKcli;
+use super::mirror::{produce, start, wait_for, write_file};
 use crate::cluster::Cluster;
 
 const SETTINGS: &str = "replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy\n\
@@ -24,7 +25,7 @@ pub(crate) fn a_standby_reports_skipped_records_and_ignores_a_source_that_return
         "{warning}"
     );
 
-    let _mirror = Running::start(&target, "mirror run mm2");
+    let _mirror = BackgroundKcli::start(&target, "mirror run mm2");
     assert_acls_follow_the_source(&source, &target);
     wait_for("a checkpoint", || {
         target.kcli("mirror status mm2 -o json").json()[0]["checkpoints"][0].is_object()

@@ -8,7 +8,8 @@ use protocol::records::{BatchBuilder, Compression};
 use tokio::runtime::Runtime;
 use types::{ErrorCode, Offset, ProducerIdAndEpoch};
 
-use super::migrate::{BackgroundKcli, await_values, write};
+use super::background::BackgroundKcli;
+use super::migrate::{await_values, write};
 use super::mirror::{start, wait_for, write_file};
 use crate::cluster::Cluster;
 
@@ -56,7 +57,7 @@ fn start_clusters(binary: &Path) -> (Cluster, Cluster) {
 
 /// Starts a mirror, and waits until it has stored a position at this offset of the source.
 fn mirror_up_to(target: &Cluster, end: Offset) -> BackgroundKcli {
-    let mirror = BackgroundKcli::start(target, "mirror.log", "mirror run mm2");
+    let mirror = BackgroundKcli::start(target, "mirror run mm2");
     wait_for(&format!("the position {end}"), || {
         let status = target.kcli("mirror status mm2 -o json").json();
         status[0]["partitions"][0]["copiedEnd"] == end

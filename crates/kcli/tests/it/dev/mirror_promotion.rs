@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::mirror::{Running, produce, start, wait_for, write_file};
+use super::background::BackgroundKcli;
+use super::mirror::{produce, start, wait_for, write_file};
 use crate::cluster::Cluster;
 
 const SETTINGS: &str = "preserve.offsets = true\nB->A.enabled = true\nemit.heartbeats.enabled = false\n\
@@ -39,7 +40,7 @@ pub(crate) fn a_promotion_keeps_all_offsets_and_a_reversal_reports_what_was_left
     a.kcli("topic trim orders -p 0 --before 4 --yes").ok();
     a.kcli("group reset g --topics orders --to 6 --yes").ok();
     a.kcli("acl create ana write topic orders").ok();
-    let mirror = Running::start(&b, "mirror run mm2");
+    let mirror = BackgroundKcli::start(&b, "mirror run mm2");
     wait_for("the copy", || offsets(&b, "orders") == [4, 5, 6, 7, 8, 9]);
     wait_for("the ACL", || b.kcli("acl list").stdout.contains("ana"));
     assert_is_read_only(&b, "orders");
@@ -102,7 +103,7 @@ fn assert_a_forced_promotion_reuses_no_offset(a: &Cluster, b: &Cluster) {
     assert_eq!(offsets(a, "orders")[7..], [11, 112]);
 
     b.kcli("dev restart 1").ok();
-    let _mirror = Running::start(b, "mirror run mm2");
+    let _mirror = BackgroundKcli::start(b, "mirror run mm2");
     let reversed = b
         .kcli("mirror reverse mm2 --from B -t orders --yes -o json")
         .ok()

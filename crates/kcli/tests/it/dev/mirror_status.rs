@@ -1,36 +1,19 @@
 //! What `kcli mirror status` and a broker's metrics report about a mirror, and how schemas reach the second cluster.
 
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
 use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::mirror::{Running, produce, start, wait_for, write_file};
-use crate::cluster::Cluster;
-
-/// Where `kcli dev` puts the first node's listeners, above its base port.
-const METRICS_PORT_OFFSET: u16 = 300;
-const REST_PORT_OFFSET: u16 = 351;
-
-/// The body of the response to a GET request.
-fn http_get(cluster: &Cluster, port_offset: u16, path: &str, accepted: &str) -> String {
-    let address = ("127.0.0.1", cluster.base_port() + port_offset);
-    let mut stream = TcpStream::connect(address).expect("the node listens");
-    let request = format!("GET {path} HTTP/1.0\r\nHost: localhost\r\nAccept: {accepted}\r\n\r\n");
-    stream.write_all(request.as_bytes()).expect("sent");
-    let mut response = String::new();
-    stream.read_to_string(&mut response).expect("a response");
-    let (_head, body) = response.split_once("\r\n\r\n").expect("a body");
-    body.to_owned()
-}
+use super::background::BackgroundKcli;
+use super::mirror::{produce, start, wait_for, write_file};
+use crate::cluster::{Cluster, METRICS_PORT_OFFSET, REST_PORT_OFFSET};
 
 /// Waits until the metrics `raudal_mirror_NAME` of the flow `A->B` have these values.
 #[track_caller]
 fn wait_for_metrics(cluster: &Cluster, expected: &[(&str, u32)]) {
     wait_for(&format!("the metrics {expected:?}"), || {
-        let page = http_get(cluster, METRICS_PORT_OFFSET, "/metrics", "text/plain");
+        let page = cluster.http_get(METRICS_PORT_OFFSET, "/metrics", "text/plain");
         expected.iter().all(|(name, value)| {
             page.contains(&format!("raudal_mirror_{name}{{flow=\"A->B\"}} {value}\n"))
         })
@@ -42,7 +25,7 @@ fn wait_for_metrics(cluster: &Cluster, expected: &[(&str, u32)]) {
 fn wait_for_console_state(cluster: &Cluster, state: &str) -> Value {
     let flow = || {
         let path = "/api/v1/mirrors";
-        let body = http_get(cluster, METRICS_PORT_OFFSET, path, "application/json");
+        let body = cluster.http_get(METRICS_PORT_OFFSET, path, "application/json");
         serde_json::from_str::<Value>(&body).expect("JSON")["mirrors"][0].clone()
     };
     wait_for(&format!("the state {state}"), || flow()["state"] == state);
@@ -132,14 +115,10 @@ pub(crate) fn status_and_metrics_report_what_is_not_copied_until_it_is(binary: &
     assert_eq!(flow["partitions"][1]["topic"], "copied");
     assert_eq!(flow["partitions"][1]["copiedEnd"], 10);
 
-    let read = |name| fs::read_to_string(target.path(name)).expect("a log");
-    assert!(!read("dev/node-1/server.log").contains("standing by"));
-    let log = fs::File::create(target.path("standby.log")).expect("created");
-    let standby = target.command("mirror run mm2").stderr(log).spawn();
-    let _standby = Running(standby.expect("kcli runs"));
-    wait_for("the second mirror to stand by", || {
-        read("standby.log").contains("another mirror runs this flow")
-    });
+    let log = fs::read_to_string(target.path("dev/node-1/server.log")).expect("a log");
+    assert!(!log.contains("standing by"));
+    let standby = BackgroundKcli::start(&target, "mirror run mm2");
+    standby.await_line("another mirror runs this flow");
 }
 
 pub(crate) fn mirror_status_without_a_quorum_shows_what_the_live_broker_knows(binary: &Path) {
@@ -220,7 +199,7 @@ pub(crate) fn schemas_keep_their_ids_and_never_replace_those_of_the_target(binar
     assert_eq!(plan.json()[0]["schemas"], expected);
     wait_for_problems(&target, &["no process runs the flow", conflict]);
 
-    let _mirror = Running::start(&target, "mirror run mm2");
+    let _mirror = BackgroundKcli::start(&target, "mirror run mm2");
     wait_for("the schema without a conflict", || {
         has_schema(&target, 2, "city")
     });
@@ -248,7 +227,7 @@ pub(crate) fn schemas_keep_their_ids_and_never_replace_those_of_the_target(binar
     let avro = "application/vnd.kafka.avro.v2+json";
     let mut records = Value::Null;
     wait_for("a response with the record", || {
-        let body = http_get(&target, REST_PORT_OFFSET, path, avro);
+        let body = target.http_get(REST_PORT_OFFSET, path, avro);
         records = serde_json::from_str(&body).expect("JSON");
         records != json!([])
     });

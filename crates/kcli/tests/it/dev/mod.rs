@@ -1,5 +1,6 @@
 //! `kcli dev`, `drill`, `audit`, `mirror` and `migrate` on clusters of processes, which the tests start and wipe.
 
+mod background;
 mod balance;
 mod drain;
 mod dry_run;

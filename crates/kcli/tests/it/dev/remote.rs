@@ -6,8 +6,7 @@
 )]
 
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,7 +14,7 @@ use serde_json::Value;
 use testkit::{eventually, ok_if};
 
 use super::fields;
-use crate::cluster::{Cluster, Outcome};
+use crate::cluster::{Cluster, METRICS_PORT_OFFSET, Outcome};
 
 const SETTINGS: &str = "-c remote.log.manager.task.interval.ms=50 -c raudal.remote.roll.ms=100 \
     -c raudal.remote.delete.delay.ms=0 -c raudal.remote.backup.interval.ms=100 \
@@ -78,18 +77,7 @@ pub(crate) fn fails(cluster: &Cluster, line: &str, status: i32, text: &str) {
 }
 
 fn metric(cluster: &Cluster, suffix: &str) -> Option<f64> {
-    let properties =
-        fs::read_to_string(cluster.path("dev/node-1/server.properties")).expect("a file");
-    let listener = properties
-        .lines()
-        .find(|line| line.starts_with("http.listeners"));
-    let (_, address) = listener
-        .and_then(|line| line.split_once("://"))
-        .expect("a listener");
-    let mut stream = TcpStream::connect(address).expect("connected");
-    write!(stream, "GET /metrics HTTP/1.0\r\nHost: {address}\r\n\r\n").expect("sent");
-    let mut page = String::new();
-    stream.read_to_string(&mut page).expect("a page");
+    let page = cluster.http_get(METRICS_PORT_OFFSET, "/metrics", "text/plain");
     let mut samples = page.lines().filter_map(|line| line.split_once(' '));
     samples
         .find(|(name, _)| name.ends_with(suffix))?
