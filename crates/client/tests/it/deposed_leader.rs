@@ -14,7 +14,7 @@ use protocol::wire::Reader;
 use protocol::{ApiKey, frame};
 use types::{ErrorCode, LeaderEpoch, TopicPartition};
 
-use crate::fake::{self, all_versions, listener, metadata, reply, serve};
+use crate::fake::{self, listener, metadata, reply, serve_all_versions};
 
 /// A record at the requested offset, appended in epoch 1.
 fn record_at(mut body: Reader, version: i16) -> PartitionData {
@@ -67,9 +67,12 @@ impl Story {
         }
     }
 
-    fn answer(self: Arc<Self>, brokers: [(i32, SocketAddr); 2], is_deposed: bool) -> fake::Answer {
-        Arc::new(move |header, body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
+    fn answer(
+        self: Arc<Self>,
+        brokers: [(i32, SocketAddr); 2],
+        is_deposed: bool,
+    ) -> impl fake::Answer {
+        move |header, body| match header.api_key {
             ApiKey::Metadata => {
                 let (leader, epoch) = self.leader();
                 reply(header, &metadata(&brokers, leader, epoch))
@@ -80,7 +83,7 @@ impl Story {
             }
             ApiKey::Fetch => reply(header, &fetched(record_at(body, header.api_version))),
             _ => None,
-        })
+        }
     }
 }
 
@@ -89,8 +92,8 @@ async fn a_consumer_does_not_ask_a_leader_from_before_its_last_record() {
     let ((listener_1, address_1), (listener_2, address_2)) = (listener().await, listener().await);
     let brokers = [(1, address_1), (2, address_2)];
     let story = Arc::new(Story::default());
-    serve(listener_1, Arc::clone(&story).answer(brokers, true));
-    serve(listener_2, Arc::clone(&story).answer(brokers, false));
+    serve_all_versions(listener_1, Arc::clone(&story).answer(brokers, true));
+    serve_all_versions(listener_2, Arc::clone(&story).answer(brokers, false));
     let bootstrap = Address::new(address_1.ip().to_string(), address_1.port());
     let mut config = Config::new(vec![bootstrap]);
     config.retry_backoff = Duration::from_millis(5);

@@ -24,7 +24,9 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpSocket;
 use types::{ErrorCode, TopicPartition};
 
-use crate::fake::{self, all_versions, listener, metadata, reply, reply_in, serve, versions};
+use crate::fake::{
+    self, all_versions, listener, metadata, reply, reply_in, serve, serve_all_versions, versions,
+};
 
 fn config(address: std::net::SocketAddr) -> Config {
     let mut config = Config::new(vec![Address::new(address.ip().to_string(), address.port())]);
@@ -68,31 +70,28 @@ fn port_without_a_listener() -> (TcpSocket, std::net::SocketAddr) {
 #[tokio::test]
 async fn an_old_broker_is_asked_again_in_the_version_it_has() {
     let (listener, address) = listener().await;
-    serve(
-        listener,
-        Arc::new(move |header, _body| match header.api_key {
-            ApiKey::ApiVersions if header.api_version > 2 => {
-                let own = versions(&[(ApiKey::ApiVersions, 0, 2)]);
-                let refused = ApiVersionsResponse {
-                    error_code: ErrorCode::UnsupportedVersion.to_wire(),
-                    ..own
-                };
-                reply_in(header, 0, &refused)
-            }
-            ApiKey::ApiVersions => {
-                assert_eq!(header.api_version, 2);
-                reply(
-                    header,
-                    &versions(&[(ApiKey::ApiVersions, 0, 2), (ApiKey::Metadata, 0, 5)]),
-                )
-            }
-            ApiKey::Metadata => {
-                assert_eq!(header.api_version, 5);
-                reply(header, &metadata(&[(1, address)], 1, 0))
-            }
-            _ => None,
-        }),
-    );
+    serve(listener, move |header, _body| match header.api_key {
+        ApiKey::ApiVersions if header.api_version > 2 => {
+            let own = versions(&[(ApiKey::ApiVersions, 0, 2)]);
+            let refused = ApiVersionsResponse {
+                error_code: ErrorCode::UnsupportedVersion.to_wire(),
+                ..own
+            };
+            reply_in(header, 0, &refused)
+        }
+        ApiKey::ApiVersions => {
+            assert_eq!(header.api_version, 2);
+            reply(
+                header,
+                &versions(&[(ApiKey::ApiVersions, 0, 2), (ApiKey::Metadata, 0, 5)]),
+            )
+        }
+        ApiKey::Metadata => {
+            assert_eq!(header.api_version, 5);
+            reply(header, &metadata(&[(1, address)], 1, 0))
+        }
+        _ => None,
+    });
     let client = Client::connect(config(address)).await.expect("connects");
     assert_eq!(client.cluster().brokers.len(), 1);
     let admin = client::Admin::new(client);
@@ -116,14 +115,10 @@ async fn an_old_broker_is_asked_again_in_the_version_it_has() {
 async fn an_unreachable_advertised_address_is_reported_with_the_bootstrap_address() {
     let (listener_1, address) = listener().await;
     let (_held, nowhere) = port_without_a_listener();
-    serve(
-        listener_1,
-        Arc::new(move |header, _body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Metadata => reply(header, &metadata(&[(2, nowhere)], 2, 0)),
-            _ => None,
-        }),
-    );
+    serve_all_versions(listener_1, move |header, _body| match header.api_key {
+        ApiKey::Metadata => reply(header, &metadata(&[(2, nowhere)], 2, 0)),
+        _ => None,
+    });
     let mut config = config(address);
     config.api_timeout = Duration::from_secs(2);
     let admin = client::Admin::new(Client::connect(config).await.expect("connects"));
@@ -206,45 +201,37 @@ async fn records_follow_the_leader_with_the_sequence_numbers_they_had() {
     let brokers = [(1, address_1), (2, address_2)];
     let refusals = Arc::new(AtomicUsize::new(0));
     let has_moved = Arc::clone(&refusals);
-    serve(
-        listener_1,
-        Arc::new(move |header, body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Metadata => match has_moved.load(Ordering::SeqCst) {
-                0 => reply(header, &metadata(&brokers, 1, 0)),
-                _ => reply(header, &metadata(&brokers, 2, 1)),
-            },
-            ApiKey::InitProducerId => {
-                let identity = InitProducerIdResponse {
-                    producer_id: 900,
-                    ..InitProducerIdResponse::default()
-                };
-                reply(header, &identity)
-            }
-            ApiKey::Produce => {
-                assert_eq!(batch(body, header.api_version).header.base_sequence, 0);
-                has_moved.fetch_add(1, Ordering::SeqCst);
-                reply(header, &produced(ErrorCode::NotLeaderOrFollower.to_wire()))
-            }
-            _ => None,
-        }),
-    );
-    serve(
-        listener_2,
-        Arc::new(move |header, body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Produce => {
-                let header_of_batch = batch(body, header.api_version).header;
-                assert_eq!(header_of_batch.base_sequence, 0);
-                assert_eq!(
-                    (header_of_batch.producer_id.0, header_of_batch.record_count),
-                    (900, 1)
-                );
-                reply(header, &produced(0))
-            }
-            _ => None,
-        }),
-    );
+    serve_all_versions(listener_1, move |header, body| match header.api_key {
+        ApiKey::Metadata => match has_moved.load(Ordering::SeqCst) {
+            0 => reply(header, &metadata(&brokers, 1, 0)),
+            _ => reply(header, &metadata(&brokers, 2, 1)),
+        },
+        ApiKey::InitProducerId => {
+            let identity = InitProducerIdResponse {
+                producer_id: 900,
+                ..InitProducerIdResponse::default()
+            };
+            reply(header, &identity)
+        }
+        ApiKey::Produce => {
+            assert_eq!(batch(body, header.api_version).header.base_sequence, 0);
+            has_moved.fetch_add(1, Ordering::SeqCst);
+            reply(header, &produced(ErrorCode::NotLeaderOrFollower.to_wire()))
+        }
+        _ => None,
+    });
+    serve_all_versions(listener_2, move |header, body| match header.api_key {
+        ApiKey::Produce => {
+            let header_of_batch = batch(body, header.api_version).header;
+            assert_eq!(header_of_batch.base_sequence, 0);
+            assert_eq!(
+                (header_of_batch.producer_id.0, header_of_batch.record_count),
+                (900, 1)
+            );
+            reply(header, &produced(0))
+        }
+        _ => None,
+    });
     let client = Client::connect(config(address_1)).await.expect("connects");
     let producer = Producer::new(client, ProducerConfig::default()).expect("starts");
     let record = Record {
@@ -271,9 +258,8 @@ fn deposed(
     brokers: [(i32, std::net::SocketAddr); 2],
     is_silent: bool,
     asked_count: Arc<AtomicUsize>,
-) -> fake::Answer {
-    Arc::new(move |header, _body| match header.api_key {
-        ApiKey::ApiVersions => reply(header, &all_versions()),
+) -> impl fake::Answer {
+    move |header, _body| match header.api_key {
         ApiKey::Metadata => reply(header, &metadata(&brokers, 1, 0)),
         ApiKey::InitProducerId => reply(header, &InitProducerIdResponse::default()),
         ApiKey::Produce => {
@@ -295,26 +281,22 @@ fn deposed(
             }
         }
         _ => None,
-    })
+    }
 }
 
 async fn time_until_written_past_a_deposed_leader(is_silent: bool) -> Duration {
     let ((listener_1, address_1), (listener_2, address_2)) = (listener().await, listener().await);
     let asked_count = Arc::new(AtomicUsize::new(0));
     let brokers = [(1, address_1), (2, address_2)];
-    serve(
+    serve_all_versions(
         listener_1,
         deposed(brokers, is_silent, Arc::clone(&asked_count)),
     );
-    serve(
-        listener_2,
-        Arc::new(move |header, _body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Metadata if is_silent => reply(header, &metadata(&brokers, 2, 1)),
-            ApiKey::Produce => reply(header, &produced(0)),
-            _ => None,
-        }),
-    );
+    serve_all_versions(listener_2, move |header, _body| match header.api_key {
+        ApiKey::Metadata if is_silent => reply(header, &metadata(&brokers, 2, 1)),
+        ApiKey::Produce => reply(header, &produced(0)),
+        _ => None,
+    });
     let mut config = config(address_1);
     // With this long pause, only a hint or newer metadata explains a quick success.
     config.retry_backoff = Duration::from_secs(20);
@@ -356,31 +338,24 @@ async fn rejections_by_a_former_leader(is_refreshed_by_another_task: bool) -> us
     let produce_count = Arc::new(AtomicUsize::new(0));
     let count = Arc::clone(&produce_count);
     let with_hints = deposed(brokers, false, Arc::clone(&produce_count));
-    serve(
-        listener_1,
-        Arc::new(
-            move |header, body| match (header.api_key, count.load(Ordering::SeqCst)) {
-                (ApiKey::Metadata, 1) if is_refreshed_by_another_task => {
-                    reply(header, &metadata(&brokers, 2, 1))
-                }
-                (ApiKey::Metadata, 2..) => None,
-                (ApiKey::Produce, 0 | 1) => {
-                    let codes = [ErrorCode::None, ErrorCode::NotLeaderOrFollower];
-                    let code = codes[count.fetch_add(1, Ordering::SeqCst)];
-                    reply(header, &produced(code.to_wire()))
-                }
-                _ => with_hints(header, body),
-            },
-        ),
-    );
-    serve(
-        listener_2,
-        Arc::new(|header, _body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Produce => reply(header, &produced(0)),
-            _ => None,
-        }),
-    );
+    serve_all_versions(listener_1, move |header, body| {
+        match (header.api_key, count.load(Ordering::SeqCst)) {
+            (ApiKey::Metadata, 1) if is_refreshed_by_another_task => {
+                reply(header, &metadata(&brokers, 2, 1))
+            }
+            (ApiKey::Metadata, 2..) => None,
+            (ApiKey::Produce, 0 | 1) => {
+                let codes = [ErrorCode::None, ErrorCode::NotLeaderOrFollower];
+                let code = codes[count.fetch_add(1, Ordering::SeqCst)];
+                reply(header, &produced(code.to_wire()))
+            }
+            _ => with_hints(header, body),
+        }
+    });
+    serve_all_versions(listener_2, |header, _body| match header.api_key {
+        ApiKey::Produce => reply(header, &produced(0)),
+        _ => None,
+    });
     let client = Client::connect(config(address_1)).await.expect("connects");
     let producer = Producer::new(client.clone(), ProducerConfig::default()).expect("starts");
     let record = Record {
@@ -430,19 +405,15 @@ async fn a_consumer_asks_another_broker_for_metadata_when_its_leader_rejects_fet
         let (fetched, mut fetches) = tokio::sync::mpsc::channel(1);
         for (leader, listener) in [(1, cut_off), (2, successor)] {
             let (fetched, response) = (fetched.clone(), response.clone());
-            serve(
-                listener,
-                Arc::new(move |header, _body| match header.api_key {
-                    ApiKey::ApiVersions => reply(header, &all_versions()),
-                    ApiKey::Metadata => reply(header, &metadata(&brokers, leader, leader)),
-                    ApiKey::Fetch if leader == 1 => reply(header, response.as_ref()?),
-                    ApiKey::Fetch => fetched
-                        .try_send(())
-                        .ok()
-                        .map(|()| protocol::Segments::default()),
-                    _ => None,
-                }),
-            );
+            serve_all_versions(listener, move |header, _body| match header.api_key {
+                ApiKey::Metadata => reply(header, &metadata(&brokers, leader, leader)),
+                ApiKey::Fetch if leader == 1 => reply(header, response.as_ref()?),
+                ApiKey::Fetch => fetched
+                    .try_send(())
+                    .ok()
+                    .map(|()| protocol::Segments::default()),
+                _ => None,
+            });
         }
         let client = Client::connect(config(address_1)).await.expect("connects");
         let mut consumer = Consumer::new(client, ConsumerConfig::default());
@@ -457,16 +428,12 @@ async fn a_consumer_asks_another_broker_for_metadata_when_its_leader_rejects_fet
 #[tokio::test]
 async fn a_record_that_times_out_fails_with_the_last_error() {
     let (listener, address) = listener().await;
-    serve(
-        listener,
-        Arc::new(move |header, _body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
-            ApiKey::InitProducerId => reply(header, &InitProducerIdResponse::default()),
-            ApiKey::Produce => reply(header, &produced(ErrorCode::NotEnoughReplicas.to_wire())),
-            _ => None,
-        }),
-    );
+    serve_all_versions(listener, move |header, _body| match header.api_key {
+        ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
+        ApiKey::InitProducerId => reply(header, &InitProducerIdResponse::default()),
+        ApiKey::Produce => reply(header, &produced(ErrorCode::NotEnoughReplicas.to_wire())),
+        _ => None,
+    });
     let client = Client::connect(config(address)).await.expect("connects");
     let producer_config = ProducerConfig {
         delivery_timeout: Duration::from_millis(200),
@@ -498,17 +465,13 @@ async fn without_acks(address: std::net::SocketAddr) -> Producer {
 async fn without_acks_each_batch_follows_the_one_before_at_once() {
     let (listener, address) = listener().await;
     let (arrived, mut batches) = tokio::sync::mpsc::channel(1000);
-    serve(
-        listener,
-        Arc::new(move |header, _body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
-            _ => arrived
-                .try_send(())
-                .ok()
-                .map(|()| protocol::Segments::default()),
-        }),
-    );
+    serve_all_versions(listener, move |header, _body| match header.api_key {
+        ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
+        _ => arrived
+            .try_send(())
+            .ok()
+            .map(|()| protocol::Segments::default()),
+    });
     let producer = without_acks(address).await;
     let record = Record {
         topic: "t".into(),
@@ -532,20 +495,16 @@ async fn without_acks_a_closed_connection_makes_the_producer_look_for_the_leader
     let (refused, taken) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     for (listener, leads) in [(former, false), (next, true)] {
         let (refused, taken) = (Arc::clone(&refused), Arc::clone(&taken));
-        serve(
-            listener,
-            Arc::new(move |header, _body| match header.api_key {
-                ApiKey::ApiVersions => reply(header, &all_versions()),
-                ApiKey::Metadata => {
-                    let epoch = i32::from(refused.load(Ordering::Relaxed) > 0);
-                    reply(header, &metadata(&[(1, one), (2, two)], 1 + epoch, epoch))
-                }
-                _ => {
-                    if leads { &taken } else { &refused }.fetch_add(1, Ordering::Relaxed);
-                    leads.then(protocol::Segments::default)
-                }
-            }),
-        );
+        serve_all_versions(listener, move |header, _body| match header.api_key {
+            ApiKey::Metadata => {
+                let epoch = i32::from(refused.load(Ordering::Relaxed) > 0);
+                reply(header, &metadata(&[(1, one), (2, two)], 1 + epoch, epoch))
+            }
+            _ => {
+                if leads { &taken } else { &refused }.fetch_add(1, Ordering::Relaxed);
+                leads.then(protocol::Segments::default)
+            }
+        });
     }
     let producer = without_acks(one).await;
     let record = Record {
@@ -562,14 +521,10 @@ async fn without_acks_a_closed_connection_makes_the_producer_look_for_the_leader
 #[tokio::test]
 async fn a_dropped_producer_fails_all_waiting_deliveries() {
     let (listener, address) = listener().await;
-    serve(
-        listener,
-        Arc::new(move |header, _body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
-            _ => None,
-        }),
-    );
+    serve_all_versions(listener, move |header, _body| match header.api_key {
+        ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
+        _ => None,
+    });
     let client = Client::connect(config(address)).await.expect("connects");
     let producer = Producer::new(client, ProducerConfig::default()).expect("starts");
     let record = Record {
@@ -587,41 +542,38 @@ async fn a_leader_answers_a_deletion_before_the_client_stops_waiting() {
     let (listener, address) = listener().await;
     let asked = Arc::new(AtomicUsize::new(0));
     let count = Arc::clone(&asked);
-    serve(
-        listener,
-        Arc::new(move |header, mut body| match header.api_key {
-            ApiKey::ApiVersions => reply(
-                header,
-                &versions(&[
-                    (ApiKey::ApiVersions, 0, 4),
-                    (ApiKey::Metadata, 0, 12),
-                    (ApiKey::DeleteRecords, 0, 2),
-                ]),
-            ),
-            ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
-            ApiKey::DeleteRecords => {
-                count.fetch_add(1, Ordering::SeqCst);
-                let request: DeleteRecordsRequest =
-                    frame::decode_request(&mut body, header.api_version).expect("decodes");
-                assert!((2000..4500).contains(&request.timeout_ms), "{request:?}");
-                let partition = DeleteRecordsPartitionResult {
-                    partition_index: 0,
-                    low_watermark: 3,
-                    error_code: ErrorCode::RequestTimedOut.to_wire(),
-                };
-                let topic = DeleteRecordsTopicResult {
-                    name: Str::from("t"),
-                    partitions: vec![partition],
-                };
-                let answer = DeleteRecordsResponse {
-                    topics: vec![topic],
-                    ..DeleteRecordsResponse::default()
-                };
-                reply(header, &answer)
-            }
-            _ => None,
-        }),
-    );
+    serve(listener, move |header, mut body| match header.api_key {
+        ApiKey::ApiVersions => reply(
+            header,
+            &versions(&[
+                (ApiKey::ApiVersions, 0, 4),
+                (ApiKey::Metadata, 0, 12),
+                (ApiKey::DeleteRecords, 0, 2),
+            ]),
+        ),
+        ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
+        ApiKey::DeleteRecords => {
+            count.fetch_add(1, Ordering::SeqCst);
+            let request: DeleteRecordsRequest =
+                frame::decode_request(&mut body, header.api_version).expect("decodes");
+            assert!((2000..4500).contains(&request.timeout_ms), "{request:?}");
+            let partition = DeleteRecordsPartitionResult {
+                partition_index: 0,
+                low_watermark: 3,
+                error_code: ErrorCode::RequestTimedOut.to_wire(),
+            };
+            let topic = DeleteRecordsTopicResult {
+                name: Str::from("t"),
+                partitions: vec![partition],
+            };
+            let answer = DeleteRecordsResponse {
+                topics: vec![topic],
+                ..DeleteRecordsResponse::default()
+            };
+            reply(header, &answer)
+        }
+        _ => None,
+    });
     let client = Client::connect(config(address)).await.expect("connects");
     let admin = client::Admin::new(client);
     let partition = TopicPartition::new("t", 0);
@@ -647,11 +599,10 @@ async fn kafka_and_older_brokers_are_not_asked_about_themselves() {
             );
         let mut known = all_versions();
         known.supported_features.extend(feature);
-        let answer: fake::Answer = Arc::new(move |header, _body| match header.api_key {
+        serve(listener, move |header, _body| match header.api_key {
             ApiKey::ApiVersions => reply(header, &known),
             _ => reply(header, &metadata(&[(1, address)], 1, 0)),
         });
-        serve(listener, answer);
         let config = Config::new(vec![Address::new("127.0.0.1", address.port())]);
         let admin = client::Admin::new(Client::connect(config).await.expect("connects"));
         let refused = admin
@@ -665,13 +616,9 @@ async fn kafka_and_older_brokers_are_not_asked_about_themselves() {
 #[tokio::test]
 async fn a_consumer_that_is_not_polled_does_not_block_metadata_requests() {
     let (socket, address) = listener().await;
-    serve(
-        socket,
-        Arc::new(move |header, _body| match header.api_key {
-            ApiKey::ApiVersions => reply(header, &all_versions()),
-            _ => reply(header, &metadata(&[(1, address)], 1, 0)),
-        }),
-    );
+    serve_all_versions(socket, move |header, _body| {
+        reply(header, &metadata(&[(1, address)], 1, 0))
+    });
     let client = Client::connect(config(address)).await.expect("connects");
     let mut consumer = Consumer::new(client.clone(), ConsumerConfig::default());
     consumer.assign(TopicPartition::new("uncached", 0), 0);

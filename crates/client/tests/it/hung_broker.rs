@@ -105,10 +105,7 @@ async fn metadata_is_not_requested_behind_a_batch_that_waits_for_a_hung_broker()
         is_fenced: watch::Sender::new(false),
     });
     let first = Arc::clone(&story);
-    serve(
-        listener_1,
-        Arc::new(move |header, _body| first.as_broker_1(header)),
-    );
+    serve(listener_1, move |header, _body| first.as_broker_1(header));
     let second =
         move |header, body| -> Reply { Box::pin(Arc::clone(&story).as_broker_2(header, body)) };
     serve_late(listener_2, Arc::new(second));

@@ -26,8 +26,12 @@ use crate::fake::{self, TOPIC_ID, listener, metadata, reply, serve, versions};
 const LONG: Duration = Duration::from_secs(20);
 
 /// Broker 2 leads partition 1, and hangs at its first fetch. Only then does partition 0 get a record.
-fn broker(id: i32, brokers: [(i32, SocketAddr); 2], has_hung: Arc<AtomicBool>) -> fake::Answer {
-    Arc::new(move |header, _body| match header.api_key {
+fn broker(
+    id: i32,
+    brokers: [(i32, SocketAddr); 2],
+    has_hung: Arc<AtomicBool>,
+) -> impl fake::Answer {
+    move |header, _body| match header.api_key {
         ApiKey::ApiVersions => {
             let keys = [
                 ApiKey::ApiVersions,
@@ -60,7 +64,7 @@ fn broker(id: i32, brokers: [(i32, SocketAddr); 2], has_hung: Arc<AtomicBool>) -
         ApiKey::ShareFetch => reply(header, &ShareFetchResponse::default()),
         ApiKey::ShareAcknowledge => reply(header, &ShareAcknowledgeResponse::default()),
         _ => None,
-    })
+    }
 }
 
 fn coordinator() -> FindCoordinatorResponse {

@@ -10,7 +10,7 @@ use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthent
 use protocol::messages::sasl_handshake::SaslHandshakeResponse;
 use types::ErrorCode;
 
-use crate::fake::{all_versions, listener, metadata, reply, serve};
+use crate::fake::{listener, metadata, reply, serve_all_versions};
 
 const LIFETIME: Duration = Duration::from_millis(300);
 
@@ -19,7 +19,7 @@ async fn broker() -> (Config, Arc<AtomicUsize>) {
     let (listener, address) = listener().await;
     let logins = Arc::new(AtomicUsize::new(0));
     let count = Arc::clone(&logins);
-    let answer = move |header: &protocol::frame::RequestHeader, mut body| match header.api_key {
+    serve_all_versions(listener, move |header, mut body| match header.api_key {
         ApiKey::SaslHandshake => reply(header, &SaslHandshakeResponse::default()),
         ApiKey::SaslAuthenticate => {
             let request = protocol::frame::decode_request(&mut body, header.api_version);
@@ -36,11 +36,9 @@ async fn broker() -> (Config, Arc<AtomicUsize>) {
             };
             reply(header, &response)
         }
-        ApiKey::ApiVersions => reply(header, &all_versions()),
         ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
         _ => None,
-    };
-    serve(listener, Arc::new(answer));
+    });
     let address = Address::new(address.ip().to_string(), address.port());
     (Config::new(vec![address]), logins)
 }

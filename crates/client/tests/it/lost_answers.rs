@@ -16,7 +16,7 @@ use protocol::messages::find_coordinator::{Coordinator, FindCoordinatorResponse}
 use protocol::{ApiKey, Str};
 use types::ErrorCode;
 
-use crate::fake::{all_versions, listener, metadata, reply, serve};
+use crate::fake::{listener, metadata, reply, serve_all_versions};
 
 /// A cluster whose topic `t` has one partition on two brokers. The connection breaks under the first `lost_count`
 /// requests. Later ones are refused because there is nothing left to do.
@@ -24,83 +24,79 @@ async fn admin(lost_count: usize) -> Admin {
     let (listener, address) = listener().await;
     let lost = AtomicUsize::new(lost_count);
     let t = Str::from_static("t");
-    serve(
-        listener,
-        Arc::new(move |header, _body| {
-            let is_order = matches!(
-                header.api_key,
-                ApiKey::CreateTopics
-                    | ApiKey::CreatePartitions
-                    | ApiKey::DeleteTopics
-                    | ApiKey::DeleteGroups
-            );
-            let less = |left: usize| left.checked_sub(1);
-            let (set, get) = (Ordering::SeqCst, Ordering::SeqCst);
-            if is_order && lost.fetch_update(set, get, less).is_ok() {
-                return None;
-            }
-            match header.api_key {
-                ApiKey::ApiVersions => reply(header, &all_versions()),
-                ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
-                ApiKey::FindCoordinator => reply(
-                    header,
-                    &FindCoordinatorResponse {
-                        coordinators: vec![Coordinator {
-                            key: Str::from_static("g"),
-                            node_id: 1,
-                            ..Coordinator::default()
-                        }],
-                        ..FindCoordinatorResponse::default()
-                    },
-                ),
-                ApiKey::CreateTopics => reply(
-                    header,
-                    &CreateTopicsResponse {
-                        topics: vec![CreatableTopicResult {
-                            name: t.clone(),
-                            error_code: ErrorCode::TopicAlreadyExists.to_wire(),
-                            ..CreatableTopicResult::default()
-                        }],
-                        ..CreateTopicsResponse::default()
-                    },
-                ),
-                ApiKey::CreatePartitions => reply(
-                    header,
-                    &CreatePartitionsResponse {
-                        results: vec![CreatePartitionsTopicResult {
-                            name: t.clone(),
-                            error_code: ErrorCode::InvalidPartitions.to_wire(),
-                            ..CreatePartitionsTopicResult::default()
-                        }],
-                        ..CreatePartitionsResponse::default()
-                    },
-                ),
-                ApiKey::DeleteTopics => reply(
-                    header,
-                    &DeleteTopicsResponse {
-                        responses: vec![DeletableTopicResult {
-                            name: Some(t.clone()),
-                            error_code: ErrorCode::UnknownTopicOrPartition.to_wire(),
-                            ..DeletableTopicResult::default()
-                        }],
-                        ..DeleteTopicsResponse::default()
-                    },
-                ),
-                ApiKey::DeleteGroups => reply(
-                    header,
-                    &DeleteGroupsResponse {
-                        results: vec![DeletableGroupResult {
-                            group_id: Str::from_static("g"),
-                            error_code: ErrorCode::GroupIdNotFound.to_wire(),
-                            ..DeletableGroupResult::default()
-                        }],
-                        ..DeleteGroupsResponse::default()
-                    },
-                ),
-                _ => None,
-            }
-        }),
-    );
+    serve_all_versions(listener, move |header, _body| {
+        let is_order = matches!(
+            header.api_key,
+            ApiKey::CreateTopics
+                | ApiKey::CreatePartitions
+                | ApiKey::DeleteTopics
+                | ApiKey::DeleteGroups
+        );
+        let less = |left: usize| left.checked_sub(1);
+        let (set, get) = (Ordering::SeqCst, Ordering::SeqCst);
+        if is_order && lost.fetch_update(set, get, less).is_ok() {
+            return None;
+        }
+        match header.api_key {
+            ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
+            ApiKey::FindCoordinator => reply(
+                header,
+                &FindCoordinatorResponse {
+                    coordinators: vec![Coordinator {
+                        key: Str::from_static("g"),
+                        node_id: 1,
+                        ..Coordinator::default()
+                    }],
+                    ..FindCoordinatorResponse::default()
+                },
+            ),
+            ApiKey::CreateTopics => reply(
+                header,
+                &CreateTopicsResponse {
+                    topics: vec![CreatableTopicResult {
+                        name: t.clone(),
+                        error_code: ErrorCode::TopicAlreadyExists.to_wire(),
+                        ..CreatableTopicResult::default()
+                    }],
+                    ..CreateTopicsResponse::default()
+                },
+            ),
+            ApiKey::CreatePartitions => reply(
+                header,
+                &CreatePartitionsResponse {
+                    results: vec![CreatePartitionsTopicResult {
+                        name: t.clone(),
+                        error_code: ErrorCode::InvalidPartitions.to_wire(),
+                        ..CreatePartitionsTopicResult::default()
+                    }],
+                    ..CreatePartitionsResponse::default()
+                },
+            ),
+            ApiKey::DeleteTopics => reply(
+                header,
+                &DeleteTopicsResponse {
+                    responses: vec![DeletableTopicResult {
+                        name: Some(t.clone()),
+                        error_code: ErrorCode::UnknownTopicOrPartition.to_wire(),
+                        ..DeletableTopicResult::default()
+                    }],
+                    ..DeleteTopicsResponse::default()
+                },
+            ),
+            ApiKey::DeleteGroups => reply(
+                header,
+                &DeleteGroupsResponse {
+                    results: vec![DeletableGroupResult {
+                        group_id: Str::from_static("g"),
+                        error_code: ErrorCode::GroupIdNotFound.to_wire(),
+                        ..DeletableGroupResult::default()
+                    }],
+                    ..DeleteGroupsResponse::default()
+                },
+            ),
+            _ => None,
+        }
+    });
     let bootstrap = Address::new(address.ip().to_string(), address.port());
     let client = Client::connect(Config::new(vec![bootstrap])).await;
     Admin::new(client.expect("connects"))
@@ -114,18 +110,14 @@ async fn a_retry_after_a_disconnect_goes_to_the_controller_again() {
     let receivers = Arc::new(Mutex::new(Vec::new()));
     for (id, (listener, _)) in nodes {
         let receivers = Arc::clone(&receivers);
-        serve(
-            listener,
-            Arc::new(move |header, _body| match header.api_key {
-                ApiKey::ApiVersions => reply(header, &all_versions()),
-                ApiKey::Metadata => reply(header, &metadata(&addresses, 1, 0)),
-                _ => {
-                    let mut receivers = receivers.lock();
-                    receivers.push(id);
-                    reply(header, &DeleteTopicsResponse::default()).filter(|_| receivers.len() > 1)
-                }
-            }),
-        );
+        serve_all_versions(listener, move |header, _body| match header.api_key {
+            ApiKey::Metadata => reply(header, &metadata(&addresses, 1, 0)),
+            _ => {
+                let mut receivers = receivers.lock();
+                receivers.push(id);
+                reply(header, &DeleteTopicsResponse::default()).filter(|_| receivers.len() > 1)
+            }
+        });
     }
     let (_, address) = addresses[0];
     let bootstrap = Address::new(address.ip().to_string(), address.port());

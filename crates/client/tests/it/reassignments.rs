@@ -25,24 +25,21 @@ async fn cluster(
     + 'static,
 ) -> Admin {
     let (listener, address) = listener().await;
-    serve(
-        listener,
-        Arc::new(move |header, mut body| match header.api_key {
-            ApiKey::ApiVersions => {
-                let mut known = all_versions();
-                known
-                    .api_keys
-                    .extend(versions(&[(KEY, 0, version_max)]).api_keys);
-                reply(header, &known)
-            }
-            ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
-            KEY => {
-                let request = frame::decode_request(&mut body, header.api_version);
-                reply(header, &answer(request.expect("decodes"))?)
-            }
-            _ => None,
-        }),
-    );
+    serve(listener, move |header, mut body| match header.api_key {
+        ApiKey::ApiVersions => {
+            let mut known = all_versions();
+            known
+                .api_keys
+                .extend(versions(&[(KEY, 0, version_max)]).api_keys);
+            reply(header, &known)
+        }
+        ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
+        KEY => {
+            let request = frame::decode_request(&mut body, header.api_version);
+            reply(header, &answer(request.expect("decodes"))?)
+        }
+        _ => None,
+    });
     let config = Config::new(vec![Address::new(address.ip().to_string(), address.port())]);
     Admin::new(Client::connect(config).await.expect("connects"))
 }

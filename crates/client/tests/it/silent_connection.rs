@@ -35,10 +35,9 @@ fn answer(header: &RequestHeader, metadata: &MetadataResponse) -> Option<Segment
 async fn with_broker_reaches_a_broker_that_the_metadata_omits() {
     let ((listener_1, address_1), (listener_2, address_2)) = (listener().await, listener().await);
     for socket in [listener_1, listener_2] {
-        serve(
-            socket,
-            Arc::new(move |header, _body| answer(header, &metadata(&[(1, address_1)], 1, 0))),
-        );
+        serve(socket, move |header, _body| {
+            answer(header, &metadata(&[(1, address_1)], 1, 0))
+        });
     }
     let client = Client::connect(config(address_1)).await.expect("connects");
     let admin = Admin::new(client.with_broker(&Broker {
@@ -83,27 +82,21 @@ async fn a_broker_that_restarts_is_asked_again_while_another_one_hangs() {
     let brokers = [(1, address_1), (2, address_2)];
     let hangs = Arc::new(AtomicBool::new(false));
     let first_hangs = Arc::clone(&hangs);
-    serve(
-        listener_1,
-        Arc::new(
-            move |header, _body| match first_hangs.load(Ordering::SeqCst) {
-                true => Some(Segments::default()),
-                false => answer(header, &metadata(&brokers, 1, 0)),
-            },
-        ),
-    );
+    serve(listener_1, move |header, _body| {
+        match first_hangs.load(Ordering::SeqCst) {
+            true => Some(Segments::default()),
+            false => answer(header, &metadata(&brokers, 1, 0)),
+        }
+    });
     let is_back = AtomicBool::new(false);
-    serve(
-        listener_2,
-        Arc::new(move |header, _body| {
-            // The connection breaks at the first request for metadata.
-            let is_asked = header.api_key == ApiKey::Metadata;
-            match is_asked && !is_back.swap(true, Ordering::SeqCst) {
-                true => None,
-                false => answer(header, &metadata(&brokers, 2, 1)),
-            }
-        }),
-    );
+    serve(listener_2, move |header, _body| {
+        // The connection breaks at the first request for metadata.
+        let is_asked = header.api_key == ApiKey::Metadata;
+        match is_asked && !is_back.swap(true, Ordering::SeqCst) {
+            true => None,
+            false => answer(header, &metadata(&brokers, 2, 1)),
+        }
+    });
     let client = Client::connect(config(address_1)).await.expect("connects");
     hangs.store(true, Ordering::SeqCst);
     let cluster = client.all_topics().await.expect("the second one is back");

@@ -1,15 +1,14 @@
 //! A consumer whose leader advertises a host name that does not resolve.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use client::consumer::UnavailableReason;
 use client::{Address, Client, Config, Consumer, ConsumerConfig, Error};
-use protocol::{ApiKey, Str};
+use protocol::Str;
 use tokio::time::timeout;
 use types::TopicPartition;
 
-use crate::fake::{self, all_versions, listener, metadata, reply, serve};
+use crate::fake::{listener, metadata, reply, serve_all_versions};
 
 /// Its empty label makes a resolver reject it without a query.
 const UNRESOLVABLE: &str = "broker..invalid";
@@ -19,10 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// unavailable, or the error that ends reading.
 async fn read(unresolvable: &'static [i32]) -> Result<Error, Error> {
     let (socket, address) = listener().await;
-    let answer: fake::Answer = Arc::new(move |header, _body| {
-        if header.api_key == ApiKey::ApiVersions {
-            return reply(header, &all_versions());
-        }
+    serve_all_versions(socket, move |header, _body| {
         let mut response = metadata(&[(1, address), (2, address)], 2, 0);
         for broker in &mut response.brokers {
             if unresolvable.contains(&broker.node_id) {
@@ -31,7 +27,6 @@ async fn read(unresolvable: &'static [i32]) -> Result<Error, Error> {
         }
         reply(header, &response)
     });
-    serve(socket, answer);
     let bootstrap = Address::new(address.ip().to_string(), address.port());
     let client = Client::connect(Config::new(vec![bootstrap])).await;
     let mut consumer = Consumer::new(client.expect("connects"), ConsumerConfig::default());

@@ -17,7 +17,12 @@ use tokio::net::{TcpListener, TcpStream};
 use types::Uuid;
 
 /// Answers one request; `None` closes the connection.
-pub(crate) type Answer = Arc<dyn Fn(&RequestHeader, Reader) -> Option<Segments> + Send + Sync>;
+pub(crate) trait Answer:
+    Fn(&RequestHeader, Reader) -> Option<Segments> + Send + Sync + 'static
+{
+}
+
+impl<F: Fn(&RequestHeader, Reader) -> Option<Segments> + Send + Sync + 'static> Answer for F {}
 
 /// Answers one request after some time. Later requests on the same connection wait, too.
 pub(crate) type LateAnswer = Arc<dyn Fn(RequestHeader, Reader) -> Reply + Send + Sync>;
@@ -34,11 +39,19 @@ pub(crate) async fn listener() -> (TcpListener, SocketAddr) {
 }
 
 /// Serves connections until the runtime ends.
-pub(crate) fn serve(listener: TcpListener, answer: Answer) {
+pub(crate) fn serve(listener: TcpListener, answer: impl Answer) {
     let at_once = move |header: RequestHeader, body: Reader| -> Reply {
         Box::pin(std::future::ready(answer(&header, body)))
     };
     serve_late(listener, Arc::new(at_once));
+}
+
+/// As `serve`, but answers `ApiVersions` itself, with [`all_versions`].
+pub(crate) fn serve_all_versions(listener: TcpListener, answer: impl Answer) {
+    serve(listener, move |header, body| match header.api_key {
+        ApiKey::ApiVersions => reply(header, &all_versions()),
+        _ => answer(header, body),
+    });
 }
 
 /// As `serve`, with responses that take time.

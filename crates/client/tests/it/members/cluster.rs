@@ -102,16 +102,13 @@ impl Cluster {
             hanging,
         };
         let broker = cluster.clone();
-        serve(
-            listener,
-            Arc::new(move |header, body| {
-                let answer = broker.answer(header, body);
-                broker.asked.send_modify(|asked| {
-                    *asked.entry(header.api_key).or_default() += 1;
-                });
-                answer
-            }),
-        );
+        serve(listener, move |header, body| {
+            let answer = broker.answer(header, body);
+            broker.asked.send_modify(|asked| {
+                *asked.entry(header.api_key).or_default() += 1;
+            });
+            answer
+        });
         cluster
     }
 
