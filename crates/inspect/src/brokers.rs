@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{ClusterDescription, Resource, ResourceKind};
+use client::admin::{ClusterDescription, Resource};
 use client::metadata::{Broker, Cluster, Topic};
 use client::{Address, Admin};
 use config::server::HostAndPort;
@@ -18,7 +18,10 @@ pub const DRAIN_KEY: &str = "raudal.broker.drain";
 
 /// Whether the broker drains; `None` if the cluster does not support draining or the broker does not answer.
 pub async fn is_draining(admin: &Admin, id: i32) -> Option<bool> {
-    let configs = admin.describe_configs(&resource(id), false).await.ok()?;
+    let configs = admin
+        .describe_configs(&Resource::broker(id), false)
+        .await
+        .ok()?;
     let entry = configs
         .into_iter()
         .find(|config| config.name == DRAIN_KEY)?;
@@ -39,15 +42,6 @@ pub async fn draining(admin: &Admin, description: &ClusterDescription) -> BTreeM
     });
     let said = futures_util::future::join_all(asked).await;
     said.into_iter().flatten().collect()
-}
-
-/// The configs of a broker.
-#[must_use]
-pub fn resource(id: i32) -> Resource {
-    Resource {
-        kind: ResourceKind::Broker,
-        name: id.to_string(),
-    }
 }
 
 /// `broker 2`, or `brokers 2, 3`.

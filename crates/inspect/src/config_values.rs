@@ -65,10 +65,7 @@ mod tests {
 
     #[test]
     fn a_change_is_applied_once_the_described_value_has_its_effect() {
-        let topic = Resource {
-            kind: ResourceKind::Topic,
-            name: "t".to_owned(),
-        };
+        let topic = Resource::topic("t");
         let (own, inherited) = (ConfigSource::Topic, ConfigSource::Default);
         let (number, ratio) = ("retention.ms", "min.cleanable.dirty.ratio");
         let (flag, list) = ("preallocate", "cleanup.policy");

@@ -150,10 +150,7 @@ impl TopicConfigSources {
 /// The request failed or was not authorized.
 pub async fn broker_configs(admin: &Admin, id: Option<i32>) -> client::Result<Vec<ConfigEntry>> {
     let id = id.or_else(|| admin.client().cluster().brokers.keys().next().copied());
-    let broker = Resource {
-        kind: ResourceKind::Broker,
-        name: id.map(|id| id.to_string()).unwrap_or_default(),
-    };
+    let broker = id.map_or_else(Resource::all_brokers, Resource::broker);
     // This only adds detail, so it must not wait for a broker that has just failed.
     let request = Box::pin(admin.describe_configs(&broker, false));
     tokio::time::timeout(BROKER_TIMEOUT, request)

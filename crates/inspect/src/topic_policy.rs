@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::Admin;
-use client::admin::{Resource, ResourceKind};
+use client::admin::Resource;
 use config::topic_policy::{
     PREFIX, TOPIC_KEYS, TopicDimensions, TopicPolicy, TopicPolicyViolation,
 };
@@ -15,11 +15,9 @@ use crate::topic_config_sources::TopicConfigSources;
 /// # Errors
 /// The request failed or was not authorized.
 pub async fn rules(admin: &Admin) -> client::Result<BTreeMap<String, String>> {
-    let all_brokers = Resource {
-        kind: ResourceKind::Broker,
-        name: String::new(),
-    };
-    let entries = admin.describe_configs(&all_brokers, false).await?;
+    let entries = admin
+        .describe_configs(&Resource::all_brokers(), false)
+        .await?;
     let rules = entries
         .into_iter()
         .filter(|entry| entry.name.starts_with(PREFIX));

@@ -203,10 +203,7 @@ impl<'a> GroupConfigWriter<'a> {
         }
         let missing = || Error::State(format!("create it in {}", target.alias));
         let model = target.topic(&remote).await?.ok_or_else(missing)?;
-        let resource = Resource {
-            kind: ResourceKind::Topic,
-            name: remote,
-        };
+        let resource = Resource::topic(&remote);
         let entries = target.admin.describe_configs(&resource, false).await;
         let entries = entries.map_err(target.blame())?;
         // Otherwise anyone who may configure a group could have the mirror create other topics.

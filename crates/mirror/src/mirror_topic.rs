@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::admin::{AlterOp, Resource, ResourceKind};
+use client::admin::{AlterOp, Resource};
 use client::metadata::Topic;
 use client::mirror_append::{MirrorAppend, MirrorAppendOutcome};
 use config::MIRROR_SOURCE_CONFIG;
@@ -148,10 +148,9 @@ pub(crate) async fn set_links(
     links: Vec<(String, Option<MirrorLink>)>,
 ) -> Result<()> {
     let altering = stream::iter(links).map(async |(name, link)| {
-        let kind = ResourceKind::Topic;
         let operation = link.map_or(AlterOp::Delete, |link| AlterOp::Set(link.to_string()));
         let change = [(MIRROR_SOURCE_CONFIG.to_owned(), operation)];
-        let resource = Resource { kind, name };
+        let resource = Resource::topic(&name);
         let altered = side.admin.alter_configs(&resource, &change, false).await;
         altered.map_err(side.blame())
     });

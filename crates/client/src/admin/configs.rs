@@ -66,6 +66,33 @@ impl RequestedResource {
 }
 
 impl Resource {
+    /// The configs of a topic.
+    #[must_use]
+    pub fn topic(name: &str) -> Self {
+        Self {
+            kind: ResourceKind::Topic,
+            name: name.to_owned(),
+        }
+    }
+
+    /// The configs of one broker.
+    #[must_use]
+    pub fn broker(id: i32) -> Self {
+        Self {
+            kind: ResourceKind::Broker,
+            name: id.to_string(),
+        }
+    }
+
+    /// The cluster-wide defaults of the brokers' configs.
+    #[must_use]
+    pub const fn all_brokers() -> Self {
+        Self {
+            kind: ResourceKind::Broker,
+            name: String::new(),
+        }
+    }
+
     fn requested(&self) -> RequestedResource {
         RequestedResource {
             kind: self.wire_kind(),

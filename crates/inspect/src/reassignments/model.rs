@@ -10,14 +10,16 @@ use balance::model::{
 };
 use balance::settings::{BalanceSettings, LEADER_RACKS_KEY, LEAVING_KEY};
 use client::Admin;
-use client::admin::{ClusterDescription, ConfigEntry, DescribedBroker, LogDir, Reassignment};
+use client::admin::{
+    ClusterDescription, ConfigEntry, DescribedBroker, LogDir, Reassignment, Resource,
+};
 use client::metadata::Partition;
 use futures_util::future::{join, join_all};
 use tokio::time::timeout;
 use types::{NodeId, TopicPartition};
 
 use super::placement::PlacementSnapshot;
-use crate::brokers::{DRAIN_KEY, resource};
+use crate::brokers::DRAIN_KEY;
 use crate::topics::is_internal;
 
 /// How long a broker may take to describe its configs and log directories. A hanging broker must not prevent a plan.
@@ -60,7 +62,7 @@ async fn describe(admin: &Admin, broker: &DescribedBroker) -> (Vec<ConfigEntry>,
     if broker.is_fenced == Some(true) {
         return (Vec::new(), Vec::new());
     }
-    let resource = resource(broker.broker.id);
+    let resource = Resource::broker(broker.broker.id);
     let configs = timeout(DESCRIBE_TIMEOUT, admin.describe_configs(&resource, false));
     let dirs = timeout(DESCRIBE_TIMEOUT, admin.describe_log_dirs(broker.broker.id));
     let (configs, dirs) = Box::pin(join(configs, dirs)).await;

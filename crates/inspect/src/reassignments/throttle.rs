@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::admin::{AlterOp, ConfigSource, Reassignment, Resource, ResourceKind};
+use client::admin::{AlterOp, ConfigSource, Reassignment, Resource};
 use client::metadata::Cluster;
 use client::{Admin, Error, Result};
 use futures_util::future::join_all;
@@ -123,7 +123,7 @@ async fn delete_rates(
         return Err("it is down".to_owned());
     }
     let (resource, changes) = (
-        broker(id),
+        Resource::broker(id),
         RATES.map(|key| (key.to_owned(), AlterOp::Delete)),
     );
     let deleting = admin.alter_configs(&resource, &changes, is_dry_run);
@@ -239,7 +239,7 @@ pub async fn change_lists(
         .collect();
     if !changes.is_empty() {
         admin
-            .alter_configs(&of_topic(topic), &changes, false)
+            .alter_configs(&Resource::topic(topic), &changes, false)
             .await?;
     }
     Ok(())
@@ -267,27 +267,9 @@ pub async fn clear_topic(admin: &Admin, topic: &str, replicas: &ThrottledReplica
         let changes: Vec<_> = empty.map(|c| (c.name, AlterOp::Delete)).collect();
         if !changes.is_empty() {
             admin
-                .alter_configs(&of_topic(&topic), &changes, false)
+                .alter_configs(&Resource::topic(&topic), &changes, false)
                 .await?;
         }
     }
     Ok(())
-}
-
-/// The config resource of a broker.
-#[must_use]
-pub fn broker(id: i32) -> Resource {
-    Resource {
-        kind: ResourceKind::Broker,
-        name: id.to_string(),
-    }
-}
-
-/// The config resource of a topic.
-#[must_use]
-pub fn of_topic(name: &str) -> Resource {
-    Resource {
-        kind: ResourceKind::Topic,
-        name: name.to_owned(),
-    }
 }

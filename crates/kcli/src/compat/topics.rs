@@ -8,7 +8,7 @@ use clap::{Args, Parser};
 use client::Admin;
 use client::admin::{
     ConfigEntry, ConfigSource, DescribedBroker, NewTopic, PartitionDetail, Reassignment, Resource,
-    ResourceKind, TopicDetail,
+    TopicDetail,
 };
 use client::metadata::Topic;
 use inspect::survey::{ANSWER_WITHIN, within};
@@ -291,10 +291,7 @@ impl Options {
         let brokers = admin.describe_cluster().await.map_err(refused)?.brokers;
         let mut text = String::new();
         for (name, topic) in admin.describe_topics(&names).await.map_err(refused)? {
-            let resource = Resource {
-                kind: ResourceKind::Topic,
-                name,
-            };
+            let resource = Resource::topic(&name);
             let configs = admin
                 .describe_configs(&resource, false)
                 .await

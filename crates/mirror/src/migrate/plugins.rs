@@ -1,6 +1,6 @@
 //! Finds the source's Java plug-ins that restrict clients, because their rules are not migrated.
 
-use client::admin::{Resource, ResourceKind};
+use client::admin::Resource;
 use config::security_keys::{AUTHORIZER_CLASSES, may_be_ignored, replacement};
 
 use crate::AliasedCluster;
@@ -10,10 +10,7 @@ pub(super) async fn remarks(source: &AliasedCluster) -> Vec<String> {
     let Ok(cluster) = source.admin.describe_cluster().await else {
         return Vec::new();
     };
-    let broker = Resource {
-        kind: ResourceKind::Broker,
-        name: cluster.controller_id.to_string(),
-    };
+    let broker = Resource::broker(cluster.controller_id);
     let configs = source
         .admin
         .describe_configs(&broker, false)

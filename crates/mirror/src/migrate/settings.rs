@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::admin::{AlterOp, ConfigEntry, ConfigSource};
+use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use types::{ErrorCode, SCHEMAS_TOPIC};
 
@@ -186,7 +186,7 @@ async fn alter(
     if changes.is_empty() {
         return Ok(());
     }
-    let (target, resource) = (&pair.target, topics::resource(topic));
+    let (target, resource) = (&pair.target, Resource::topic(topic));
     let altered = target
         .admin
         .alter_configs(&resource, changes, validates_only);

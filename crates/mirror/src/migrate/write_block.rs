@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use client::admin::{AlterOp, ConfigEntry, ConfigSource};
+use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource};
 use futures_util::{StreamExt as _, stream};
 
 use super::ledger::{self, FormerSizeLimit, MigrationLedger};
@@ -169,10 +169,7 @@ async fn try_alter(
     validates_only: bool,
 ) -> Vec<Error> {
     let altering = stream::iter(changes).map(async |(name, operation)| {
-        let (resource, change) = (
-            topics::resource(&name),
-            [(SIZE_LIMIT.to_owned(), operation)],
-        );
+        let (resource, change) = (Resource::topic(&name), [(SIZE_LIMIT.to_owned(), operation)]);
         let altered = side.admin.alter_configs(&resource, &change, validates_only);
         altered.await.map_err(side.blame()).err()
     });

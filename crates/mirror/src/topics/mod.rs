@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{AlterOp, ConfigEntry, NewTopic, Resource, ResourceKind};
+use client::admin::{AlterOp, ConfigEntry, NewTopic, Resource};
 use client::metadata::{Cluster, Partition, Topic};
 use config::MIRROR_SOURCE_CONFIG;
 use tokio::sync::watch;
@@ -249,13 +249,6 @@ pub(crate) fn remote_names(listed: &[TopicToCopy]) -> Vec<String> {
     listed.iter().map(|it| it.remote.clone()).collect()
 }
 
-pub(crate) fn resource(topic: &str) -> Resource {
-    Resource {
-        kind: ResourceKind::Topic,
-        name: topic.to_owned(),
-    }
-}
-
 /// Creates topics, or only asks whether it could. Returns the errors by name.
 pub(crate) async fn create(
     target: &AliasedCluster,
@@ -404,7 +397,7 @@ async fn alter(
     changes: Vec<(String, AlterOp)>,
     entries: &mut [ConfigEntry],
 ) -> Result<()> {
-    let (target, resource) = (&pair.target, resource(topic));
+    let (target, resource) = (&pair.target, Resource::topic(topic));
     let alter = async |changes: &[(String, AlterOp)]| {
         let altered = target.admin.alter_configs(&resource, changes, false).await;
         altered.map_err(target.blame())

@@ -1,6 +1,6 @@
 //! Finds the copies that would keep their records for a shorter time than their originals.
 
-use client::admin::{ConfigEntry, Resource, ResourceKind};
+use client::admin::{ConfigEntry, Resource};
 
 use super::configs::{self, RETENTION_MS};
 use super::{describe, list, remote_names, source_names};
@@ -45,10 +45,7 @@ pub(crate) async fn warning(pair: &ClusterPair) -> Result<Option<String>> {
 
 /// `None` if the principal may not describe the brokers' configs.
 async fn broker_default_ms(side: &AliasedCluster) -> Option<i64> {
-    let broker = Resource {
-        kind: ResourceKind::Broker,
-        name: side.client().cluster().brokers.keys().next()?.to_string(),
-    };
+    let broker = Resource::broker(*side.client().cluster().brokers.keys().next()?);
     let entries = side.admin.describe_configs(&broker, false).await.ok()?;
     let mut keys = BROKER_KEYS.into_iter();
     keys.find_map(|(key, unit_ms)| duration_ms(&entries, key, unit_ms))

@@ -3,10 +3,10 @@
 use axum::Json;
 use axum::extract::{Path, Request};
 use axum::response::Response;
-use client::admin::{self, ConfigEntry, DescribedBroker, Resource, ResourceKind};
+use client::admin::{self, ConfigEntry, DescribedBroker, Resource};
 use config::{ConfigKeyScope, UpdateMode};
 use futures_util::future::join_all;
-use inspect::brokers::{BrokerSelfReport, about, leads, replicas, resource};
+use inspect::brokers::{BrokerSelfReport, about, leads, replicas};
 use inspect::quantity;
 use inspect::survey::ANSWER_WITHIN;
 use inspect::{ClusterSnapshot, QueryFailure};
@@ -170,7 +170,7 @@ async fn broker(user: RequestUser, Path(id): Path<i32>) -> Result<Json<BrokerDet
     if unreachable.is_empty() {
         let told = timeout(
             ANSWER_WITHIN,
-            user.admin().describe_configs(&resource(id), true),
+            user.admin().describe_configs(&Resource::broker(id), true),
         )
         .await;
         let told = told.map_or_else(
@@ -206,17 +206,13 @@ async fn change_broker_configs(
     Path(id): Path<i32>,
     request: Request,
 ) -> Result<Response> {
-    change_configs(&user, &resource(id), request).await
+    change_configs(&user, &Resource::broker(id), request).await
 }
 
 /// Sets or removes the dynamic default configs of all brokers.
 #[utoipa::path(patch, path = "/cluster/configs", request_body = AlterConfigsBody, responses((status = NO_CONTENT), (status = OK, body = ConfigPreviewView)))]
 async fn change_cluster_configs(user: RequestUser, request: Request) -> Result<Response> {
-    let all_brokers = Resource {
-        kind: ResourceKind::Broker,
-        name: String::new(),
-    };
-    change_configs(&user, &all_brokers, request).await
+    change_configs(&user, &Resource::all_brokers(), request).await
 }
 
 async fn change_configs(

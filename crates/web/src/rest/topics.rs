@@ -7,7 +7,7 @@ use axum::extract::{Path, Query};
 use axum::http::HeaderMap;
 use axum::http::header::ACCEPT;
 use axum::response::Response;
-use client::admin::{Resource, ResourceKind};
+use client::admin::Resource;
 use client::metadata::Partition;
 use client::{Admin, Consumer, ConsumerConfig, Error, IsolationLevel, OffsetSpec};
 use serde::{Deserialize, Serialize};
@@ -103,7 +103,8 @@ pub(super) async fn topic(
     Path(name): Path<String>,
 ) -> Result<V2Response<TopicView>> {
     let topic = user.admin().client().fresh_topic(&name).await?;
-    let configs = match user.admin().describe_configs(&resource(&name), false).await {
+    let resource = Resource::topic(&name);
+    let configs = match user.admin().describe_configs(&resource, false).await {
         Err(error) if error.code() == Some(types::ErrorCode::TopicAuthorizationFailed) => {
             Vec::new()
         }
@@ -195,13 +196,6 @@ async fn offset_of(admin: &Admin, key: &TopicPartition, spec: OffsetSpec) -> Res
     let found =
         found.map_err(|error| RestError::unavailable(format_args!("partition {key}"), error));
     Ok(found?.offset)
-}
-
-pub(super) fn resource(topic: &str) -> Resource {
-    Resource {
-        kind: ResourceKind::Topic,
-        name: topic.to_owned(),
-    }
 }
 
 pub(super) async fn find(admin: &Admin, name: &str, index: i32) -> Result<Partition, Error> {

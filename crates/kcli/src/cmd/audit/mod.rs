@@ -10,7 +10,7 @@ mod show;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use client::admin::{ConfigEntry, Resource, ResourceKind};
+use client::admin::{ConfigEntry, Resource};
 use futures_util::future::join_all;
 use lab::check::replicas::{self, AuditBroker, AuditRetention, PartitionAudit, ReplicaAuditState};
 
@@ -112,10 +112,7 @@ pub(crate) async fn run(mut audit: AuditArgs, context: &CommandContext) -> Resul
 
 /// The topic's configs, empty if the user may not describe them: the audit works without.
 async fn configs(admin: &Admin, topic: &str) -> Vec<ConfigEntry> {
-    let resource = Resource {
-        kind: ResourceKind::Topic,
-        name: topic.to_owned(),
-    };
+    let resource = Resource::topic(topic);
     let configs = admin.describe_configs(&resource, false).await;
     configs.unwrap_or_default()
 }

@@ -1,9 +1,9 @@
 //! Draining: a broker hands its leaderships to others and gets no new ones.
 
 use client::Admin;
-use client::admin::AlterOp;
+use client::admin::{AlterOp, Resource};
 use inspect::balancer;
-use inspect::brokers::{DRAIN_KEY, resource};
+use inspect::brokers::DRAIN_KEY;
 
 use crate::failure::{CommandFailure, Result};
 
@@ -16,10 +16,12 @@ pub(crate) async fn set(admin: &Admin, id: i32, drains: bool) -> Result {
     let changes = [(DRAIN_KEY.to_owned(), change)];
     if balancer::is_supported(admin).await? {
         admin
-            .alter_configs_through_any_broker(&resource(id), &changes)
+            .alter_configs_through_any_broker(&Resource::broker(id), &changes)
             .await?;
     } else {
-        admin.alter_configs(&resource(id), &changes, false).await?;
+        admin
+            .alter_configs(&Resource::broker(id), &changes, false)
+            .await?;
     }
     Ok(())
 }
@@ -29,7 +31,7 @@ pub(super) async fn require_support(admin: &Admin, id: i32) -> Result {
     if balancer::is_supported(admin).await? {
         return Ok(());
     }
-    let configs = admin.describe_configs(&resource(id), false).await?;
+    let configs = admin.describe_configs(&Resource::broker(id), false).await?;
     if configs.iter().any(|config| config.name == DRAIN_KEY) {
         return Ok(());
     }

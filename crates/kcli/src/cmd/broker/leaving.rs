@@ -8,9 +8,9 @@ use balance::queries::BalanceStatus;
 use balance::settings::{LEAVING_KEY, LEAVING_RATE_KEY};
 use balance::steps::BalanceGoal;
 use client::Admin;
-use client::admin::{AlterOp, DescribedBroker};
+use client::admin::{AlterOp, DescribedBroker, Resource};
 use inspect::balancer;
-use inspect::brokers::{DESCRIBE_TIMEOUT, DRAIN_KEY, replicas, resource};
+use inspect::brokers::{DESCRIBE_TIMEOUT, DRAIN_KEY, replicas};
 use inspect::quantity::size;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -34,7 +34,7 @@ pub(super) async fn is_set(admin: &Admin, broker: &DescribedBroker) -> Result<bo
     if broker.is_fenced != Some(true)
         && let Ok(Ok(configs)) = timeout(
             DESCRIBE_TIMEOUT,
-            admin.describe_configs(&resource(id), false),
+            admin.describe_configs(&Resource::broker(id), false),
         )
         .await
     {
@@ -61,7 +61,7 @@ pub(super) async fn set(admin: &Admin, broker: &DescribedBroker, throttle: Optio
     let changes = [(LEAVING_KEY, "true".to_owned()), (LEAVING_RATE_KEY, rate)]
         .map(|(key, value)| (key.to_owned(), AlterOp::Set(value)));
     Ok(admin
-        .alter_configs_through_any_broker(&resource(broker.broker.id), &changes)
+        .alter_configs_through_any_broker(&Resource::broker(broker.broker.id), &changes)
         .await?)
 }
 
@@ -81,7 +81,7 @@ async fn delete(admin: &Admin, id: i32, keys: &[&str]) -> Result {
         .map(|key| ((*key).to_owned(), AlterOp::Delete))
         .collect();
     Ok(admin
-        .alter_configs_through_any_broker(&resource(id), &changes)
+        .alter_configs_through_any_broker(&Resource::broker(id), &changes)
         .await?)
 }
 

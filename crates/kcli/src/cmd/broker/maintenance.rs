@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::Admin;
-use client::admin::AlterOp;
-use inspect::brokers::resource;
+use client::admin::{AlterOp, Resource};
 use inspect::{BrokerCondition, RAUDAL_VERSION, time_spec};
 use tokio::time::{Instant, sleep};
 use types::{Clock as _, SystemClock, TimestampMs};
@@ -117,7 +116,7 @@ pub(super) async fn require_support(admin: &Admin) -> Result {
 
 /// When the broker's maintenance ends, by its own metadata.
 pub(super) async fn end_ms(admin: &Admin, id: i32) -> Result<Option<TimestampMs>> {
-    let configs = admin.describe_configs(&resource(id), false).await?;
+    let configs = admin.describe_configs(&Resource::broker(id), false).await?;
     let config = configs.iter().find(|config| config.name == MAINTENANCE_KEY);
     Ok(config.and_then(|config| config.value.as_ref()?.parse().ok()))
 }
@@ -130,7 +129,7 @@ async fn is_supported(admin: &Admin) -> Result<bool> {
 pub(super) async fn alter(admin: &Admin, id: i32, change: AlterOp) -> Result {
     let changes = [(MAINTENANCE_KEY.to_owned(), change)];
     Ok(admin
-        .alter_configs_through_any_broker(&resource(id), &changes)
+        .alter_configs_through_any_broker(&Resource::broker(id), &changes)
         .await?)
 }
 

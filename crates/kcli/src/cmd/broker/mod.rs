@@ -19,6 +19,7 @@ use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::Result;
 
+use client::admin::Resource;
 use find::BrokerIdArgs;
 pub(crate) use find::find;
 
@@ -95,9 +96,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Connections(command) => connections::run(&command, context).await,
         Command::Config(config) => {
             let describe = super::config::ConfigDescribeArgs {
-                resource: super::config::ConfigTarget::Resource(inspect::brokers::resource(
-                    config.id,
-                )),
+                resource: super::config::ConfigTarget::Resource(Resource::broker(config.id)),
                 all: config.all,
                 docs: config.docs,
             };

@@ -2,7 +2,7 @@
 //! instructions for installing it.
 
 use client::Admin;
-use client::admin::{ConfigSource, Resource, ResourceKind};
+use client::admin::{ConfigSource, Resource};
 use config::server::HostAndPort;
 use inspect::ClusterSnapshot;
 
@@ -34,10 +34,7 @@ pub(super) type ReferenceBrokerConfig = Vec<(String, Option<String>)>;
 /// # Errors
 /// It does not answer, or does not tell.
 pub(super) async fn of_broker(admin: &Admin, id: i32) -> Result<ReferenceBrokerConfig> {
-    let resource = Resource {
-        kind: ResourceKind::Broker,
-        name: id.to_string(),
-    };
+    let resource = Resource::broker(id);
     let configs = admin.describe_configs(&resource, false).await?;
     let in_file = configs.into_iter().filter_map(|config| {
         let is_static = |source| source == ConfigSource::StaticBroker;

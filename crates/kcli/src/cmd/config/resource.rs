@@ -21,17 +21,11 @@ pub(crate) fn parse(text: &str) -> Result<Resource, String> {
     if text.contains(SEPARATORS)
         && let Ok(id) = node_id(text)
     {
-        return Ok(Resource {
-            kind: ResourceKind::Broker,
-            name: id.to_string(),
-        });
+        return Ok(Resource::broker(id));
     }
     let (kind, name) = text.split_once(SEPARATORS).ok_or_else(hint)?;
     match kind {
-        "topic" | "topics" if !name.is_empty() => Ok(Resource {
-            kind: ResourceKind::Topic,
-            name: name.to_owned(),
-        }),
+        "topic" | "topics" if !name.is_empty() => Ok(Resource::topic(name)),
         "group" | "groups" if !name.is_empty() => Ok(Resource {
             kind: ResourceKind::Group,
             name: name.to_owned(),

@@ -53,10 +53,7 @@ pub(super) async fn of_change(
     let Some(name) = topic else {
         return warnings;
     };
-    let topic = Resource {
-        kind: ResourceKind::Topic,
-        name: name.clone(),
-    };
+    let topic = Resource::topic(name);
     let configs = admin.describe_configs(&topic, false).await;
     let configs = configs.map(|entries| {
         TopicConfigSources::default()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use client::admin::{QuorumListener, Resource, ResourceKind};
+use client::admin::{QuorumListener, Resource};
 use client::metadata::Topic;
 use client::{Admin, Error};
 use inspect::reasons;
@@ -148,10 +148,7 @@ impl DrillClusterState {
     }
 
     async fn look_at_configs(&mut self, admin: &Admin, context: &CommandContext) {
-        let resource = Resource {
-            kind: ResourceKind::Topic,
-            name: self.topic.clone(),
-        };
+        let resource = Resource::topic(&self.topic);
         let configs = match admin.describe_configs(&resource, false).await {
             Ok(configs) => configs,
             Err(error) => {

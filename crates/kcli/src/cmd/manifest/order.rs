@@ -6,12 +6,11 @@
 //!
 //! A run can stop anywhere, so no state in between may delete records that both the old and the new state keep.
 
-use client::admin::AlterOp;
+use client::admin::{AlterOp, Resource};
 use config::ConfigKeyScope;
 use inspect::record_deletion::{DELETION_KEYS, RecordDeletion};
 use inspect::topic_config_sources::TopicConfigSources;
 
-use super::state::{all_brokers, topic_resource};
 use crate::failure::{CommandFailure, Result};
 
 pub(super) type ConfigOperation = (String, AlterOp);
@@ -39,7 +38,7 @@ impl BrokerDefaultChanges {
         old: &TopicConfigSources,
         operations: &[ConfigOperation],
     ) -> TopicConfigSources {
-        with_overrides(old, operations).altered(&all_brokers(), &self.0)
+        with_overrides(old, operations).altered(&Resource::all_brokers(), &self.0)
     }
 
     /// Those of a topic's operations that must precede these changes.
@@ -117,7 +116,7 @@ fn with_overrides(
     topic: &TopicConfigSources,
     operations: &[ConfigOperation],
 ) -> TopicConfigSources {
-    topic.altered(&topic_resource(""), operations)
+    topic.altered(&Resource::topic(""), operations)
 }
 
 /// The checks of effective values that a controller makes when a topic's configs change.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use clap::ValueEnum;
 use client::Admin;
-use client::admin::{AclFilter, ConfigEntry, ConfigSource, QuotaFilter, Resource, ResourceKind};
+use client::admin::{AclFilter, ConfigEntry, ConfigSource, QuotaFilter, Resource};
 use inspect::topic_config_sources::TopicConfigSources;
 use security::acl::Acl;
 use security::quota::{Clients, Kind, Limit};
@@ -99,7 +99,9 @@ impl ClusterResources {
         for section in sections {
             match section {
                 ManifestSection::BrokerConfigs => {
-                    let entries = admin.describe_configs(&all_brokers(), false).await?;
+                    let entries = admin
+                        .describe_configs(&Resource::all_brokers(), false)
+                        .await?;
                     resources.broker_configs =
                         ConfigOverrides::new(entries, ConfigSource::DynamicDefaultBroker);
                 }
@@ -152,21 +154,6 @@ impl ClusterResources {
                 "{count} {what} are ignored, because this version of kcli does not recognize them"
             ));
         }
-    }
-}
-
-/// The resource that holds the cluster-wide broker configs.
-pub(super) fn all_brokers() -> Resource {
-    Resource {
-        kind: ResourceKind::Broker,
-        name: String::new(),
-    }
-}
-
-pub(super) fn topic_resource(name: &str) -> Resource {
-    Resource {
-        kind: ResourceKind::Topic,
-        name: name.to_owned(),
     }
 }
 

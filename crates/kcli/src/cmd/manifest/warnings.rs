@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use client::Admin;
+use client::admin::Resource;
 use inspect::record_deletion::{RecordDeletion, TopicsByDeletion, is_deletion_key};
 
 use super::change::{ChangeRequest, ResourceChange};
 use super::file::ClusterManifest;
 use super::plan::ManifestPlan;
-use super::state::all_brokers;
 use crate::cmd::acl::{ignored_groups_warning, never_matches_warning};
 use crate::cmd::config::warnings::{
     DeadLetterTopicRules, accepts_dead_letters, of_deletions, of_local_retention,
@@ -54,7 +54,7 @@ pub(super) async fn add(
     plan.remarks.extend(of_deletions(&plan.deletions, context));
     // Defaults also apply to the topics that the file does not list.
     let deletes_records =
-        match RecordDeletion::of_change(admin, &all_brokers(), &plan.defaults.0).await {
+        match RecordDeletion::of_change(admin, &Resource::all_brokers(), &plan.defaults.0).await {
             Ok(mut deletions) => {
                 let affects_listed = deletions
                     .keys()

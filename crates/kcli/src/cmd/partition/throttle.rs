@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::Admin;
-use client::admin::{AlterOp, ConfigEntry, ConfigSource};
-pub(crate) use inspect::reassignments::throttle::{FOLLOWERS, LEADERS, RATES, broker, of_topic};
+use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource};
+pub(crate) use inspect::reassignments::throttle::{FOLLOWERS, LEADERS, RATES};
 use inspect::reassignments::throttle::{
     ThrottledReplicas, change_lists, clear_topic, concerned, missing, topic_lists,
 };
@@ -61,7 +61,7 @@ impl ReassignmentThrottle {
             was_cancelled: false,
         };
         for id in concerned {
-            let configs = admin.describe_configs(&broker(id), false).await?;
+            let configs = admin.describe_configs(&Resource::broker(id), false).await?;
             // A rate that belongs to another move ends with that move, so it must not be restored.
             let before = match busy.contains(&id) {
                 true => Rates::default(),
@@ -94,7 +94,9 @@ impl ReassignmentThrottle {
     async fn order(&self, admin: &Admin) -> Result {
         let rates = RATES.map(|key| (key.to_owned(), AlterOp::Set(self.rate.to_string())));
         for id in self.brokers.keys() {
-            admin.alter_configs(&broker(*id), &rates, false).await?;
+            admin
+                .alter_configs(&Resource::broker(*id), &rates, false)
+                .await?;
         }
         for id in self.brokers.keys() {
             self.wait_until_shown(admin, *id).await?;
@@ -111,7 +113,7 @@ impl ReassignmentThrottle {
         let ours = self.rate.to_string();
         let until = Instant::now() + SHOWN_WITHIN;
         loop {
-            let now = rates(&admin.describe_configs(&broker(id), false).await?);
+            let now = rates(&admin.describe_configs(&Resource::broker(id), false).await?);
             let is_shown = now.iter().all(|rate| rate.as_deref() == Some(&ours));
             if is_shown || Instant::now() >= until {
                 return Ok(());
@@ -172,7 +174,7 @@ impl ReassignmentThrottle {
     }
 
     async fn clear_broker(&self, admin: &Admin, id: i32, before: &Rates) -> Result {
-        let now = rates(&admin.describe_configs(&broker(id), false).await?);
+        let now = rates(&admin.describe_configs(&Resource::broker(id), false).await?);
         let ours = self.rate.to_string();
         let changes = RATES.iter().zip(before).zip(&now);
         let changes = changes.filter_map(|((key, before), now)| {
@@ -182,7 +184,9 @@ impl ReassignmentThrottle {
         });
         let changes: Vec<_> = changes.collect();
         if !changes.is_empty() {
-            admin.alter_configs(&broker(id), &changes, false).await?;
+            admin
+                .alter_configs(&Resource::broker(id), &changes, false)
+                .await?;
         }
         Ok(())
     }

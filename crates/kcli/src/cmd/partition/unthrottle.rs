@@ -1,9 +1,9 @@
 //! `kcli partition unthrottle`, and the search for throttles.
 
 use client::Admin;
-use client::admin::{AlterOp, ConfigSource};
+use client::admin::{AlterOp, ConfigSource, Resource};
 
-use super::throttle::{FOLLOWERS, LEADERS, RATES, broker, of_topic};
+use super::throttle::{FOLLOWERS, LEADERS, RATES};
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
@@ -23,7 +23,9 @@ impl ActiveThrottles {
         let cluster = admin.client().all_topics().await?;
         let mut found = Self::default();
         for id in cluster.brokers.keys() {
-            let configs = admin.describe_configs(&broker(*id), false).await?;
+            let configs = admin
+                .describe_configs(&Resource::broker(*id), false)
+                .await?;
             let is_set = |source| matches!(source, ConfigSource::DynamicBroker);
             let mut rates = configs.iter().filter(|c| RATES.contains(&c.name.as_str()));
             if rates.any(|config| is_set(config.source)) {
@@ -60,12 +62,12 @@ pub(super) async fn run(context: &CommandContext) -> Result {
     }
     let found = ActiveThrottles::snapshot(&admin).await?;
     let brokers = found.brokers.iter();
-    let brokers = brokers.map(|id| (format!("broker/{id}"), broker(*id), RATES));
+    let brokers = brokers.map(|id| (format!("broker/{id}"), Resource::broker(*id), RATES));
     let topics = found.topics.iter();
     let topics = topics.map(|name| {
         (
             format!("topic/{name}"),
-            of_topic(name),
+            Resource::topic(name),
             [LEADERS, FOLLOWERS],
         )
     });

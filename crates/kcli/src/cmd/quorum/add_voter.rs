@@ -1,7 +1,7 @@
 //! `kcli quorum add-voter`.
 
 use clap::Args;
-use client::admin::{QuorumDescription, QuorumReplica, Resource, ResourceKind};
+use client::admin::{QuorumDescription, QuorumReplica, Resource};
 use client::{Address, Admin};
 use types::Uuid;
 
@@ -176,10 +176,7 @@ async fn advertised(admin: &Admin, id: i32) -> VoterListeners {
     let Some(broker) = up.find(|b| b.broker.id == id) else {
         return Vec::new();
     };
-    let resource = Resource {
-        kind: ResourceKind::Broker,
-        name: id.to_string(),
-    };
+    let resource = Resource::broker(id);
     let configs = admin.describe_configs(&resource, false).await;
     let configs = configs.unwrap_or_default();
     let value = |name: &str| {

@@ -5,9 +5,7 @@ use std::collections::BTreeMap;
 use clap::{Args, ValueEnum};
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use client::admin::{
-    ConfigEntry, ConfigSource, PartitionDetail, Resource, ResourceKind, TopicDetail,
-};
+use client::admin::{ConfigEntry, ConfigSource, PartitionDetail, Resource, TopicDetail};
 use futures_util::future::{OptionFuture, join};
 use inspect::PartitionHealth;
 use inspect::controllers::ControllerAvailability;
@@ -246,10 +244,7 @@ async fn correct(admin: &Admin, all: impl Iterator<Item = &mut Described>) {
 }
 
 async fn described(admin: &Admin, topic: TopicDetail) -> Result<Described> {
-    let resource = Resource {
-        kind: ResourceKind::Topic,
-        name: topic.name.clone(),
-    };
+    let resource = Resource::topic(&topic.name);
     // Partitions are described even if the user may not describe configs.
     let configs = match admin.describe_configs(&resource, false).await {
         Err(client::Error::Refused(_)) => Vec::new(),

@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::Admin;
-use client::admin::{AlterOp, LogDir};
+use client::admin::{AlterOp, LogDir, Resource};
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, TopicPartition};
 
 use super::file::ReassignmentPlan;
-use crate::cmd::partition::throttle;
 use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
@@ -105,7 +104,7 @@ pub(super) async fn set_throttle(admin: &Admin, targets: &LogDirTargets, rate: u
     let change = [(LOG_DIR_RATE.to_owned(), AlterOp::Set(rate.to_string()))];
     for id in targets.keys().map(|(id, _)| *id).collect::<BTreeSet<_>>() {
         admin
-            .alter_configs(&throttle::broker(id), &change, false)
+            .alter_configs(&Resource::broker(id), &change, false)
             .await?;
     }
     print_text(&format!(

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use client::Admin;
-use client::admin::AlterOp;
+use client::admin::{AlterOp, Resource};
 use types::{ErrorCode, TopicPartition};
 
 use super::execute::check_results;
@@ -127,7 +127,7 @@ async fn clear_throttles(admin: &Admin, plan: &ReassignmentPlan) -> Result {
     rates.push((LOG_DIR_RATE.to_owned(), AlterOp::Delete));
     for id in brokers {
         admin
-            .alter_configs(&throttle::broker(id), &rates, false)
+            .alter_configs(&Resource::broker(id), &rates, false)
             .await?;
     }
     let topics = plan.topics();
@@ -139,7 +139,7 @@ async fn clear_throttles(admin: &Admin, plan: &ReassignmentPlan) -> Result {
     // A topic that was deleted meanwhile must not leave the others throttled.
     let (changes, mut outcome) = (deletions([LEADERS, FOLLOWERS]), Ok(()));
     for topic in topics {
-        let topic = throttle::of_topic(topic);
+        let topic = Resource::topic(topic);
         outcome = outcome.and(admin.alter_configs(&topic, &changes, false).await);
     }
     Ok(outcome?)

@@ -9,7 +9,7 @@ use axum::Json;
 use axum::extract::{Path, Request};
 use axum::http::StatusCode;
 use axum::response::Response;
-use client::admin;
+use client::admin::{self, Resource};
 use client::metadata::Topic;
 use inspect::topics::wait_until;
 use security::acl::{Operation, ResourceKind};
@@ -17,7 +17,6 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use utoipa::ToSchema;
 
-use super::detail::resource;
 use crate::api::config::{AlterConfigsBody, SHOWN_WITHIN, alter_configs, without_units};
 use crate::api::config_preview::ConfigPreviewView;
 use crate::changes::{carry_out, only};
@@ -128,7 +127,7 @@ pub(super) async fn change_topic_configs(
 ) -> Result<Response> {
     let rights = user.rights()?;
     rights.authorize(Operation::AlterConfigs, ResourceKind::Topic, &name)?;
-    alter_configs(&user, &resource(&name), request).await
+    alter_configs(&user, &Resource::topic(&name), request).await
 }
 
 /// Adds partitions to a topic. This changes the mapping of keys to partitions.

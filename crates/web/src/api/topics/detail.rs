@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::{Path, State};
 use client::Admin;
-use client::admin::{ConfigEntry, ConfigSource, Resource, ResourceKind};
+use client::admin::{ConfigEntry, ConfigSource, Resource};
 use config::ConfigKeyScope;
 use futures_util::future::join5;
 use inspect::groups::{TopicScope, TotalLag};
@@ -170,16 +170,9 @@ pub(super) async fn topic(
     }))
 }
 
-pub(super) fn resource(name: &str) -> Resource {
-    Resource {
-        kind: ResourceKind::Topic,
-        name: name.to_owned(),
-    }
-}
-
 /// Empty if the user may not describe the configs.
 pub(super) async fn configs(admin: &Admin, name: &str) -> Vec<ConfigEntry> {
-    let resource = resource(name);
+    let resource = Resource::topic(name);
     let asked = admin.describe_configs(&resource, true);
     let described = within(ANSWER_WITHIN, "describe configs", asked).await;
     let complete = described.map(|entries| with_hidden_keys(ConfigKeyScope::Topic, entries));

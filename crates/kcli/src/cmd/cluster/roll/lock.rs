@@ -7,14 +7,13 @@
 use std::time::Duration;
 
 use client::Admin;
-use client::admin::AlterOp;
+use client::admin::{AlterOp, Resource};
 use protocol::records::crc32c;
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-use super::record::of_all_brokers;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 
@@ -94,7 +93,7 @@ impl RollLock {
             let changes: Vec<_> = own.map(|name| (name, AlterOp::Delete)).collect();
             drop(
                 self.admin
-                    .alter_configs(&of_all_brokers(), &changes, false)
+                    .alter_configs(&Resource::all_brokers(), &changes, false)
                     .await,
             );
         }
@@ -109,7 +108,9 @@ impl Drop for RollLock {
 
 /// The names under which calls say that they work.
 async fn names(admin: &Admin) -> Result<Vec<String>> {
-    let configs = admin.describe_configs(&of_all_brokers(), false).await?;
+    let configs = admin
+        .describe_configs(&Resource::all_brokers(), false)
+        .await?;
     let names = configs.into_iter().map(|config| config.name);
     Ok(names.filter(|name| name.starts_with(BY)).collect())
 }
@@ -123,7 +124,7 @@ async fn renew(admin: &Admin, own: &str, count: u64) -> Result {
     let mut changes: Vec<_> = former.map(|name| (name, AlterOp::Delete)).collect();
     changes.push((next, AlterOp::Set("-".to_owned())));
     Ok(admin
-        .alter_configs(&of_all_brokers(), &changes, false)
+        .alter_configs(&Resource::all_brokers(), &changes, false)
         .await?)
 }
 

@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::Admin;
-use client::admin::{AlterOp, Resource, ResourceKind};
+use client::admin::{AlterOp, Resource};
 use types::TimestampMs;
 
 use crate::failure::Result;
@@ -68,7 +68,9 @@ impl RollProgress {
     /// # Errors
     /// No broker answers, or the user may not see configs.
     pub(super) async fn load(admin: &Admin) -> Result<Option<Self>> {
-        let configs = admin.describe_configs(&of_all_brokers(), false).await?;
+        let configs = admin
+            .describe_configs(&Resource::all_brokers(), false)
+            .await?;
         Ok(Self::parse(configs.iter().map(|config| &*config.name)))
     }
 
@@ -77,7 +79,9 @@ impl RollProgress {
     /// # Errors
     /// The controllers cannot decide it, or refuse.
     pub(super) async fn save(&self, admin: &Admin) -> Result {
-        let configs = admin.describe_configs(&of_all_brokers(), false).await?;
+        let configs = admin
+            .describe_configs(&Resource::all_brokers(), false)
+            .await?;
         let kept = configs.into_iter().map(|config| config.name);
         let kept: BTreeSet<String> = kept.filter(|name| is_own(name)).collect();
         let next = self.names();
@@ -90,7 +94,7 @@ impl RollProgress {
             return Ok(());
         }
         Ok(admin
-            .alter_configs(&of_all_brokers(), &changes, false)
+            .alter_configs(&Resource::all_brokers(), &changes, false)
             .await?)
     }
 
@@ -120,14 +124,6 @@ impl RollProgress {
             }
         }
         (!record.nodes.is_empty()).then_some(record)
-    }
-}
-
-/// Where the configs of all brokers are.
-pub(super) fn of_all_brokers() -> Resource {
-    Resource {
-        kind: ResourceKind::Broker,
-        name: String::new(),
     }
 }
 

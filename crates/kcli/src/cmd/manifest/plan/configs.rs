@@ -11,7 +11,7 @@ use super::{Planner, PruneScope, value_change};
 use crate::cmd::manifest::change::{ChangeRequest, ResourceChange, ValueChange};
 use crate::cmd::manifest::file::ConfigValues;
 use crate::cmd::manifest::order::compacts_tiered;
-use crate::cmd::manifest::state::{ConfigOverrides, ExistingTopic, all_brokers, topic_resource};
+use crate::cmd::manifest::state::{ConfigOverrides, ExistingTopic};
 use crate::failure::{CommandFailure, Result};
 use crate::nearest::config_key_hint;
 
@@ -21,10 +21,16 @@ impl Planner<'_> {
     /// The topic policy changes first, in a request of its own, so that the new rules apply to all other changes.
     pub(super) fn broker_configs(&mut self, desired: &ConfigValues) {
         let (rules, mut values): (Vec<_>, Vec<_>) = self
-            .differences(&all_brokers(), desired, &self.cluster.broker_configs)
+            .differences(
+                &Resource::all_brokers(),
+                desired,
+                &self.cluster.broker_configs,
+            )
             .into_iter()
             .partition(|value| value.key.starts_with(config::topic_policy::PREFIX));
-        if let Some(change) = self.alter_configs(("broker", "default"), all_brokers(), rules) {
+        if let Some(change) =
+            self.alter_configs(("broker", "default"), Resource::all_brokers(), rules)
+        {
             change.precedes_defaults = true;
         }
         self.plan.defaults.0 = values.iter().map(ValueChange::operation).collect();
@@ -39,7 +45,7 @@ impl Planner<'_> {
                 value.effective = [old.value(key.name()), new.value(key.name())];
             }
         }
-        self.alter_configs(("broker", "default"), all_brokers(), values);
+        self.alter_configs(("broker", "default"), Resource::all_brokers(), values);
     }
 
     pub(super) fn topic_configs(
@@ -48,7 +54,7 @@ impl Planner<'_> {
         desired: &ConfigValues,
         existing: &ExistingTopic,
     ) {
-        let resource = topic_resource(name);
+        let resource = Resource::topic(name);
         let mut values = self.differences(&resource, desired, &existing.configs);
         let operations: Vec<_> = values.iter().map(ValueChange::operation).collect();
         let old = &existing.sources;
@@ -116,7 +122,10 @@ impl Planner<'_> {
                 .iter_mut()
                 .rfind(|change| change.kind == "broker")
         {
-            change.validation = Some(ChangeRequest::AlterConfigs(all_brokers(), operations));
+            change.validation = Some(ChangeRequest::AlterConfigs(
+                Resource::all_brokers(),
+                operations,
+            ));
         }
     }
 
