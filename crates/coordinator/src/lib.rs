@@ -40,6 +40,8 @@ mod share;
 pub mod share_state;
 mod streams;
 mod summary;
+#[cfg(test)]
+mod testing;
 mod timers;
 pub mod transaction;
 

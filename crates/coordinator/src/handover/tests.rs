@@ -12,14 +12,13 @@ use protocol::messages::offset_commit::{
 };
 use protocol::messages::offset_fetch::OffsetFetchRequestGroup;
 use protocol::records::{BatchBuilder, Compression};
-use types::{Offset, PartitionIndex, Uuid};
+use types::{Offset, PartitionIndex};
 
 use super::*;
-use crate::runtime::testing::{TestPartition, TestRuntime};
-use crate::runtime::{CoordinatorShard, CoordinatorTime, ShardContext, ShardRuntime};
-use crate::{
-    GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard, OFFSETS_TOPIC,
-};
+use crate::runtime::testing::{TestEvent, TestPartition, TestRuntime, context};
+use crate::runtime::{CoordinatorShard, ShardRuntime};
+use crate::testing::{caller, partition_record, topic_record};
+use crate::{GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard, OFFSETS_TOPIC};
 
 const PARTITIONS: i32 = 5;
 const BATCH_BYTES: usize = 400;
@@ -93,25 +92,12 @@ struct World {
 }
 
 fn image_of_level(level: i32) -> MetadataImage {
-    let topic = |name: &str, id: &'static [u8; 16]| v1::Topic {
-        name: name.to_owned(),
-        topic_id: Bytes::from_static(id),
-        ..v1::Topic::default()
-    };
-    let mut records: Vec<MetadataRecord> = vec![
+    let mut records = vec![
         feature(2),
-        topic("t", &[2; 16]).into(),
-        topic(OFFSETS_TOPIC, &[1; 16]).into(),
+        topic_record("t", &[2; 16]),
+        topic_record(OFFSETS_TOPIC, &[1; 16]),
     ];
-    records.extend((0..PARTITIONS).map(|index| {
-        v1::Partition {
-            topic_id: Bytes::from_static(&[1; 16]),
-            index,
-            replicas: vec![1],
-            ..v1::Partition::default()
-        }
-        .into()
-    }));
+    records.extend((0..PARTITIONS).map(|index| partition_record(&[1; 16], index, None)));
     if level > 2 {
         records.push(feature(level));
     }
@@ -149,35 +135,15 @@ impl Partition {
         self.owner.runtime.active_shard().ok()
     }
 
-    fn run<T>(
-        &mut self,
-        event: impl FnOnce(
-            &mut ShardRuntime<GroupShard, u64>,
-            &mut TestPartition<GroupShard>,
-            &ShardContext<'_, GroupCoordinatorConfig>,
-        ) -> T,
-    ) -> T {
+    fn run<T>(&mut self, event: impl TestEvent<GroupShard, T>) -> T {
         let settings = GroupCoordinatorConfig::default();
-        let at = ShardContext {
-            now: CoordinatorTime {
-                monotonic: Duration::ZERO,
-                wall_ms: 0,
-            },
-            image: &self.image,
-            settings: &settings,
-        };
+        let at = context(Duration::ZERO, 0, &self.image, &settings);
         self.owner.run(&at, event)
     }
 
     /// The leader decides and appends. The answer may leave later.
     fn ask(&mut self, token: u64, request: &GroupRequest) {
-        let caller = GroupCaller {
-            client_id: "c".into(),
-            client_host: "/h".into(),
-            version: 8,
-            fresh_id: Uuid::ZERO,
-            topic_filter: None,
-        };
+        let caller = caller("c", "/h", 8, 0);
         let hides_awaited = self.makes(Mistake::ServeIncompleteGroups);
         self.run(|runtime, log, cx| {
             let mut awaited = None;

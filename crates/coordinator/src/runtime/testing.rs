@@ -9,11 +9,45 @@ use types::{
 };
 
 use super::{
-    AppendFailed, CoordinatorShard, EncodedKeyValue, EncodedRecords, PartitionWriter, ReplayEntry,
-    ShardContext, ShardRuntime,
+    AppendFailed, CoordinatorShard, CoordinatorTime, EncodedKeyValue, EncodedRecords,
+    PartitionWriter, ReplayEntry, ShardContext, ShardRuntime,
 };
 
 pub(crate) const RELOAD_BACKOFF: Duration = Duration::from_secs(5);
+
+/// The context of an event at these readings of the monotonic clock and the wall clock.
+pub(crate) const fn context<'a, C>(
+    monotonic: Duration,
+    wall_ms: TimestampMs,
+    image: &'a MetadataImage,
+    settings: &'a C,
+) -> ShardContext<'a, C> {
+    let now = CoordinatorTime { monotonic, wall_ms };
+    ShardContext {
+        now,
+        image,
+        settings,
+    }
+}
+
+pub(crate) fn millis(time: Duration) -> TimestampMs {
+    time.as_millis().try_into().expect("a short time")
+}
+
+/// What a test does with a runtime in one step.
+pub(crate) trait TestEvent<S: CoordinatorShard, T>:
+    FnOnce(&mut ShardRuntime<S, u64>, &mut TestPartition<S>, &ShardContext<'_, S::Settings>) -> T
+{
+}
+
+impl<S: CoordinatorShard, T, F> TestEvent<S, T> for F where
+    F: FnOnce(
+        &mut ShardRuntime<S, u64>,
+        &mut TestPartition<S>,
+        &ShardContext<'_, S::Settings>,
+    ) -> T
+{
+}
 
 /// Receives the actions of a shard.
 pub(crate) type TestActionHandler<S> = Box<dyn FnMut(<S as CoordinatorShard>::Action<'_>)>;
@@ -142,11 +176,7 @@ impl<S: CoordinatorShard> TestRuntime<S> {
     pub(crate) fn run<T>(
         &mut self,
         cx: &ShardContext<'_, S::Settings>,
-        event: impl FnOnce(
-            &mut ShardRuntime<S, u64>,
-            &mut TestPartition<S>,
-            &ShardContext<'_, S::Settings>,
-        ) -> T,
+        event: impl TestEvent<S, T>,
     ) -> T {
         let result = event(&mut self.runtime, &mut self.partition, cx);
         let high_watermark = self.partition.high_watermark;

@@ -3,8 +3,7 @@
 mod histories;
 mod transactions;
 
-use bytes::Bytes;
-use metadata::{MetadataRecord, replay, v1};
+use metadata::replay;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::offset_commit::{
@@ -12,11 +11,10 @@ use protocol::messages::offset_commit::{
 };
 use protocol::messages::offset_fetch::OffsetFetchRequestGroup;
 use protocol::messages::sync_group::SyncGroupRequest;
-use types::Uuid;
 
 use super::*;
-use crate::runtime::testing::{RELOAD_BACKOFF, TestPartition, TestRuntime};
-use crate::runtime::{CoordinatorTime, ShardRuntime};
+use crate::runtime::testing::{RELOAD_BACKOFF, TestEvent, TestRuntime, context};
+use crate::testing::{caller, partition_record, topic_record};
 
 const LOADING: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
 const NOT_WRITABLE: ErrorCode = ErrorCode::CoordinatorNotAvailable;
@@ -47,22 +45,9 @@ impl Scene {
         scene
     }
 
-    fn run<T>(
-        &mut self,
-        event: impl FnOnce(
-            &mut ShardRuntime<GroupShard, u64>,
-            &mut TestPartition<GroupShard>,
-            &ShardContext<'_, GroupCoordinatorConfig>,
-        ) -> T,
-    ) -> T {
-        let cx = ShardContext {
-            now: CoordinatorTime {
-                monotonic: self.now,
-                wall_ms: self.wall_ms,
-            },
-            image: &self.image,
-            settings: &GroupCoordinatorConfig::default(),
-        };
+    fn run<T>(&mut self, event: impl TestEvent<GroupShard, T>) -> T {
+        let settings = GroupCoordinatorConfig::default();
+        let cx = context(self.now, self.wall_ms, &self.image, &settings);
         self.owner.run(&cx, event)
     }
 
@@ -77,21 +62,8 @@ impl Scene {
     }
 
     fn create_topic(&mut self, name: &str, id: u8) {
-        let topic_id = Bytes::copy_from_slice(&[id; 16]);
-        let records: [MetadataRecord; 2] = [
-            v1::Topic {
-                name: name.to_owned(),
-                topic_id: topic_id.clone(),
-                ..v1::Topic::default()
-            }
-            .into(),
-            v1::Partition {
-                topic_id,
-                replicas: vec![1],
-                ..v1::Partition::default()
-            }
-            .into(),
-        ];
+        let id = [id; 16];
+        let records = [topic_record(name, &id), partition_record(&id, 0, None)];
         let replayed = replay(&self.image, self.image.offset() + 1, &records);
         let (image, delta) = replayed.expect("records that fit");
         self.image = image;
@@ -112,13 +84,7 @@ impl Scene {
     }
 
     fn ask(&mut self, client: u64, request: &GroupRequest) -> Result<(), ErrorCode> {
-        let caller = GroupCaller {
-            client_id: "c".into(),
-            client_host: "/h".into(),
-            version: 1,
-            fresh_id: Uuid::ONE,
-            topic_filter: None,
-        };
+        let caller = caller("c", "/h", 1, 1);
         self.run(|runtime, log, cx| runtime.handle(log, cx, (&caller, request), client))
     }
 

@@ -7,17 +7,16 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use metadata::feature::RAUDAL_VERSION;
-use metadata::{MetadataImage, MetadataRecord, replay, v1};
+use metadata::{MetadataImage, replay, v1};
 use protocol::messages::write_share_group_state::StateBatch;
 use types::{SharePartitionKey, TopicId, Uuid};
 
 use super::ShareStateRequest::{Delete, ReadSummary};
 use super::ranges::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE};
 use super::*;
-use crate::runtime::testing::{TestPartition, TestRuntime};
-use crate::runtime::{
-    CoordinatorShard as _, CoordinatorTime, ReplayEntry, ShardContext, ShardRuntime,
-};
+use crate::runtime::testing::{TestEvent, TestRuntime, context, millis};
+use crate::runtime::{CoordinatorShard as _, ReplayEntry};
+use crate::testing::{partition_record, topic_record};
 
 const INTERVAL: Duration = Duration::from_mins(5);
 const SETTINGS: ShareStateSettings = ShareStateSettings {
@@ -40,21 +39,12 @@ struct Scene {
 }
 
 fn image(level: i32) -> MetadataImage {
-    let (name, topic_id) = (RAUDAL_VERSION.to_owned(), Bytes::from_static(&TOPIC_ID));
-    let topic = v1::Topic {
-        name: "t".to_owned(),
-        topic_id: topic_id.clone(),
-        ..v1::Topic::default()
-    };
-    let partition = v1::Partition {
-        topic_id,
-        replicas: vec![0],
-        isr: vec![0],
-        leader: Some(0),
-        ..v1::Partition::default()
-    };
-    let level = v1::FeatureLevel { name, level };
-    let records: [MetadataRecord; 3] = [level.into(), topic.into(), partition.into()];
+    let name = RAUDAL_VERSION.to_owned();
+    let records = [
+        v1::FeatureLevel { name, level }.into(),
+        topic_record("t", &TOPIC_ID),
+        partition_record(&TOPIC_ID, 0, Some(0)),
+    ];
     replay(&MetadataImage::empty(), 0, &records)
         .expect("valid")
         .0
@@ -123,22 +113,8 @@ impl Scene {
         scene
     }
 
-    fn run<T>(
-        &mut self,
-        event: impl FnOnce(
-            &mut ShardRuntime<ShareStateShard, u64>,
-            &mut TestPartition<ShareStateShard>,
-            &ShardContext<'_, ShareStateSettings>,
-        ) -> T,
-    ) -> T {
-        let cx = ShardContext {
-            now: CoordinatorTime {
-                monotonic: self.now,
-                wall_ms: i64::try_from(self.now.as_millis()).expect("short"),
-            },
-            image: &self.image,
-            settings: &SETTINGS,
-        };
+    fn run<T>(&mut self, event: impl TestEvent<ShareStateShard, T>) -> T {
+        let cx = context(self.now, millis(self.now), &self.image, &SETTINGS);
         self.owner.run(&cx, event)
     }
 

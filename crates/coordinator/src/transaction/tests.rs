@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metadata::feature::TRANSACTION_VERSION;
-use metadata::{MetadataDelta, MetadataImage, MetadataRecord, replay, v1};
+use metadata::{MetadataDelta, MetadataImage, replay, v1};
 use protocol::records::Outcome::{self, Abort, Commit};
 use types::{ErrorCode, ProducerId, ProducerIdAndEpoch, TopicPartition};
 
 use super::*;
-use crate::runtime::testing::{TestPartition, TestRuntime};
-use crate::runtime::{CoordinatorTime, ShardContext, ShardRuntime};
+use crate::runtime::testing::{TestEvent, TestRuntime, context, millis};
+use crate::testing::topic_record;
 
 const SETTINGS: TransactionSettings = TransactionSettings {
     timeout_max: Duration::from_mins(15),
@@ -70,13 +70,8 @@ fn partition(index: i32, leader: Option<i32>) -> v1::Partition {
 
 fn image(level: i32, leaders: &[Option<i32>]) -> (MetadataImage, MetadataDelta) {
     let name = TRANSACTION_VERSION.to_owned();
-    let topic = v1::Topic {
-        name: "t".to_owned(),
-        topic_id: Bytes::from_static(&[1; 16]),
-        ..v1::Topic::default()
-    };
-    let mut records: Vec<MetadataRecord> =
-        vec![v1::FeatureLevel { name, level }.into(), topic.into()];
+    let topic = topic_record("t", &[1; 16]);
+    let mut records = vec![v1::FeatureLevel { name, level }.into(), topic];
     records.extend(
         (0..)
             .zip(leaders)
@@ -153,23 +148,8 @@ impl Scene {
         self.broker.borrow_mut()
     }
 
-    fn run<T>(
-        &mut self,
-        event: impl FnOnce(
-            &mut ShardRuntime<TransactionShard, u64>,
-            &mut TestPartition<TransactionShard>,
-            &ShardContext<'_, TransactionSettings>,
-        ) -> T,
-    ) -> T {
-        let wall_ms = i64::try_from(self.now.as_millis()).expect("short");
-        let cx = ShardContext {
-            now: CoordinatorTime {
-                monotonic: self.now,
-                wall_ms,
-            },
-            image: &self.image,
-            settings: &SETTINGS,
-        };
+    fn run<T>(&mut self, event: impl TestEvent<TransactionShard, T>) -> T {
+        let cx = context(self.now, millis(self.now), &self.image, &SETTINGS);
         self.owner.run(&cx, event)
     }
 

@@ -5,34 +5,19 @@ use std::time::Duration;
 use metadata::MetadataImage;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::sync_group::SyncGroupRequest;
-use types::Uuid;
 
-use crate::env::GroupCaller;
 use crate::request::{GroupRequest, GroupResponse};
-use crate::runtime::testing::TestRuntime;
-use crate::runtime::{CoordinatorTime, ShardContext};
+use crate::runtime::testing::{TestRuntime, context};
 use crate::settings::GroupCoordinatorConfig;
 use crate::shard::GroupShard;
+use crate::testing::caller;
 
 #[test]
 fn assignments_leave_when_the_record_that_holds_them_is_committed() {
     let image = MetadataImage::default();
     let settings = GroupCoordinatorConfig::default();
-    let at = |ms| ShardContext {
-        now: CoordinatorTime {
-            monotonic: Duration::from_millis(ms),
-            wall_ms: 0,
-        },
-        image: &image,
-        settings: &settings,
-    };
-    let caller = GroupCaller {
-        client_id: "a".into(),
-        client_host: "/10.0.0.1".into(),
-        version: 3,
-        fresh_id: Uuid::ONE,
-        topic_filter: None,
-    };
+    let at = |ms| context(Duration::from_millis(ms), 0, &image, &settings);
+    let caller = caller("a", "/10.0.0.1", 3, 1);
     let mut owner = TestRuntime::<GroupShard>::new();
     owner.install(&at(0), owner.replayed(0, &image));
 

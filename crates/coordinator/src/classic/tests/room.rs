@@ -4,15 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::MetadataImage;
-use types::Uuid;
 
 use crate::classic;
-use crate::env::{CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment};
+use crate::env::{CoordinatorResult, GroupCall, GroupEnvironment};
 use crate::group::CoordinatedGroup;
 use crate::record::{GroupId, GroupRecord, ReplayMode};
 use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::{CoordinatorTime, RequestId};
 use crate::settings::GroupCoordinatorConfig;
+use crate::testing::caller;
 use crate::timers::GroupTimers;
 
 /// What came out of one step.
@@ -58,13 +58,7 @@ impl Room {
     ) -> (RequestId, Came) {
         self.asked += 1;
         let token = RequestId(self.asked);
-        let caller = GroupCaller {
-            client_id: client_id.into(),
-            client_host: "/10.0.0.1".into(),
-            version,
-            fresh_id: Uuid::from_bytes(u128::from(self.asked).to_be_bytes()),
-            topic_filter: None,
-        };
+        let caller = caller(client_id, "/10.0.0.1", version, self.asked);
         let id = Arc::clone(&self.id);
         let came = self.step(|slot, env| {
             let call = GroupCall {

@@ -17,6 +17,7 @@ use crate::record::{ConsumerGroupPart, GroupId, GroupRecord, ReplayMode};
 use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::{CoordinatorTime, RequestId};
 use crate::settings::GroupCoordinatorConfig;
+use crate::testing::{caller, grow_topic};
 use crate::timers::GroupTimers;
 use crate::{classic, consumer};
 
@@ -137,32 +138,8 @@ impl Room {
 
     /// Creates a topic, or adds partitions to it.
     pub(super) fn create(&mut self, name: &str, partition_count: i32) {
-        let topic_id = id_of(name).0.as_bytes().to_vec();
-        let known = self.image.topic(name).map(|topic| topic.partition_count());
-        let mut records: Vec<MetadataRecord> = Vec::new();
-        if known.is_none() {
-            let name = name.to_owned();
-            records.push(
-                v1::Topic {
-                    name,
-                    topic_id: topic_id.clone().into(),
-                    ..v1::Topic::default()
-                }
-                .into(),
-            );
-        }
-        let first = i32::try_from(known.unwrap_or(0)).unwrap();
-        for index in first..partition_count {
-            let partition = v1::Partition {
-                topic_id: topic_id.clone().into(),
-                index,
-                replicas: vec![1],
-                isr: vec![1],
-                leader: Some(1),
-                ..v1::Partition::default()
-            };
-            records.push(partition.into());
-        }
+        let id = id_of(name).0;
+        let records = grow_topic(&self.image, name, id.as_bytes(), partition_count);
         self.change(&records);
     }
 
@@ -196,11 +173,8 @@ impl Room {
         self.asked += 1;
         let token = RequestId(self.asked);
         let caller = GroupCaller {
-            client_id: "client".into(),
-            client_host: "/10.0.0.1".into(),
-            version,
-            fresh_id: Uuid::from_bytes(u128::from(self.asked).to_be_bytes()),
             topic_filter: self.topic_filter.clone(),
+            ..caller("client", "/10.0.0.1", version, self.asked)
         };
         let id = Arc::clone(&self.id);
         self.step(|slot, env| {

@@ -25,13 +25,13 @@ use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchReque
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use types::{TopicId, Uuid};
 
-use crate::env::GroupCaller;
 use crate::record::GroupRecord;
 use crate::request::{GroupRequest, GroupResponse};
-use crate::runtime::testing::TestRuntime;
-use crate::runtime::{CoordinatorTime, ShardContext};
+use crate::runtime::ShardContext;
+use crate::runtime::testing::{self, TestRuntime, millis};
 use crate::settings::GroupCoordinatorConfig;
 use crate::shard::GroupShard;
+use crate::testing::{caller, topic_record};
 
 /// Wall clock at the beginning.
 pub(super) const START_MS: i64 = 1_000_000_000;
@@ -89,12 +89,7 @@ impl World {
     }
 
     pub(super) fn create(&mut self, name: &str, id: u8) {
-        let topic = v1::Topic {
-            name: name.to_owned(),
-            topic_id: Bytes::copy_from_slice(&[id; 16]),
-            ..v1::Topic::default()
-        };
-        self.change(&[topic.into()]);
+        self.change(&[topic_record(name, &[id; 16])]);
     }
 
     pub(super) fn remove(&mut self, id: u8) {
@@ -146,13 +141,7 @@ impl World {
     pub(super) fn ask(&mut self, version: i16, request: &GroupRequest) -> GroupResponse {
         self.asked += 1;
         let token = self.asked;
-        let caller = GroupCaller {
-            client_id: "c".into(),
-            client_host: "/10.0.0.1".into(),
-            version,
-            fresh_id: Uuid::from_bytes(u128::from(self.asked).to_be_bytes()),
-            topic_filter: None,
-        };
+        let caller = caller("c", "/10.0.0.1", version, self.asked);
         let at = context(self.now, &self.image, &self.settings);
         let handled = self.owner.run(&at, |runtime, log, cx| {
             runtime.handle(log, cx, (&caller, request), token)
@@ -394,15 +383,7 @@ fn context<'a>(
     image: &'a MetadataImage,
     settings: &'a GroupCoordinatorConfig,
 ) -> ShardContext<'a, GroupCoordinatorConfig> {
-    let elapsed_ms = i64::try_from(now.as_millis()).expect("not that long");
-    ShardContext {
-        now: CoordinatorTime {
-            monotonic: now,
-            wall_ms: START_MS + elapsed_ms,
-        },
-        image,
-        settings,
-    }
+    testing::context(now, START_MS + millis(now), image, settings)
 }
 
 fn show(record: &GroupRecord) -> String {

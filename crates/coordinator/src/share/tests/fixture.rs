@@ -17,11 +17,11 @@ use protocol::messages::share_group_heartbeat::{
 };
 use types::{ErrorCode, Offset, PartitionIndex, TopicId, Uuid};
 
-use crate::runtime::testing::{TestPartition, TestRuntime};
-use crate::runtime::{CoordinatorTime, ShardContext, ShardRuntime};
+use crate::runtime::testing::{TestEvent, TestRuntime, context, millis};
+use crate::testing::{caller, partition_record};
 use crate::{
-    GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard,
-    ShareStateOperation, ShareStateOperationKind,
+    GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard, ShareStateOperation,
+    ShareStateOperationKind,
 };
 
 pub(super) const GROUP: &str = "g";
@@ -68,23 +68,8 @@ impl Fixture {
         fixture
     }
 
-    pub(super) fn run(
-        &mut self,
-        event: impl FnOnce(
-            &mut ShardRuntime<GroupShard, u64>,
-            &mut TestPartition<GroupShard>,
-            &ShardContext<'_, GroupCoordinatorConfig>,
-        ),
-    ) {
-        let now = CoordinatorTime {
-            monotonic: self.now,
-            wall_ms: self.now.as_millis().try_into().unwrap(),
-        };
-        let cx = ShardContext {
-            now,
-            image: &self.image,
-            settings: &self.settings,
-        };
+    pub(super) fn run(&mut self, event: impl TestEvent<GroupShard, ()>) {
+        let cx = context(self.now, millis(self.now), &self.image, &self.settings);
         self.owner.run(&cx, event);
         if self.commits {
             self.owner.commit_all(&cx);
@@ -134,19 +119,9 @@ impl Fixture {
     }
 
     pub(super) fn add_partition(&mut self, name: &str) {
-        let partition = v1::Partition {
-            topic_id: id_bytes(name),
-            index: self
-                .image
-                .topic(name)
-                .unwrap()
-                .partition_count()
-                .try_into()
-                .unwrap(),
-            replicas: vec![1],
-            ..v1::Partition::default()
-        };
-        self.apply(&[partition.into()]);
+        let count = self.image.topic(name).unwrap().partition_count();
+        let index = count.try_into().unwrap();
+        self.apply(&[partition_record(&id_bytes(name), index, None)]);
     }
 
     pub(super) fn delete_topic(&mut self, name: &str) {
@@ -165,13 +140,7 @@ impl Fixture {
 
     /// Returns the response if it is ready.
     pub(super) fn send(&mut self, request: &GroupRequest) -> Option<GroupResponse> {
-        let caller = GroupCaller {
-            client_id: "c".into(),
-            client_host: "/h".into(),
-            version: 1,
-            fresh_id: Uuid::ONE,
-            topic_filter: None,
-        };
+        let caller = caller("c", "/h", 1, 1);
         self.client += 1;
         let client = self.client;
         self.run(|runtime, log, cx| runtime.handle(log, cx, (&caller, request), client).unwrap());

@@ -12,15 +12,15 @@ use protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, Subtopology, TaskIds, TopicInfo,
     Topology,
 };
-use types::{ErrorCode, Uuid};
+use types::ErrorCode;
 
-use crate::env::GroupCaller;
 use crate::request::StreamsHeartbeatResult;
 use crate::request::{GroupRequest, GroupResponse};
-use crate::runtime::testing::TestRuntime;
-use crate::runtime::{CoordinatorShard, CoordinatorTime, ReplayEntry, ShardContext};
+use crate::runtime::testing::{TestRuntime, context, millis};
+use crate::runtime::{CoordinatorShard, ReplayEntry, ShardContext};
 use crate::settings::GroupCoordinatorConfig;
 use crate::shard::GroupShard;
+use crate::testing::{caller, grow_topic};
 
 pub(super) struct Fixture {
     pub(super) runtime: TestRuntime<GroupShard>,
@@ -53,14 +53,8 @@ impl Fixture {
         &mut self,
         event: impl FnOnce(&mut TestRuntime<GroupShard>, &ShardContext<'_, GroupCoordinatorConfig>) -> T,
     ) -> T {
-        let cx = ShardContext {
-            now: CoordinatorTime {
-                monotonic: self.now,
-                wall_ms: 1_000_000 + i64::try_from(self.now.as_millis()).unwrap(),
-            },
-            image: &self.image,
-            settings: &self.settings,
-        };
+        let wall_ms = 1_000_000 + millis(self.now);
+        let cx = context(self.now, wall_ms, &self.image, &self.settings);
         let result = event(&mut self.runtime, &cx);
         self.runtime.commit_all(&cx);
         result
@@ -83,30 +77,8 @@ impl Fixture {
 
     /// Creates the topic, or adds partitions to it.
     pub(super) fn grow(&mut self, name: &str, partition_count: i32) {
-        let topic_id = bytes::Bytes::from(format!("{name:.<16}").into_bytes());
-        let known = self.image.topic(name).map(|topic| topic.partition_count());
-        let topic = v1::Topic {
-            name: name.to_owned(),
-            topic_id: topic_id.clone(),
-            ..v1::Topic::default()
-        };
-        let partitions = (0..partition_count)
-            .skip(known.unwrap_or(0))
-            .map(|index| v1::Partition {
-                topic_id: topic_id.clone(),
-                index,
-                replicas: vec![1],
-                isr: vec![1],
-                leader: Some(1),
-                ..v1::Partition::default()
-            });
-        let topic = known.is_none().then(|| topic.into());
-        self.change(
-            &topic
-                .into_iter()
-                .chain(partitions.map(Into::into))
-                .collect::<Vec<_>>(),
-        );
+        let id = format!("{name:.<16}").into_bytes();
+        self.change(&grow_topic(&self.image, name, &id, partition_count));
     }
 
     pub(super) fn delete_topic(&mut self, name: &str) {
@@ -148,13 +120,7 @@ impl Fixture {
     pub(super) fn request(&mut self, version: i16, request: &GroupRequest) -> GroupResponse {
         self.request_count += 1;
         let token = self.request_count;
-        let caller = GroupCaller {
-            client_id: "c".into(),
-            client_host: "/127.0.0.1".into(),
-            version,
-            fresh_id: Uuid::from_bytes(u128::from(token).to_be_bytes()),
-            topic_filter: None,
-        };
+        let caller = caller("c", "/127.0.0.1", version, token);
         self.run(|test, cx| {
             test.run(cx, |runtime, log, cx| {
                 runtime.handle(log, cx, (&caller, request), token)
