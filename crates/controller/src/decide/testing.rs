@@ -15,7 +15,7 @@ use protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
 };
 use protocol::messages::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -117,6 +117,20 @@ impl Cluster {
 
     /// Creates a topic with these replicas.
     pub(crate) fn create(&mut self, name: &str, replicas: &[&[i32]]) {
+        self.create_with_configs(name, replicas, &[]);
+    }
+
+    /// Creates a topic with these replicas and configs.
+    pub(crate) fn create_with_configs(
+        &mut self,
+        name: &str,
+        replicas: &[&[i32]],
+        configs: &[(&str, &str)],
+    ) {
+        let configs = configs.iter().map(|&(key, value)| CreatableTopicConfig {
+            name: Str::from(key),
+            value: Some(Str::from(value)),
+        });
         let assignments =
             (0..)
                 .zip(replicas)
@@ -130,7 +144,7 @@ impl Cluster {
                 num_partitions: -1,
                 replication_factor: -1,
                 assignments: assignments.collect(),
-                ..CreatableTopic::default()
+                configs: configs.collect(),
             }],
             ..CreateTopicsRequest::default()
         };

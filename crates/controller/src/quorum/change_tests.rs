@@ -8,8 +8,8 @@ use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, timeout};
 use types::{DirectoryId, NodeId};
 
-use super::durable::{MemoryStore, VoterIdentity};
-use super::testing::directory_id;
+use super::durable::MemoryStore;
+use super::testing::{directory_id, quorum_config};
 use super::*;
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -57,38 +57,19 @@ impl Node {
             connector: PeerConnector::tcp(address.clone()),
         };
         let connectors = observed.iter().map(|node| node.address.clone());
+        let voters = if observed.is_empty() {
+            vec![voter]
+        } else {
+            Vec::new()
+        };
         let mut config = QuorumConfig {
-            identity: VoterIdentity {
-                node_id: NodeId(id),
-                directory_id,
-            },
-            dir: "unused".into(),
-            missing_store: MissingStore::Format,
             own_address: address.clone(),
-            other_own_addresses: Vec::new(),
-            listener_name: "CONTROLLER".to_owned(),
             joining: match joins_by_itself {
                 true => AutoJoinPolicy::Always,
                 false => AutoJoinPolicy::Never,
             },
-            names_voters: true,
-            may_create_cluster: true,
-            replacement: None,
-            voters: if observed.is_empty() {
-                vec![voter]
-            } else {
-                Vec::new()
-            },
             observed: connectors.map(PeerConnector::tcp).collect(),
-            cluster_id: None,
-            timing: QuorumTiming::default(),
-            snapshots: SnapshotPolicy {
-                entries_kept: 0,
-                purge_batch: 1,
-                ..SnapshotPolicy::default()
-            },
-            dialler: rpc::transport::NodeDialler::default(),
-            transport: TransportConfig::default(),
+            ..quorum_config(id, voters)
         };
         adjust(&mut config);
         let store = Arc::new(MemoryStore::default());

@@ -15,7 +15,7 @@ use tonic::transport::Channel;
 use super::durable::{DurableStore as _, MemoryStore, StoreOperation};
 use super::network::append_result;
 use super::raft_types::{Entry, EntryPayload, LogId, SnapshotMeta, StoredMembership, Vote};
-use super::testing::{directory_id, log_id, membership};
+use super::testing::{directory_id, log_id, membership, quorum_config};
 use super::wire::{entry_to_wire, log_id_to_wire, snapshot_meta_to_wire, vote_to_wire};
 use super::*;
 
@@ -128,7 +128,7 @@ async fn start_voter() -> (QuorumNode, QuorumClient<Channel>) {
     let store = Arc::new(MemoryStore::default());
     store.submit(StoreOperation::Append(vec![first]), Box::new(|_stored| {}));
     let voters = (1..=3).map(|id| node_tests::voter(id, in_process().0));
-    let quorum = node_tests::start(&store, node_tests::config(1, voters.collect())).await;
+    let quorum = node_tests::start(&store, quorum_config(1, voters.collect())).await;
     quorum.local().probation.confirm();
     let (connector, incoming) = in_process();
     let mut routes = tonic::service::Routes::builder();

@@ -17,7 +17,7 @@ use types::{DirectoryId, NodeId, TopicId, Uuid};
 use super::durable::{DurableStore as _, MemoryStore, StoreOperation, VoterIdentity};
 use super::link::InProcessLink;
 use super::raft_types::{Entry, EntryPayload, Membership};
-use super::testing::{directory_id, log_id};
+use super::testing::{directory_id, log_id, quorum_config};
 use super::*;
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -128,26 +128,8 @@ impl Cluster {
                 node_id: node_id(own),
                 directory_id,
             },
-            dir: "unused".into(),
-            missing_store: MissingStore::Format,
             own_address: address(own),
-            other_own_addresses: Vec::new(),
-            listener_name: "CONTROLLER".to_owned(),
-            joining: AutoJoinPolicy::Never,
-            voters: (0..self.links.len()).map(voter).collect(),
-            names_voters: true,
-            may_create_cluster: true,
-            replacement: None,
-            observed: Vec::new(),
-            cluster_id: None,
-            timing: QuorumTiming::default(),
-            snapshots: SnapshotPolicy {
-                entries_kept: 0,
-                purge_batch: 1,
-                ..SnapshotPolicy::default()
-            },
-            dialler: rpc::transport::NodeDialler::default(),
-            transport: TransportConfig::default(),
+            ..quorum_config(node_id(own).0, (0..self.links.len()).map(voter).collect())
         }
     }
 

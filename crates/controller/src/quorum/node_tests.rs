@@ -10,37 +10,11 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::durable::MemoryStore;
-use super::testing::{directory_id, identity};
+use super::testing::{directory_id, quorum_config};
 use super::*;
 use crate::quorum::leadership::QuorumLeadership;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
-
-pub(super) fn config(id: i32, voters: Vec<VoterConfig>) -> QuorumConfig {
-    QuorumConfig {
-        identity: identity(id),
-        dir: "unused".into(),
-        missing_store: MissingStore::Format,
-        own_address: format!("c{id}:9093"),
-        other_own_addresses: Vec::new(),
-        listener_name: "CONTROLLER".to_owned(),
-        joining: AutoJoinPolicy::Never,
-        voters,
-        names_voters: true,
-        may_create_cluster: true,
-        replacement: None,
-        observed: Vec::new(),
-        cluster_id: None,
-        timing: QuorumTiming::default(),
-        snapshots: SnapshotPolicy {
-            entries_kept: 0,
-            purge_batch: 1,
-            ..SnapshotPolicy::default()
-        },
-        dialler: rpc::transport::NodeDialler::default(),
-        transport: TransportConfig::default(),
-    }
-}
 
 pub(super) fn voter(id: i32, connector: PeerConnector) -> VoterConfig {
     VoterConfig {
@@ -54,7 +28,7 @@ pub(super) fn voter(id: i32, connector: PeerConnector) -> VoterConfig {
 }
 
 pub(super) fn alone() -> QuorumConfig {
-    config(1, vec![voter(1, PeerConnector::tcp("c1:9093"))])
+    quorum_config(1, vec![voter(1, PeerConnector::tcp("c1:9093"))])
 }
 
 pub(super) async fn start(store: &Arc<MemoryStore>, config: QuorumConfig) -> QuorumNode {
@@ -197,7 +171,7 @@ impl Trio {
         };
         for (id, incoming) in (1..).zip(incomings) {
             let store = Arc::new(MemoryStore::default());
-            let quorum = start(&store, config(id, voters())).await;
+            let quorum = start(&store, quorum_config(id, voters())).await;
             let mut routes = tonic::service::Routes::builder();
             routes.add_service(quorum.service());
             trio.servers.push(tokio::spawn(async move {

@@ -4,8 +4,12 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use openraft::CommittedLeaderId;
+use rpc::transport::TransportConfig;
 use types::{DirectoryId, NodeId, Uuid};
 
+use super::config::{
+    AutoJoinPolicy, MissingStore, QuorumConfig, QuorumTiming, SnapshotPolicy, VoterConfig,
+};
 use super::durable::{StoredSnapshot, VoterIdentity};
 use super::raft_types::{
     Entry, EntryPayload, LogId, Membership, ProposedRecords, SnapshotMeta, StoredMembership,
@@ -60,6 +64,33 @@ pub(crate) fn identity(node: i32) -> VoterIdentity {
     VoterIdentity {
         node_id: NodeId(node),
         directory_id: directory_id(u64::try_from(node).unwrap_or(0)),
+    }
+}
+
+/// The configuration of a node whose store is in memory.
+pub(crate) fn quorum_config(id: i32, voters: Vec<VoterConfig>) -> QuorumConfig {
+    QuorumConfig {
+        identity: identity(id),
+        dir: "unused".into(),
+        missing_store: MissingStore::Format,
+        own_address: format!("c{id}:9093"),
+        other_own_addresses: Vec::new(),
+        listener_name: "CONTROLLER".to_owned(),
+        joining: AutoJoinPolicy::Never,
+        voters,
+        names_voters: true,
+        may_create_cluster: true,
+        replacement: None,
+        observed: Vec::new(),
+        cluster_id: None,
+        timing: QuorumTiming::default(),
+        snapshots: SnapshotPolicy {
+            entries_kept: 0,
+            purge_batch: 1,
+            ..SnapshotPolicy::default()
+        },
+        dialler: rpc::transport::NodeDialler::default(),
+        transport: TransportConfig::default(),
     }
 }
 

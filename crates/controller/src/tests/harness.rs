@@ -10,7 +10,7 @@ use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use protocol::{ApiKey, frame};
-use rpc::transport::{IncomingConnections, PeerConnector, TransportConfig, in_process};
+use rpc::transport::{IncomingConnections, PeerConnector, in_process};
 use rpc::{
     ClientConfig, ControllerClient, ControllerEndpoint, ForwardRequest, ForwardResult,
     HeartbeatState, RegistrationParams,
@@ -22,11 +22,8 @@ use types::{BrokerEpoch, Clock, DirectoryId, NodeId, TimestampMs, Uuid};
 use crate::Controller;
 use crate::active::{ActiveConfig, EngineConfig};
 use crate::decide::ControllerSettings;
-use crate::quorum::testing::{directory_id, identity};
-use crate::quorum::{
-    AutoJoinPolicy, MemoryStore, MissingStore, QuorumConfig, QuorumNode, QuorumTiming,
-    SnapshotPolicy, VoterConfig, VoterNode,
-};
+use crate::quorum::testing::{directory_id, quorum_config};
+use crate::quorum::{MemoryStore, QuorumConfig, QuorumNode, VoterConfig, VoterNode};
 
 /// Longer than any step takes on the runtime's clock.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
@@ -98,27 +95,8 @@ impl Node {
 
     async fn quorum(&self, voters: Vec<VoterConfig>) -> QuorumNode {
         let config = QuorumConfig {
-            identity: identity(self.id),
-            dir: "unused".into(),
-            missing_store: MissingStore::Format,
-            own_address: format!("c{}:9093", self.id),
-            other_own_addresses: Vec::new(),
-            listener_name: "CONTROLLER".to_owned(),
-            joining: AutoJoinPolicy::Never,
-            voters,
-            names_voters: true,
-            may_create_cluster: true,
-            replacement: None,
-            observed: Vec::new(),
             cluster_id: Some(self.cluster_id.to_owned()),
-            timing: QuorumTiming::default(),
-            snapshots: SnapshotPolicy {
-                entries_kept: 0,
-                purge_batch: 1,
-                ..SnapshotPolicy::default()
-            },
-            dialler: rpc::transport::NodeDialler::default(),
-            transport: TransportConfig::default(),
+            ..quorum_config(self.id, voters)
         };
         let recovered = self.store.recover();
         let store = Arc::<MemoryStore>::clone(&self.store);

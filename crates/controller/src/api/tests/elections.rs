@@ -1,7 +1,4 @@
 use protocol::Str;
-use protocol::messages::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
-};
 use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use types::{LeaderEpoch, NodeId};
 
@@ -13,21 +10,7 @@ const UNCLEAN: i8 = 1;
 /// Topic `t`: partition 0 on brokers 1 and 2, partition 1 on 2 and 1.
 fn cluster() -> Cluster {
     let mut cluster = Cluster::of(3);
-    let assignment = |partition_index, broker_ids| CreatableReplicaAssignment {
-        partition_index,
-        broker_ids,
-    };
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: Str::from("t"),
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: vec![assignment(0, vec![1, 2]), assignment(1, vec![2, 1])],
-            ..CreatableTopic::default()
-        }],
-        ..CreateTopicsRequest::default()
-    };
-    cluster.tell(7, &request);
+    cluster.create("t", &[&[1, 2], &[2, 1]]);
     cluster
 }
 

@@ -3,9 +3,6 @@ use protocol::Str;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
-use protocol::messages::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
-};
 use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics,
 };
@@ -18,20 +15,7 @@ use crate::decide::{DamagedReplicas, complete_reassignments};
 /// Five brokers; partition 0 of topic `t` is on 1, 2 and 3.
 fn cluster() -> Cluster {
     let mut cluster = Cluster::of(5);
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: Str::from("t"),
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: vec![CreatableReplicaAssignment {
-                partition_index: 0,
-                broker_ids: vec![1, 2, 3],
-            }],
-            ..CreatableTopic::default()
-        }],
-        ..CreateTopicsRequest::default()
-    };
-    cluster.tell(7, &request);
+    cluster.create("t", &[&[1, 2, 3]]);
     cluster
 }
 

@@ -2,40 +2,19 @@ use metadata::PartitionRegistration;
 use metadata::v1::Restart;
 use protocol::Str;
 use protocol::messages::alter_partition_reassignments::{ReassignablePartition, ReassignableTopic};
-use protocol::messages::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
-};
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, TopicId, Uuid};
 
 use crate::decide::testing::{Cluster, restarted};
 use crate::decide::{
     BrokerHeartbeatError, DamagedReplicas, ProposingBroker, alter_partition,
-    alter_partition_reassignments, create_topics,
+    alter_partition_reassignments,
 };
 use rpc::{AlterPartitionError, PartitionUpdate};
 
 /// Partition 0 of topic `t` on brokers 1, 2 and 3, with `min.insync.replicas` 2.
 fn cluster() -> Cluster {
     let mut cluster = Cluster::of(4);
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: Str::from("t"),
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: vec![CreatableReplicaAssignment {
-                partition_index: 0,
-                broker_ids: vec![1, 2, 3],
-            }],
-            configs: vec![CreatableTopicConfig {
-                name: Str::from("min.insync.replicas"),
-                value: Some(Str::from("2")),
-            }],
-        }],
-        ..CreateTopicsRequest::default()
-    };
-    let (image, settings) = (&cluster.image, &cluster.settings);
-    let decision = create_topics(image, settings, &mut cluster.random, &request);
-    cluster.commit(&decision.records);
+    cluster.create_with_configs("t", &[&[1, 2, 3]], &[("min.insync.replicas", "2")]);
     cluster
 }
 
