@@ -1,71 +1,50 @@
 //! The follower's side of replication: which leader's records it accepts, and where it truncates
 //! its log first.
 
-use std::fmt;
-
 use types::{LeaderEpoch, NodeId, Offset};
 
 use crate::progress::{SessionId, SessionPhase};
 use crate::{EpochHistory, LogExtent};
 
 /// Why a follower does not let a leader open the partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenPartitionError {
     /// The leader's epoch is older than the follower's.
+    #[error("fenced by leader epoch {current}")]
     Stale {
         /// The epoch that this replica knows.
         current: LeaderEpoch,
     },
     /// The follower's metadata has not reached the leader's epoch yet.
+    #[error("the latest known leader epoch is {current}")]
     Behind {
         /// The epoch that this replica knows.
         current: LeaderEpoch,
     },
     /// The replica is stopped.
+    #[error("the replica is offline")]
     Stopped,
 }
 
 /// Why a follower rejects a message. The leader then reopens the partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FollowerError {
     /// Another session has taken over, or another leader epoch has begun.
+    #[error("the session was replaced")]
     OtherSession,
     /// The message is not valid in the session's current phase.
+    #[error("unexpected message in the current state")]
     OutOfTurn,
     /// The records do not start at the log end offset.
+    #[error("the log ends at {log_end_offset}")]
     NotAtLogEnd {
         /// Exclusive end of this replica's log.
         log_end_offset: Offset,
     },
     /// The leader named an epoch that this log does not lead up to.
+    #[error("leader epoch {0} is not known here")]
     UnknownEpoch(LeaderEpoch),
 }
-
-impl fmt::Display for OpenPartitionError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Stale { current } => write!(f, "fenced by leader epoch {current}"),
-            Self::Behind { current } => write!(f, "the latest known leader epoch is {current}"),
-            Self::Stopped => f.write_str("the replica is offline"),
-        }
-    }
-}
-
-impl fmt::Display for FollowerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::OtherSession => f.write_str("the session was replaced"),
-            Self::OutOfTurn => f.write_str("unexpected message in the current state"),
-            Self::NotAtLogEnd { log_end_offset } => {
-                write!(f, "the log ends at {log_end_offset}")
-            }
-            Self::UnknownEpoch(epoch) => write!(f, "leader epoch {epoch} is not known here"),
-        }
-    }
-}
-
-impl std::error::Error for OpenPartitionError {}
-impl std::error::Error for FollowerError {}
 
 /// Where a follower must truncate its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

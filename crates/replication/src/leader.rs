@@ -173,12 +173,6 @@ impl LeaderState {
         self.leader_epoch
     }
 
-    /// The log's end when this epoch began.
-    #[must_use]
-    pub const fn epoch_start(&self) -> Offset {
-        self.epoch_start
-    }
-
     /// The registration in force.
     #[must_use]
     pub const fn registration(&self) -> &CommittedPartition {

@@ -1,7 +1,5 @@
 //! What followers say, and what of it counts.
 
-use std::fmt;
-
 use types::{NodeId, Offset};
 
 use super::LeaderState;
@@ -10,35 +8,24 @@ use crate::progress::{ReplicationSession, SessionId, SessionPhase};
 use crate::{EpochHistory, LeaderOffsets, LogExtent, ReconcileAction};
 
 /// A message that proves nothing about this leader's log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AckError {
     /// The session was replaced by another one, or belongs to another leader epoch.
+    #[error("the session was replaced")]
     OtherSession,
     /// The logs are not reconciled yet.
+    #[error("the logs are not reconciled yet")]
     NotFollowing,
     /// The node is not assigned to the partition.
+    #[error("node {0} is not a replica")]
     NotAReplica(NodeId),
     /// It claims more than the leader has written: the logs have diverged.
+    #[error("beyond the log end offset {log_end_offset}")]
     BeyondLogEnd {
         /// The leader's log end offset.
         log_end_offset: Offset,
     },
 }
-
-impl fmt::Display for AckError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::OtherSession => f.write_str("the session was replaced"),
-            Self::NotFollowing => f.write_str("the logs are not reconciled yet"),
-            Self::NotAReplica(node) => write!(f, "node {node} is not a replica"),
-            Self::BeyondLogEnd { log_end_offset } => {
-                write!(f, "beyond the log end offset {log_end_offset}")
-            }
-        }
-    }
-}
-
-impl std::error::Error for AckError {}
 
 impl LeaderState {
     /// A stream now carries the partition to the follower. What it said on a former session counts no
