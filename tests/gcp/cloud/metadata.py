@@ -12,7 +12,7 @@ def handle(store: Store, address: str, path: str) -> Resource | bytes:
         if instance["networkInterfaces"][0]["networkIP"] != address:
             continue
         if path == "instance/service-accounts/default/token":
-            return {"access_token": instance["serviceAccounts"][0]["email"], "token_type": "Bearer"}
+            return {"access_token": instance["serviceAccounts"][0]["email"], "expires_in": 3599, "token_type": "Bearer"}
         # Tests announce an event with `google set INSTANCE KEY`.
         if idle := {"instance/maintenance-event": "NONE", "instance/preempted": "FALSE"}.get(path):
             return attributes(instance).get(path.removeprefix("instance/"), idle).encode()
