@@ -87,7 +87,7 @@ producer.transaction.timeout.ms=60000
 """)
         for name in ("first", "second"):
             self.workers.append(self.process(name, lambda: [f"-Djava.io.tmpdir={self.work}", SMOKE_TEST, properties, "process"]))
-        self.others.append(self.process("driver", lambda: [SMOKE_TEST, properties, "run"]))
+        self.others.append(self.process("driver", lambda: ["SmokeDriver", self.bootstrap]))
 
     def is_done(self):
         for worker in self.workers:
