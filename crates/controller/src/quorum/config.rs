@@ -114,9 +114,9 @@ pub(crate) struct SnapshotPolicy {
     pub(crate) bytes: usize,
     /// Entries that stay in the log though a snapshot covers them, so that a reader that is a
     /// little late needs no snapshot.
-    pub(crate) entries_kept: u64,
-    /// Entries are purged in batches of at least so many.
-    pub(crate) purge_batch: u64,
+    pub(crate) entries_kept: usize,
+    /// Fewer stay if they reach this size.
+    pub(crate) bytes_kept: usize,
 }
 
 impl Default for SnapshotPolicy {
@@ -125,7 +125,7 @@ impl Default for SnapshotPolicy {
             entry_count: 5000,
             bytes: 20 << 20,
             entries_kept: 1000,
-            purge_batch: 256,
+            bytes_kept: 8 << 20,
         }
     }
 }
@@ -148,10 +148,9 @@ impl QuorumConfig {
             enable_elect: false,
             max_payload_entries: ENTRIES_PER_REQUEST_MAX,
             replication_lag_threshold: self.snapshots.entry_count.saturating_mul(2),
-            // Made by our own rule, which counts bytes too.
+            // `super::snapshots` makes snapshots and purges the log.
             snapshot_policy: openraft::SnapshotPolicy::Never,
-            max_in_snapshot_log_to_keep: self.snapshots.entries_kept,
-            purge_batch_size: self.snapshots.purge_batch,
+            max_in_snapshot_log_to_keep: u64::MAX,
             ..openraft::Config::default()
         }
     }

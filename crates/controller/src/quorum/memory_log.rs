@@ -76,6 +76,19 @@ impl MemoryLog {
         self.purged = self.purged.max(Some(upto));
     }
 
+    /// The index up to which to purge. Of the entries up to `covered`, the newest remain until they reach `count` or `bytes`.
+    pub(crate) fn last_to_purge(&self, covered: u64, count: usize, bytes: usize) -> Option<u64> {
+        let newest_first = self.entries.iter().rev();
+        let covered = newest_first.skip_while(|entry| entry.log_id.index > covered);
+        let mut total_bytes = 0_usize;
+        let (_, entry) = covered.enumerate().find(|(newer_count, entry)| {
+            let has_enough = *newer_count >= count || total_bytes >= bytes;
+            total_bytes = total_bytes.saturating_add(size_bytes(entry));
+            has_enough
+        })?;
+        Some(entry.log_id.index)
+    }
+
     /// Entries with `from ≤ index < until`, those that are here, at least one and then as many as
     /// fit into `bytes_max`.
     pub(crate) fn read(&self, from: u64, until: u64, bytes_max: usize) -> Vec<Entry> {
@@ -134,6 +147,18 @@ mod tests {
 
     fn indexes(entries: &[Entry]) -> Vec<u64> {
         entries.iter().map(|e| e.log_id.index).collect()
+    }
+
+    #[test]
+    fn a_purge_keeps_the_newest_covered_entries_within_a_count_and_a_size() {
+        let log = log(2..10);
+        let size = size_bytes(&log.entries[0]);
+        assert_eq!(log.last_to_purge(7, 0, usize::MAX), Some(7));
+        assert_eq!(log.last_to_purge(7, 2, usize::MAX), Some(5));
+        assert_eq!(log.last_to_purge(7, 5, 3 * size), Some(4));
+        assert_eq!(log.last_to_purge(7, 5, size - 1), Some(6));
+        assert_eq!(log.last_to_purge(7, 6, 6 * size), None);
+        assert_eq!(log.last_to_purge(1, 0, 0), None);
     }
 
     #[test]

@@ -61,6 +61,7 @@ mod runtime;
 mod service;
 #[cfg(test)]
 mod service_tests;
+mod snapshots;
 mod start;
 mod state_machine;
 #[cfg(test)]

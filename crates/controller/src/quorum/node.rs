@@ -26,15 +26,16 @@ use super::leadership::{LeadershipWatch, QuorumLeadership, leadership};
 use super::local::{
     ChangeLock, LocalQuorumNode, NOBODY, NodeUptime, ProbationStage, RaftTaskPulse, VoterProbation,
 };
-use super::log_store::RaftLogStore;
+use super::log_store::{RaftLogStore, SnapshotCoverage};
 use super::network::{AppendCounters, QuorumNetwork};
 use super::peers::{QuorumPeers, incarnation_of};
 use super::published_metadata::{KnownClusterId, PublishedMetadata};
 use super::raft_types::{ApplyOutcome, ProposedRecords, Raft, VoterNode, node_id, raft_id};
 use super::records::{self, RecordVoterDisksError};
 use super::service::QuorumService;
+use super::snapshots::{make_snapshots, purge_log};
 use super::start::{
-    first_stage, forget_reign, found, is_pristine, join, make_snapshots, open_store, raft_failed,
+    first_stage, forget_reign, found, is_pristine, join, open_store, raft_failed,
     stored_memberships, stored_voters, wait_for_stored_membership,
 };
 use super::state_machine::{MetadataStateMachine, SnapshotBacklog};
@@ -126,7 +127,8 @@ impl QuorumNode {
         let state_machine =
             MetadataStateMachine::new(&recovered, Arc::clone(&store), Arc::clone(&log));
         let state_machine = state_machine.map_err(OpenStoreError::Unreadable)?;
-        log_store.purge_only_covered(state_machine.covered());
+        let coverage = state_machine.covered();
+        log_store.purge_only_covered(coverage.clone());
         let (published, backlog) = (state_machine.published(), state_machine.backlog());
         let cluster_id = KnownClusterId {
             formatted: config.cluster_id.clone(),
@@ -185,7 +187,7 @@ impl QuorumNode {
             stored_voters,
             stop_reason: watch::Sender::new(None),
         };
-        quorum.spawn_snapshots(backlog);
+        quorum.spawn_snapshots(backlog, coverage);
         quorum.spawn_signs(is_founded);
         quorum.join_in(is_pristine).await?;
         Ok(quorum)
@@ -261,12 +263,20 @@ impl QuorumNode {
             .spawn(records::keep_records(local(), is_founded));
     }
 
-    fn spawn_snapshots(&self, backlog: Arc<SnapshotBacklog>) {
+    fn spawn_snapshots(
+        &self,
+        backlog: Arc<SnapshotBacklog>,
+        coverage: watch::Receiver<SnapshotCoverage>,
+    ) {
         let (raft, offset) = (self.local.raft.clone(), self.published.offset());
         let policy = self.config.snapshots;
         self.local
             .tasks
             .spawn(async move { make_snapshots(&raft, &backlog, offset, policy).await });
+        let (raft, log) = (self.local.raft.clone(), Arc::clone(&self.local.log));
+        self.local.tasks.spawn(async move {
+            purge_log(&raft, &log, coverage, policy).await;
+        });
     }
 
     /// What is committed and applied here.
@@ -654,7 +664,7 @@ impl QuorumNode {
         let mut metrics = self.local.raft.metrics();
         let applied = metrics.borrow().last_applied;
         metrics
-            .wait_for(|m| m.snapshot >= applied && m.purged.is_some())
+            .wait_for(|m| m.purged >= applied)
             .await
             .expect("a running node");
     }

@@ -149,6 +149,53 @@ async fn the_tail_goes_on_from_one_snapshot_for_all_readers_when_the_log_is_purg
     quorum.shutdown().await;
 }
 
+#[tokio::test]
+async fn a_snapshot_purges_large_entries_although_there_are_few() {
+    let mut config = alone();
+    config.snapshots = SnapshotPolicy {
+        bytes: 1000,
+        bytes_kept: 1000,
+        ..SnapshotPolicy::default()
+    };
+    let quorum = start(&Arc::new(MemoryStore::default()), config).await;
+    leader_term(&quorum).await;
+    quorum.catch_up().await.expect("nobody else to ask");
+    let first = quorum.next_offset();
+    for n in 1..=50 {
+        propose(&quorum, topic(n)).await.expect("committed");
+    }
+    let mut metrics = quorum.local().raft.metrics();
+    let purged = metrics.wait_for(|m| m.purged.is_some_and(|id| id.index >= first.cast_unsigned()));
+    let purged = timeout(TIMEOUT, purged).await.expect("a purge in time");
+    drop(purged.expect("a running node"));
+    let newest = quorum
+        .published()
+        .tail(quorum.next_offset() - 5, usize::MAX);
+    assert!(matches!(newest, TailPiece::Entries(_)), "{newest:?}");
+    quorum.shutdown().await;
+}
+
+#[tokio::test]
+async fn a_start_purges_what_the_last_snapshot_covers() {
+    let store = Arc::new(MemoryStore::default());
+    let mut without_purge = alone();
+    without_purge.snapshots = SnapshotPolicy {
+        entry_count: 1,
+        ..SnapshotPolicy::default()
+    };
+    let quorum = start(&store, without_purge).await;
+    let mut metrics = quorum.local().raft.metrics();
+    let snapshot = timeout(TIMEOUT, metrics.wait_for(|m| m.snapshot.is_some())).await;
+    drop(snapshot.expect("a snapshot in time"));
+    quorum.shutdown().await;
+
+    let quorum = start(&store, alone()).await;
+    let mut metrics = quorum.local().raft.metrics();
+    let purged = timeout(TIMEOUT, metrics.wait_for(|m| m.purged.is_some())).await;
+    drop(purged.expect("a purge in time").expect("a running node"));
+    quorum.shutdown().await;
+}
+
 struct Trio {
     quorums: Vec<QuorumNode>,
     servers: Vec<JoinHandle<()>>,

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 
-use metadata::MetadataOffset;
 use openraft::RaftMetrics;
 use openraft::entry::RaftPayload as _;
 use openraft::error::{Fatal, InitializeError, RaftError};
@@ -12,14 +11,13 @@ use storage::disk::Disk;
 use tokio::sync::watch;
 use types::NodeId;
 
-use super::config::{MissingStore, QuorumConfig, SnapshotPolicy, VoterConfig};
+use super::config::{MissingStore, QuorumConfig, VoterConfig};
 use super::durable::{FileStore, OpenStoreError, RecoveredStore};
 use super::errors::{QuorumError, QuorumStopReason};
 use super::introduce;
 use super::local::{LocalQuorumNode, ProbationStage, ServerMetrics};
 use super::raft_types::{Membership, Raft, Vote, VoterNode, node_id, raft_id};
 use super::replacement;
-use super::state_machine::SnapshotBacklog;
 use super::tasks::QuorumTasks;
 
 /// Resolves when openraft has ended although this node does not stop. Its last report says why, unless its task has
@@ -169,19 +167,4 @@ pub(super) fn forget_reign(recovered: &mut RecoveredStore, own: u64) -> Option<V
     let reign = recovered.vote.filter(is_own)?;
     recovered.vote = Some(Vote::new(reign.leader_id.term, own));
     Some(reign)
-}
-
-pub(super) async fn make_snapshots(
-    raft: &Raft,
-    backlog: &SnapshotBacklog,
-    mut offset: watch::Receiver<MetadataOffset>,
-    policy: SnapshotPolicy,
-) {
-    while offset.changed().await.is_ok() {
-        if backlog.exceeds(policy.entry_count, policy.bytes)
-            && raft.trigger().snapshot().await.is_err()
-        {
-            return;
-        }
-    }
 }

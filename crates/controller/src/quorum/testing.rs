@@ -86,7 +86,6 @@ pub(crate) fn quorum_config(id: i32, voters: Vec<VoterConfig>) -> QuorumConfig {
         timing: QuorumTiming::default(),
         snapshots: SnapshotPolicy {
             entries_kept: 0,
-            purge_batch: 1,
             ..SnapshotPolicy::default()
         },
         dialler: rpc::transport::NodeDialler::default(),
