@@ -232,6 +232,9 @@ impl ControllerEngine {
         self.image_check.on_image(image);
         self.leased_images
             .on_committed(image, self.config.session_timeout, now);
+        let applied = (image.brokers()).map(|broker| self.sessions.applied_offset(broker.id));
+        self.leased_images
+            .on_applied_by_all(applied.min().unwrap_or(-1));
         let commit = BatchCommit {
             image,
             offset: batch.offset(),

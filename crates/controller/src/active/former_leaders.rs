@@ -32,6 +32,13 @@ impl LeasedImages {
         }
     }
 
+    /// Drops the images that all brokers have passed. Each can keep a whole change of many partitions in memory.
+    pub(super) fn on_applied_by_all(&mut self, offset: MetadataOffset) {
+        while (self.images.get(1)).is_some_and(|(next, _)| next.offset() <= offset) {
+            self.images.pop_front();
+        }
+    }
+
     /// Whether a broker that has applied the metadata up to `applied` may act as the partition's leader.
     pub(super) fn may_still_lead(
         &self,
@@ -59,5 +66,41 @@ impl LeasedImages {
                 (next + 1).max(images.partition_point(|(later, _)| leadership(later) <= current));
         }
         false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::decide::testing::Cluster;
+
+    #[test]
+    fn a_former_leader_is_known_without_the_images_that_all_brokers_have_passed() {
+        let (mut cluster, mut leased) = (Cluster::of(2), LeasedImages::default());
+        let mut commit = |cluster: &Cluster| {
+            let image = Arc::new(cluster.image.clone());
+            leased.on_committed(&image, Duration::from_secs(3), Duration::ZERO);
+            image.offset()
+        };
+        commit(&cluster);
+        cluster.create("t", &[&[1, 2]]);
+        let created = commit(&cluster);
+        cluster.fence(1);
+        let fenced = commit(&cluster);
+        let partition = (cluster.image.topic("t").unwrap().id(), 0);
+        let may_lead = |leased: &LeasedImages, applied| {
+            leased.may_still_lead((NodeId(1), applied), partition, Duration::ZERO)
+        };
+
+        leased.on_applied_by_all(created);
+        assert_eq!(leased.images.len(), 2);
+        assert!(may_lead(&leased, created) && !may_lead(&leased, fenced));
+        leased.on_applied_by_all(fenced);
+        assert_eq!(leased.images.len(), 1);
+        assert!(!may_lead(&leased, fenced));
+        assert!(
+            may_lead(&leased, created),
+            "what is unknown may be a leadership"
+        );
     }
 }
