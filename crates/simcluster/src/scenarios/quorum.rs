@@ -147,7 +147,7 @@ async fn quorum_replacement_of_a_disk_resumes_after_a_crash() -> Result<()> {
     Ok(())
 }
 
-/// The leader keeps between 1,000 and 1,256 entries that a snapshot covers, so 1,400 changes force a snapshot transfer.
+/// The leader keeps 1,000 entries that a snapshot covers, so 1,400 changes force a snapshot transfer.
 async fn quorum_follower_survives_power_losses_while_it_installs_a_snapshot() -> Result<()> {
     let quorum = QuorumCluster::start().await?;
     let [_, follower, _] = quorum.voters().await;
