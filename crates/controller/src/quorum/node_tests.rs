@@ -153,7 +153,6 @@ async fn the_tail_goes_on_from_one_snapshot_for_all_readers_when_the_log_is_purg
 async fn a_snapshot_purges_large_entries_although_there_are_few() {
     let mut config = alone();
     config.snapshots = SnapshotPolicy {
-        bytes: 1000,
         bytes_kept: 1000,
         ..SnapshotPolicy::default()
     };
@@ -164,7 +163,9 @@ async fn a_snapshot_purges_large_entries_although_there_are_few() {
     for n in 1..=50 {
         propose(&quorum, topic(n)).await.expect("committed");
     }
-    let mut metrics = quorum.local().raft.metrics();
+    let raft = &quorum.local().raft;
+    raft.trigger().snapshot().await.expect("a running node");
+    let mut metrics = raft.metrics();
     let purged = metrics.wait_for(|m| m.purged.is_some_and(|id| id.index >= first.cast_unsigned()));
     let purged = timeout(TIMEOUT, purged).await.expect("a purge in time");
     drop(purged.expect("a running node"));
