@@ -26,6 +26,10 @@ impl DiskLatency {
         sync: Duration::from_millis(2),
         other: Duration::ZERO,
     };
+    pub(crate) const HANGING_SYNCS: Self = Self {
+        sync: Duration::MAX,
+        ..Self::HEALTHY
+    };
 }
 
 /// All clones are the same disk.

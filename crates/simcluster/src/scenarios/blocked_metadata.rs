@@ -1,7 +1,5 @@
 //! What still follows the metadata on a broker where a change waits for hanging syncs.
 
-use std::time::Duration;
-
 use anyhow::{Result, ensure};
 use client::admin::{self, AlterOp, Resource, ScramLogin};
 use client::{Address, Admin, Client, Security};
@@ -179,10 +177,10 @@ fn plain_user(name: &str) -> String {
 async fn block_metadata(cluster: &SimCluster) -> Result<()> {
     let deleted = TrackedTopic::create(cluster, "deleted", &[2, 1], "").await?;
     deleted.produce(1).await?;
-    cluster.node(1).disk().set_latency(DiskLatency {
-        sync: Duration::MAX,
-        ..DiskLatency::HEALTHY
-    });
+    cluster
+        .node(1)
+        .disk()
+        .set_latency(DiskLatency::HANGING_SYNCS);
     only_result(deleted.admin.delete_topics(&[deleted.name]).await?)
 }
 

@@ -99,10 +99,7 @@ async fn a_replica_that_loses_power_misses_no_tombstone() -> Result<()> {
     table.put(table.topic.record_with_key("key")).await?;
     table.compact().await?;
     let disk = cluster.node(3).disk();
-    disk.set_latency(DiskLatency {
-        sync: Duration::MAX,
-        ..DiskLatency::HEALTHY
-    });
+    disk.set_latency(DiskLatency::HANGING_SYNCS);
     table.delete().await?;
     table.compact().await?;
     cluster.node(3).host.power_off();

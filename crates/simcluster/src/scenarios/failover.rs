@@ -89,10 +89,10 @@ async fn a_leader_whose_syncs_hang_is_replaced() -> Result<()> {
     let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
     orders.set_configs("flush.messages=1").await?;
     orders.produce(5).await?;
-    cluster.node(1).disk().set_latency(DiskLatency {
-        sync: Duration::MAX,
-        ..DiskLatency::HEALTHY
-    });
+    cluster
+        .node(1)
+        .disk()
+        .set_latency(DiskLatency::HANGING_SYNCS);
     within("R12", 10, async || orders.produce(5).await).await;
     orders.check_records("R1").await;
     Ok(())
@@ -103,10 +103,10 @@ async fn a_controller_whose_syncs_hang_during_a_commit_is_replaced() -> Result<(
     let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "flush.messages=1").await?;
     orders.produce(5).await?;
     let active = orders.admin.describe_quorum().await?.leader_id;
-    cluster.node(active).disk().set_latency(DiskLatency {
-        sync: Duration::MAX,
-        ..DiskLatency::HEALTHY
-    });
+    cluster
+        .node(active)
+        .disk()
+        .set_latency(DiskLatency::HANGING_SYNCS);
     // The commit begins before the broker's disk counts as hanging.
     commit_after(&cluster, rand::random_range(2500..3500)).await?;
     within("R12", 10, async || orders.produce(5).await).await;
@@ -250,10 +250,7 @@ async fn a_replica_that_returns_before_its_slow_deletion_loses_no_records() -> R
     trimmed.produce(3).await?;
     sleep(Duration::from_secs(5)).await;
     let disk = cluster.node(1).disk();
-    disk.set_latency(DiskLatency {
-        sync: Duration::MAX,
-        ..DiskLatency::HEALTHY
-    });
+    disk.set_latency(DiskLatency::HANGING_SYNCS);
     let (admin, starts) = (cluster.admin().await?, [(trimmed.partition(), 1)]);
     tokio::spawn(async move { admin.delete_records(&starts).await });
     sleep(Duration::from_millis(200)).await;
@@ -294,10 +291,7 @@ async fn change_while_syncs_hang(
         producers.push(orders.begin_transaction(transactional_id, "key").await?.0);
     }
     let disk = cluster.node(1).disk();
-    disk.set_latency(DiskLatency {
-        sync: Duration::MAX,
-        ..DiskLatency::HEALTHY
-    });
+    disk.set_latency(DiskLatency::HANGING_SYNCS);
     let changed = change(&cluster, topic).await?;
     within("R12", 8, async || {
         let view = orders.admin.client().all_topics_from(1).await?;

@@ -143,10 +143,10 @@ async fn a_durable_write_waits_for_the_sync_of_a_follower_that_reconnects() -> R
     )
     .await?;
     orders.produce(1).await?;
-    cluster.node(2).disk().set_latency(DiskLatency {
-        sync: Duration::MAX,
-        ..DiskLatency::HEALTHY
-    });
+    cluster
+        .node(2)
+        .disk()
+        .set_latency(DiskLatency::HANGING_SYNCS);
     let reconnecting = async {
         sleep(Duration::from_millis(100)).await;
         cluster.node(1).host.reset_connections(cluster.node(2).host);

@@ -135,10 +135,7 @@ impl ZonedCluster {
                 NodeFault::Kill => node.kill(),
                 NodeFault::Pause => node.process().expect("the node runs").pause(),
                 NodeFault::PowerLoss => node.cut_power(),
-                NodeFault::HangingSyncs => node.disk().set_latency(DiskLatency {
-                    sync: Duration::MAX,
-                    other: Duration::ZERO,
-                }),
+                NodeFault::HangingSyncs => node.disk().set_latency(DiskLatency::HANGING_SYNCS),
                 NodeFault::WrongClock => node.host.set_clock_offset_ms(600_000),
                 NodeFault::Cut => peers
                     .map(|peer| LinkFault::Cut(node.host, peer))

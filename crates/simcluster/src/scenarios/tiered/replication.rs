@@ -182,10 +182,10 @@ async fn bucket_replication_lets_a_follower_rejoin_the_isr_under_load() -> Resul
 async fn bucket_replication_is_direct_to_a_demoted_follower() -> Result<()> {
     let (cluster, _bucket, topic) = start(AT_ANY_RATE, &[1, 2, 3]).await?;
     let probe = TrackedTopic::create(&cluster, "probe", &[2, 1, 3], "").await?;
-    cluster.node(2).disk().set_latency(DiskLatency {
-        sync: Duration::MAX,
-        other: Duration::ZERO,
-    });
+    cluster
+        .node(2)
+        .disk()
+        .set_latency(DiskLatency::HANGING_SYNCS);
     tokio::select! {
         produced = produce_for(&topic, 60) => produced.map(drop)?,
         () = probe.wait_for_leader(1) => {}
