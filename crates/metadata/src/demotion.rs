@@ -4,7 +4,7 @@ use std::fmt;
 
 use types::NodeId;
 
-use crate::{MetadataImage, v1};
+use crate::{MetadataImage, PartitionRegistration, v1};
 
 /// Why a broker is demoted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,6 +88,14 @@ impl MetadataImage {
     pub fn is_sick(&self, id: NodeId) -> bool {
         self.demotion_of(id)
             .is_some_and(|cause| cause != DemotionCause::WrongClock)
+    }
+
+    /// Whether the ISR has `min.insync.replicas` members besides those on sick brokers. Otherwise writes with `acks=all`
+    /// can be waiting for another replica to catch up.
+    #[must_use]
+    pub fn has_healthy_min_isr(&self, topic: &str, partition: &PartitionRegistration) -> bool {
+        let healthy = partition.isr.iter().filter(|id| !self.is_sick(**id));
+        healthy.count() >= self.min_insync_replicas(topic, partition.replication_factor())
     }
 
     /// The brokers that [are sick](Self::is_sick).

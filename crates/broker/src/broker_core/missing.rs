@@ -7,7 +7,7 @@ use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, PartitionRegistration};
 use rpc::ReplicaDamage;
 use tracing::{error, warn};
-use types::{ErrorCode, Offset};
+use types::{ErrorCode, NodeId, Offset};
 
 use super::BrokerCore;
 use crate::local_events;
@@ -62,7 +62,7 @@ impl BrokerCore {
     fn has_substitute(&self, partition: &Partition) -> bool {
         let (image, (topic_id, index)) = (self.image(), partition.key());
         let known = image.partition(topic_id, index);
-        known.is_some_and(|known| self.other_in_sync_count(&image, known) > 0)
+        known.is_some_and(|known| self.other_in_sync_replicas(&image, known).next().is_some())
     }
 
     /// Whether this follower must stay out of the ISR until it is repaired. Reassignments, elections and rolling restarts
@@ -80,9 +80,12 @@ impl BrokerCore {
         let is_dispensable = || {
             let topic = &partition.topic_partition().topic;
             let min_isr = image.min_insync_replicas(topic, known.replication_factor());
+            if may_have_older_controller {
+                return self.other_in_sync_replicas(&image, known).count() >= min_isr.max(1);
+            }
             // A member stays, because the others that it would rely on may be about to leave for the same reason.
-            let stays = known.isr.contains(&self.node_id()) && !may_have_older_controller;
-            !stays && self.other_in_sync_count(&image, known) >= min_isr.max(1)
+            !known.isr.contains(&self.node_id())
+                && self.other_healthy_in_sync_count(&image, known) >= min_isr.max(1)
         };
         partition.may_be_repairable(is_shrinking) == Some(true)
             && (is_shrinking || is_dispensable())
@@ -101,14 +104,23 @@ impl BrokerCore {
             && self.lease.is_valid(&*self.clock, &self.metadata_cache)
     }
 
-    pub(crate) fn other_in_sync_count(
+    /// The other in-sync replicas that can do this one's work. A sick one may be in the ISR only for lack of a replacement.
+    pub(crate) fn other_healthy_in_sync_count(
         &self,
         image: &MetadataImage,
         known: &PartitionRegistration,
     ) -> usize {
-        let others = known.isr.iter().filter(|node| **node != self.node_id());
-        others
-            .filter(|node| image.is_replica_live(known, **node))
+        self.other_in_sync_replicas(image, known)
+            .filter(|node| !image.is_sick(*node))
             .count()
+    }
+
+    fn other_in_sync_replicas(
+        &self,
+        image: &MetadataImage,
+        known: &PartitionRegistration,
+    ) -> impl Iterator<Item = NodeId> {
+        let members = known.isr.iter().copied();
+        members.filter(|node| *node != self.node_id() && image.is_replica_live(known, *node))
     }
 }

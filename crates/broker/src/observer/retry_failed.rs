@@ -63,7 +63,7 @@ impl BrokerState {
                 .is_some_and(Partition::leads_with_missing)
             {
                 // Consumers wait at the damage, which justifies a short pause of writes.
-                let has_substitute = self.other_in_sync_count(&image, known) > 0;
+                let has_substitute = self.other_healthy_in_sync_count(&image, known) > 0;
                 damaged.is_some() && has_substitute && retry.may_hand_over(now)
             } else {
                 retry.is_overdue(now)

@@ -8,7 +8,7 @@
 //!  follower  ─► tells its leader, follows none until it is well
 //!
 //!  lacks records:
-//!  leader    ─► asks another replica to lead, as soon as one is in sync
+//!  leader    ─► asks another replica to lead, as soon as a healthy one is in sync
 //!  follower  ─► does not join an ISR that can spare it, unless no replica can supply the records
 //!  any role  ─► keeps what it has, while `background::repairer` copies the rest from other replicas
 //! ```

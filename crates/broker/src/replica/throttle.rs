@@ -2,7 +2,7 @@
 //!
 //! A topic names the replicas that are throttled, a broker has a rate. The leader's side counts what it
 //! reads for them, the follower's side what it takes; records that replicas in sync get as they come are
-//! never held back, and neither are those of a replica that a partition under min ISR needs for writes.
+//! never held back, and neither are those of a replica that writes need, because the ISR is too small or has a sick member.
 //!
 //! The throttle of the balancer's moves is derived from the reassignment itself, so no config is left behind.
 
@@ -133,15 +133,11 @@ impl ReplicationQuotaManager {
         let topic = image.topic(&partition.topic);
         let registration = topic.and_then(|topic| topic.partition(partition.partition));
         let is_added = registration.is_some_and(|found| found.adding_replicas.contains(&follower));
-        let is_under_min_isr = || {
-            registration.is_some_and(|found| {
-                found.isr.len()
-                    < image.min_insync_replicas(&partition.topic, found.replication_factor())
-            })
-        };
+        let is_dispensable =
+            || registration.is_none_or(|found| image.has_healthy_min_isr(&partition.topic, found));
         let operator = self
             .operator_rate(&image, node, partition)
-            .filter(|_| is_added || !is_under_min_isr())
+            .filter(|_| is_added || is_dispensable())
             .map(|rate| (ThrottleKey::Operator, rate));
         let balancer = registration
             .filter(|found| is_added && found.is_moved_by_balancer)

@@ -313,6 +313,44 @@ async fn below_level_14_a_follower_with_a_gap_stays_out_of_the_isr_while_other_r
     }
 }
 
+/// A controller of 0.4.0 could then delete the intact replica, so below level 14 the follower stays out.
+#[tokio::test]
+async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
+    for (version, demotion, stays_out) in [
+        (14, v1::Demotion::SlowDisk, false),
+        (14, v1::Demotion::WrongClock, true),
+        (13, v1::Demotion::SlowDisk, true),
+    ] {
+        let (broker, id) = (TestBroker::start().await, topic_id("t"));
+        leave_log(&broker.disk, &[2]);
+        let record = v1::Partition {
+            topic_id: id.0.as_bytes().to_vec().into(),
+            replicas: vec![2, 1],
+            isr: vec![2],
+            leader: Some(2),
+            ..v1::Partition::default()
+        };
+        let epoch = broker.state.image().broker(NodeId(2)).expect("known").epoch;
+        let change = v1::BrokerChange {
+            broker_id: 2,
+            broker_epoch: epoch.0,
+            demotion: Some(demotion.into()),
+            ..v1::BrokerChange::default()
+        };
+        let records = vec![level(version), topic("t", id), record.into(), change.into()];
+        broker.apply(records).await;
+        broker
+            .set_topic_config("t", "min.insync.replicas", "1")
+            .await;
+        let partition = broker.state.partitions.get(id, 0).expect("a replica");
+        assert_eq!(
+            broker.state.must_repair_before_following(&partition),
+            stays_out,
+            "{demotion:?} at level {version}"
+        );
+    }
+}
+
 #[tokio::test]
 async fn a_log_that_does_not_open_is_set_aside_and_rebuilt_once_it_cannot_be_elected() {
     let name = format!("{EACH:020}.log");

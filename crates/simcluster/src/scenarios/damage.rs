@@ -10,6 +10,7 @@ use storage::disk::Disk as _;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::SimCluster;
+use crate::disk::DiskLatency;
 use crate::load::identical_log;
 use crate::node::{SimulatedNode, empty_disk};
 use crate::share_group::{EARLIEST, GROUP, configure_group};
@@ -18,6 +19,8 @@ use crate::violation::{check, within};
 
 scenarios![
     a_damaged_follower_is_repaired_although_its_metadata_lags,
+    a_damaged_follower_joins_the_isr_in_place_of_a_sick_one,
+    a_damaged_leader_does_not_hand_over_to_a_sick_follower,
     log_recovery_keeps_no_batch_whose_offset_was_raised,
     a_removed_segment_is_replicated_again_after_a_power_failure,
     a_removed_segment_is_repaired_within_the_replication_quota,
@@ -55,17 +58,52 @@ async fn a_damaged_follower_is_repaired_although_its_metadata_lags() -> Result<(
     }
     let (follower, delay) = (cluster.node(2), Duration::from_millis(100));
     simos::add_link_fault(LinkFault::Delay(cluster.node(3).host, follower.host, delay));
-    let disk = follower.disk();
-    let segment = disk.segment_paths("orders", 0).remove(0);
-    let mut contents = disk.files.contents(&segment).context("no segment")?;
-    *contents.last_mut().context("no records")? ^= 1;
-    disk.files.overwrite(&segment, &contents);
-    disk.files.set_cold(true);
+    corrupt_first_segment(follower)?;
     let fetched = orders.fetch_from(2).await;
     check!("R13", fetched.is_err(), "a damaged batch was served");
     within("R13", 10, async || orders.fetch_from(2).await).await;
     orders.wait_for_full_isr("R13").await;
     identical_log(&cluster, "orders", 0).await?;
+    Ok(())
+}
+
+/// A quota delays both its repair and its catching up.
+async fn a_damaged_follower_joins_the_isr_in_place_of_a_sick_one() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2, 3]).await?;
+    orders
+        .set_configs("flush.messages=1 leader.replication.throttled.replicas=*")
+        .await?;
+    set_repair_rate(&orders, 1).await?;
+    cluster.node(2).stop().await;
+    remove_segment(cluster.node(2), 0)?;
+    cluster.node(2).start();
+    orders.produce(5).await?;
+    sleep(REPLICATION_TIME).await;
+    let isr = orders.describe().await?.isr;
+    check!("R13", isr == [1, 3], "the ISR is {isr:?} during the repair");
+    cluster
+        .node(3)
+        .disk()
+        .set_latency(DiskLatency::HANGING_SYNCS);
+    within("R12", 10, async || orders.produce(1).await).await;
+    Ok(())
+}
+
+/// Without writes, the demoted follower stays in the ISR.
+async fn a_damaged_leader_does_not_hand_over_to_a_sick_follower() -> Result<()> {
+    let (cluster, orders) = write_segments(&[1, 2]).await?;
+    orders.set_configs("flush.messages=1").await?;
+    cluster
+        .node(2)
+        .disk()
+        .set_latency(DiskLatency::HANGING_SYNCS);
+    sleep(Duration::from_secs(10)).await;
+    corrupt_first_segment(cluster.node(1))?;
+    let fetched = orders.fetch_from(1).await;
+    check!("R13", fetched.is_err(), "a damaged batch was served");
+    sleep(Duration::from_secs(1)).await;
+    within("R12", 3, async || orders.produce(1).await).await;
+    orders.check_records("R13").await;
     Ok(())
 }
 
@@ -460,4 +498,14 @@ async fn create_with_segments(cluster: &SimCluster, replicas: &[i32]) -> Result<
 fn remove_segment(node: &SimulatedNode, index: usize) -> Result<()> {
     let disk = node.disk();
     Ok(disk.files.remove(&disk.segment_paths("orders", 0)[index])?)
+}
+
+fn corrupt_first_segment(node: &SimulatedNode) -> Result<()> {
+    let disk = node.disk();
+    let segment = disk.segment_paths("orders", 0).remove(0);
+    let mut contents = disk.files.contents(&segment).context("no segment")?;
+    *contents.last_mut().context("no records")? ^= 1;
+    disk.files.overwrite(&segment, &contents);
+    disk.files.set_cold(true);
+    Ok(())
 }

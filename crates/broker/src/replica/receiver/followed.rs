@@ -148,11 +148,9 @@ impl FollowedPartitions for StreamFollowerPartitions {
             known.filter(|it| it.replicas.contains(&node) && !it.isr.contains(&node))
         {
             let topic = &partition.topic_partition().topic;
-            let accepts_writes =
-                || known.isr.len() >= image.min_insync_replicas(topic, known.replication_factor());
             // Otherwise a copy would fill the page cache, whose writeback then delays all syncs for seconds.
             if (partition.log().try_lock()).is_some_and(|log| log.has_sync_backlog())
-                && accepts_writes()
+                && image.has_healthy_min_isr(topic, known)
             {
                 return Err(SYNC_BACKLOG_PAUSE);
             }
