@@ -114,8 +114,8 @@ pub struct PartitionRegistration {
     /// The last replica that was in sync or eligible, once both ISR and ELR are empty. It is the first candidate of
     /// an unclean election, and is never elected otherwise.
     pub last_known_elr: Vec<NodeId>,
-    /// The latest replica that left the ELR after a power cut while another one stayed complete. The high watermark has not
-    /// moved since, so [log recovery](crate::recovery) can rely on it if the last complete replica is damaged.
+    /// A replica outside the ISR and ELR that had all committed records at a power cut. The high watermark has not moved
+    /// since, so [log recovery](crate::recovery) can rely on it if the last complete replica is damaged.
     pub fallback_replica: Option<NodeId>,
     /// Replicas that a reassignment adds.
     pub adding_replicas: Vec<NodeId>,

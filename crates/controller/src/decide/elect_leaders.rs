@@ -212,5 +212,6 @@ pub(super) fn unclean(
     // The new leader's log counts from now on. No other log is known to match it.
     next.elr.clear();
     next.last_known_elr.clear();
+    next.fallback_replica = None;
     Ok(next)
 }

@@ -73,6 +73,9 @@ pub(super) fn unclean_change(
         removing_replicas: list(&before.removing_replicas, &after.removing_replicas),
         elr: list(&before.elr, &after.elr),
         last_known_elr: list(&before.last_known_elr, &after.last_known_elr),
+        fallback_replica: (after.fallback_replica)
+            .filter(|_| before.lacks_complete_replica() && after.leader.is_some())
+            .map(|node| node.0),
         pinned: (before.is_pinned != after.is_pinned).then_some(after.is_pinned),
         moved_by_balancer: (before.is_moved_by_balancer != after.is_moved_by_balancer)
             .then_some(after.is_moved_by_balancer),

@@ -225,7 +225,7 @@ pub struct Partition {
     pub pinned: bool,
     #[prost(bool, tag = "15")]
     pub moved_by_balancer: bool,
-    /// Since level 14 of `raudal.version`. It is derived, so only snapshots have it.
+    /// Since level 14 of `raudal.version`. Only snapshots have it.
     #[prost(int32, optional, tag = "16")]
     pub fallback_replica: ::core::option::Option<i32>,
 }
@@ -286,6 +286,9 @@ pub struct PartitionChange {
     pub pinned: ::core::option::Option<bool>,
     #[prost(bool, optional, tag = "14")]
     pub moved_by_balancer: ::core::option::Option<bool>,
+    /// Set only by an election of log recovery. Since level 14 of `raudal.version`.
+    #[prost(int32, optional, tag = "15")]
+    pub fallback_replica: ::core::option::Option<i32>,
 }
 /// A topic is gone, with its partitions and its configs.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

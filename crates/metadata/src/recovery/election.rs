@@ -190,13 +190,13 @@ pub fn decide<'a>(
     }
     let needs_all = accepted != AcceptedLoss::Anything && !is_last_durable;
     let is_needed = |id: NodeId| accepted != AcceptedLoss::Anything && Some(id) == last_complete;
-    // The fallback replica may be under repair, so the log that it stands in for still counts.
-    let intact_last = partition.last_complete_replica().filter(|last| {
-        let log = report_of(*last).and_then(|(report, _)| report.log.intact());
-        log.is_some() && accepted != AcceptedLoss::Anything
-    });
-    awaited
-        .retain(|id| needs_all || is_needed(*id) || Some(*id) == intact_last || image.is_live(*id));
+    // Either log may have been truncated at damage, which only the other one reveals.
+    let is_compared = |id: NodeId| {
+        accepted != AcceptedLoss::Anything
+            && was_complete(partition, id)
+            && image.broker(id).is_some()
+    };
+    awaited.retain(|id| needs_all || is_needed(*id) || is_compared(*id) || image.is_live(*id));
 
     let (mut candidates, mut missing, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
     let mut damaged = Vec::new();
@@ -227,7 +227,13 @@ pub fn decide<'a>(
     let intact = &candidates[..intact_count];
     let required = candidates
         .iter()
-        .find(|found| Some(found.broker) == last_complete);
+        .find(|found| Some(found.broker) == last_complete)
+        .map(|last| {
+            let longer = longer_complete_log(partition, intact, last);
+            longer
+                .filter(|found| found.state.loss != Some(ReplicaLoss::Everything))
+                .unwrap_or(last)
+        });
     let best = most_complete(intact, required);
     for (found, is_end_known) in damaged {
         if !is_end_known || !best.is_some_and(|best| best.covers(found.log)) {
@@ -266,8 +272,18 @@ pub fn decide<'a>(
         return Err(RecoveryBlocker::UnflushedLost);
     }
     let mut next = led_by(image, partition, intact, best)?;
-    if let Some(last) = last_complete.filter(|_| is_lossless) {
-        next.elr = eligible_replicas(image, (topic, &next), intact, best, last);
+    if let Some(required) = required.filter(|_| is_lossless) {
+        for found in standby_replicas(image, (topic, &next), intact) {
+            let is_complete = found.broker == required.broker
+                && longer_complete_log(partition, intact, &found).is_none();
+            if is_complete || found.has_log(best) {
+                next.elr.push(found.broker);
+            } else if was_complete(partition, found.broker)
+                && report_of(found.broker).is_some_and(has_kept_synced)
+            {
+                next.fallback_replica = Some(found.broker);
+            }
+        }
     }
     Ok(RecoveryElection {
         partition: next,
@@ -276,15 +292,13 @@ pub fn decide<'a>(
     })
 }
 
-/// The ELR after a power cut without loss: the `last` complete replica, and those whose logs equal the leader's. Without
-/// them, the `elected` partition would depend on one disk until a follower has joined the ISR.
-fn eligible_replicas(
+/// The other replicas that may have all committed records after a recovery without loss. The ELR and the fallback replica are
+/// chosen from them, or else the `elected` partition would depend on one disk until a follower has joined the ISR.
+fn standby_replicas<'a>(
     image: &MetadataImage,
     (topic, elected): (&TopicImage, &PartitionRegistration),
-    intact: &[Candidate<'_>],
-    best: &LogPosition,
-    last: NodeId,
-) -> Vec<NodeId> {
+    intact: &[Candidate<'a>],
+) -> Vec<Candidate<'a>> {
     let min_isr = image.min_insync_replicas(topic.name(), elected.replication_factor());
     if elected.isr.len() >= min_isr || image.feature_level(ELIGIBLE_LEADER_REPLICAS) == 0 {
         return Vec::new();
@@ -293,10 +307,9 @@ fn eligible_replicas(
     let committed_end = intact.iter().map(|found| found.log.committed_end()).max();
     intact
         .iter()
-        .filter(|found| found.broker == last || found.has_log(best))
         .filter(|found| found.is_durable && Some(found.log.end) >= committed_end)
-        .map(|found| found.broker)
-        .filter(|broker| elected.leader != Some(*broker))
+        .filter(|found| elected.leader != Some(found.broker))
+        .copied()
         .collect()
 }
 
@@ -349,6 +362,29 @@ fn most_complete<'a>(
 /// Whether the replica has synced what it acknowledged, and has lost nothing but unflushed writes since.
 fn has_kept_synced((report, state): (&LogReport, &RecoveryState)) -> bool {
     report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
+}
+
+/// Whether this is the last complete replica or the fallback replica.
+fn was_complete(partition: &PartitionRegistration, broker: NodeId) -> bool {
+    [
+        partition.last_complete_replica(),
+        partition.fallback_replica,
+    ]
+    .contains(&Some(broker))
+}
+
+/// The last complete or the fallback replica, if `shorter` may be a prefix of its log. A broker takes damage beyond its
+/// checkpointed recovery point for an unflushed write, and truncates its log there.
+fn longer_complete_log<'a, 'b>(
+    partition: &PartitionRegistration,
+    intact: &'a [Candidate<'b>],
+    shorter: &Candidate<'_>,
+) -> Option<&'a Candidate<'b>> {
+    intact.iter().find(|found| {
+        was_complete(partition, found.broker)
+            && found.log.end > shorter.log.end
+            && found.log.last_epoch() >= shorter.log.last_epoch()
+    })
 }
 
 /// The replica that takes the place of the `last` complete one, if that is damaged or has left the ELR without a loss
@@ -480,6 +516,7 @@ fn led_by(
     next.isr = vec![leader];
     next.elr.clear();
     next.last_known_elr.clear();
+    next.fallback_replica = None;
     Ok(next)
 }
 

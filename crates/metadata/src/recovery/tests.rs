@@ -233,7 +233,7 @@ fn only_replicas_that_are_known_to_be_complete_are_eligible_after_a_recovery() {
     };
     assert_eq!(elr_after(|_| {}), nodes(&[3]));
     let with_equal_log = elr_after(|scene| scene.report(2, prefix(9)).0.is_durable = true);
-    assert_eq!(with_equal_log, nodes(&[2, 3]));
+    assert_eq!(with_equal_log, nodes(&[2]));
     assert_eq!(elr_after(|scene| scene.damage(3, true)), nodes(&[2]));
     let changes: [fn(&mut Scene); 4] = [
         |scene| scene.lose(&[3], Some(ReplicaLoss::Unflushed), false),
@@ -251,6 +251,54 @@ fn only_replicas_that_are_known_to_be_complete_are_eligible_after_a_recovery() {
     for (index, change) in changes.into_iter().enumerate() {
         assert_eq!(elr_after(change), [], "change {index}");
     }
+}
+
+/// Either log may have been truncated at damage, so only the longer one is known to be complete.
+#[test]
+fn the_shorter_of_the_last_and_the_fallback_replica_is_not_eligible_after_a_recovery() {
+    for (ends, elr, fallback) in [
+        ([9, 8, 7], vec![2], Some(3)),
+        ([9, 7, 8], vec![3], Some(2)),
+        ([5, 8, 7], vec![], Some(3)),
+        ([5, 7, 8], vec![], Some(2)),
+        ([5, 7, 7], vec![3], None),
+    ] {
+        let mut scene = Scene::power_cut().with(ends.map(prefix));
+        scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
+        let next = (scene.elect(AcceptedLoss::Nothing)).expect("all have reported");
+        let standby = (next.partition.elr, next.partition.fallback_replica);
+        assert_eq!(standby, (nodes(&elr), fallback.map(NodeId)), "{ends:?}");
+    }
+}
+
+/// Broker 1 has uncommitted records of a later epoch. Broker 2 reports no loss if its power failed during its registration.
+#[test]
+fn a_truncated_last_replica_does_not_let_an_uncommitted_later_epoch_win() {
+    for loss in [None, Some(ReplicaLoss::Unflushed)] {
+        let later = log(&[(0, 0), (1, 5)], 12, 0);
+        let mut scene = Scene::power_cut().with([later, prefix(9), prefix(5)]);
+        scene.lose(&[1, 3], Some(ReplicaLoss::Unflushed), true);
+        scene.lose(&[2], loss, true);
+        assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
+    }
+}
+
+#[test]
+fn a_recovery_waits_for_the_fallback_replica_unless_any_loss_is_accepted() {
+    let mut scene = Scene::power_cut();
+    scene.report(3, prefix(3));
+    scene.report(1, prefix(3));
+    scene.lose(&[1, 3], Some(ReplicaLoss::Unflushed), true);
+    let fenced = v1::RegisterBroker {
+        fenced: true,
+        ..register(2, 101)
+    };
+    scene.image = then(&scene.image, &[fenced.into()]);
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::BrokersMissing(nodes(&[2])))
+    );
+    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(3))));
 }
 
 #[test]

@@ -76,7 +76,7 @@ impl Replay {
         next.fallback_replica = next.fallback_replica.filter(|node| {
             let min_isr = (self.image).min_insync_replicas(&topic.name, next.replication_factor());
             next.isr.len() < min_isr
-                && next.isr.len() <= partition.isr.len()
+                && (body.fallback_replica.is_some() || next.isr.len() <= partition.isr.len())
                 && next.replicas.contains(node)
                 && next.directory_of(*node) == partition.directory_of(*node)
         });
@@ -214,6 +214,9 @@ fn changed_partition(
     replace(&mut next.adding_replicas, "adding_replicas", adding)?;
     let removing = body.removing_replicas.as_ref();
     replace(&mut next.removing_replicas, "removing_replicas", removing)?;
+    if let Some(id) = body.fallback_replica {
+        next.fallback_replica = Some(convert::node_id("fallback_replica", id)?);
+    }
     if let Some(leader) = body.leader {
         next.leader = (leader != NodeId::NONE.0)
             .then(|| convert::node_id("leader", leader))

@@ -495,7 +495,7 @@ async fn create_with_segments(cluster: &SimCluster, replicas: &[i32]) -> Result<
     Ok(orders)
 }
 
-fn remove_segment(node: &SimulatedNode, index: usize) -> Result<()> {
+pub(super) fn remove_segment(node: &SimulatedNode, index: usize) -> Result<()> {
     let disk = node.disk();
     Ok(disk.files.remove(&disk.segment_paths("orders", 0)[index])?)
 }
