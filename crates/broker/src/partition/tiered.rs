@@ -156,8 +156,11 @@ impl Partition {
     }
 
     /// A restart keeps the log from this offset on. A follower reports that to its leader, also if it has not changed.
-    pub(crate) fn on_start_lowered(&self, log_start_offset: Offset) {
-        let mut state = self.state.lock();
+    /// May wait for the disk.
+    pub(crate) fn on_start_lowered(&self, checkpointed: Offset) {
+        let mut state = self.state_after_cut();
+        // The log may have started again at a later offset while the checkpoint was written.
+        let log_start_offset = checkpointed.max(self.log.lock().log_start_offset());
         state.kept_start.lower_to(log_start_offset);
         // A leader has not noted its own trimming.
         state.kept_start.on_tiered_start(log_start_offset);

@@ -1,6 +1,7 @@
 //! Carries out the steps of a partition's [`tiering::PartitionArchiver`].
 
 use std::convert::Infallible;
+use std::ops::Range;
 use std::time::Duration;
 
 use metadata::{RemoteGeneration, TieredState, TieringMode};
@@ -12,7 +13,7 @@ use tiering::{
 };
 use tokio::time::sleep;
 use tracing::warn;
-use types::{ErrorCode, NodeId, TimestampMs};
+use types::{ErrorCode, NodeId, Offset, TimestampMs};
 
 use super::scheduler::ArchivedPartition;
 use super::switch_off::SwitchOffDelay;
@@ -43,6 +44,13 @@ pub(super) enum ArchiveError {
         "tiering stays on until broker {0} replicates the partition; start it, or reassign its replica"
     )]
     AbsentReplica(NodeId),
+    #[error(
+        "tiering stays on, because the leader's log lacks the offsets {} to {}; if no replica can repair it, enable tiering \
+         with local.retention.ms=1 until they have left the disk, so that they are downloaded",
+        .0.start,
+        .0.end - 1
+    )]
+    DamagedLog(Range<Offset>),
     #[error("a worker thread has panicked")]
     Panicked,
     #[error(transparent)]
@@ -224,6 +232,9 @@ impl<'a> ArchiveTurn<'a> {
             }
             Some(SwitchOffDelay::AbsentReplica(id)) => {
                 return Err(ArchiveError::AbsentReplica(*id));
+            }
+            Some(SwitchOffDelay::Damage(offsets)) => {
+                return Err(ArchiveError::DamagedLog(offsets.clone()));
             }
             Some(SwitchOffDelay::Download) | None => {}
         }

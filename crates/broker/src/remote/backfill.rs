@@ -168,10 +168,10 @@ impl Backfill<'_> {
         let base = first.map_or(segment.base_offset, |first| {
             first.base_offset.clamp(0, segment.base_offset)
         });
-        let modified_ms = segment.newest_ms;
+        let (source, modified_ms) = (base..segment.end_offset, segment.newest_ms);
         let begin = move |partition: &Partition| {
             let mut log = partition.log().lock();
-            log.begin_backfill(base, modified_ms, needed_bytes)
+            log.begin_backfill(source, modified_ms, needed_bytes)
         };
         let mut local = self.on_disk(begin).await??;
         let written = async {

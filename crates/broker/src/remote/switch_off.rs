@@ -1,6 +1,7 @@
 //! Decides when a leader may switch tiering off. Without the bucket, followers adopt their leader's start offset, so all
 //! replicas must start at the same one.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use metadata::{TieredState, TieringMode};
@@ -17,6 +18,8 @@ pub(super) enum SwitchOffDelay {
     AbsentReplica(NodeId),
     /// The start offsets of the replicas, which will not become equal by themselves.
     StartsDiffer(String),
+    /// The leader's segments with these uploaded offsets are missing or damaged. Followers are repaired from the leader.
+    Damage(Range<Offset>),
 }
 
 impl ArchiveTurn<'_> {
@@ -56,6 +59,13 @@ impl ArchiveTurn<'_> {
             return Ok(Some(SwitchOffDelay::StartsDiffer(named)));
         }
         if downloads {
+            let missing = self.on_disk(|partition| partition.log().lock().missing());
+            let is_uploaded = |lost: &Range<Offset>| {
+                lost.start < pointer.end_offset && pointer.start_offset < lost.end
+            };
+            if let Some(lost) = missing.await?.into_iter().find(is_uploaded) {
+                return Ok(Some(SwitchOffDelay::Damage(lost)));
+            }
             // With its former start offset, a restart would delete the downloaded segments.
             let log_dirs = Arc::clone(&self.state.log_dirs);
             self.on_disk(move |partition| {

@@ -393,6 +393,16 @@ async fn what_the_leader_has_deleted_is_not_missing() {
     assert_eq!(follower.log_start_offset(), 3 * EACH);
 }
 
+/// A download reads the start offset, and the log starts again at a later one while the former is being checkpointed.
+#[tokio::test]
+async fn a_follower_reports_no_start_offset_below_that_of_its_log() {
+    let pair = pair(&[], &[]).await;
+    let follower = pair.follower.partition();
+    (follower.log().lock().truncate_fully_and_start_at(END)).expect("truncated");
+    follower.on_start_lowered(0);
+    assert!(follower.has_unrecorded_start(END - 1));
+}
+
 #[tokio::test]
 async fn what_only_the_follower_has_stays_there() {
     let pair = pair(&[4], &[1]).await;

@@ -25,7 +25,7 @@ use crate::files::names::{self, LogFileKind};
 use crate::segment::{BuiltIndexes, IndexBuilder, LogSegment, SegmentIndexes};
 use crate::{Error, free_space};
 
-/// A segment that is being written beside a log, and ends where the log's first segment begins.
+/// A segment that is being written beside a log, and ends where the log's first segment begins, even if that is missing.
 #[derive(Debug)]
 pub struct BackfillSegment {
     files: CleanedFiles,
@@ -106,21 +106,29 @@ impl BackfillSegment {
 }
 
 impl Log {
-    /// Begins the segment from `base_offset` up to the log's first segment. `modified_ms` is its age if its records have no
-    /// timestamps, and `needed_bytes` is the size of all that remains to be downloaded.
+    /// Begins to copy a remote segment with the offsets `source`, up to the log's first segment. `modified_ms` is its age if
+    /// its records have no timestamps, and `needed_bytes` is the size of all that remains to be downloaded.
     ///
     /// # Errors
-    /// If the disk lacks that space, or returns an error.
+    /// If `source` does not reach the first segment, or the disk lacks that space or returns an error.
     pub fn begin_backfill(
         &mut self,
-        base_offset: Offset,
+        source: Range<Offset>,
         modified_ms: TimestampMs,
         needed_bytes: u64,
     ) -> Result<BackfillSegment, Error> {
-        let offsets = base_offset..self.first_base_offset();
+        let base_offset = source.start;
+        let offsets = base_offset..source.end.min(self.first_base_offset());
         if offsets.is_empty() {
             return Err(invalid(format!(
                 "no segment can have the offsets {offsets:?}"
+            )));
+        }
+        if !self.continues_at(offsets.end) {
+            return Err(invalid(format!(
+                "the remote segment ends at offset {}, but the local segments begin at offset {}",
+                source.end,
+                self.first_base_offset()
             )));
         }
         if self.cleaning.is_running {
@@ -152,10 +160,7 @@ impl Log {
     pub fn prepend(&mut self, backfill: &BackfillSegment) -> Result<bool, Error> {
         self.check_online()?;
         let Range { start: base, end } = backfill.offsets;
-        if backfill.files.dir != self.dir
-            || end != self.first_base_offset()
-            || self.has_retired_files()?
-        {
+        if backfill.files.dir != self.dir || !self.continues_at(end) || self.has_retired_files()? {
             return Ok(false);
         }
         // The segment has no index of aborted transactions, so the first read that needs one scans the log.
@@ -205,6 +210,14 @@ impl Log {
             self.log_start_offset = offset;
         }
         Ok(self.first_base_offset())
+    }
+
+    /// Whether a segment that ends here can be prepended without leaving a gap that nothing reports. The log may have
+    /// started again at a later offset since the segment was chosen.
+    fn continues_at(&self, end: Offset) -> bool {
+        let first = self.first_base_offset();
+        let covers = |lost: &Range<Offset>| lost.contains(&end) && first <= lost.end;
+        end == first || (end < first && self.lost().iter().any(covers))
     }
 
     /// Whether retention has taken out a segment whose files it has not removed yet. They may have the names of the new one.

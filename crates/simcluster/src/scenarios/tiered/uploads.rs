@@ -9,9 +9,10 @@ use storage::disk::Disk as _;
 use tokio::time::{sleep, timeout};
 
 use super::{ARCHIVE_CYCLE, start};
-use crate::bucket::{BUCKET_URL, BucketFault};
+use crate::bucket::{BUCKET_URL, BucketFault, SimulatedBucket};
+use crate::cluster::SimCluster;
 use crate::node::empty_disk;
-use crate::tiered_topic::{BACKED_UP, OFFLOADED};
+use crate::tiered_topic::{BACKED_UP, DOWNLOAD, OFFLOADED, SWITCH_OFF};
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
 
@@ -25,6 +26,7 @@ scenarios![
     a_restored_copy_lacks_a_key_that_was_deleted_during_an_outage,
     a_segment_that_a_restart_deleted_is_not_missing_after_its_download,
     a_lost_segment_is_not_missing_after_its_download,
+    tiering_stays_on_while_only_the_bucket_has_a_lost_segment,
 ];
 
 async fn local_records_stay_readable_while_the_bucket_fails() -> Result<()> {
@@ -178,7 +180,23 @@ async fn a_segment_that_a_restart_deleted_is_not_missing_after_its_download() ->
 }
 
 async fn a_lost_segment_is_not_missing_after_its_download() -> Result<()> {
-    let (cluster, _bucket) = start(&[1], 1, "").await;
+    let (_cluster, _bucket, archive) = lose_uploaded_segment().await?;
+    download_and_upload_again(&archive).await
+}
+
+async fn tiering_stays_on_while_only_the_bucket_has_a_lost_segment() -> Result<()> {
+    let (_cluster, _bucket, archive) = lose_uploaded_segment().await?;
+    (archive.set_configs(&format!("{SWITCH_OFF} {DOWNLOAD}"))).await?;
+    archive
+        .wait_for_remote("B5", |status| {
+            (status.error.as_ref()).is_some_and(|error| error.contains("lacks the offsets"))
+        })
+        .await;
+    download_and_upload_again(&archive).await
+}
+
+async fn lose_uploaded_segment() -> Result<(SimCluster, SimulatedBucket, TrackedTopic)> {
+    let (cluster, bucket) = start(&[1], 1, "").await;
     let archive = TrackedTopic::create(&cluster, "archive", &[1], BACKED_UP).await?;
     for _ in 0..3 {
         archive.produce(2).await?;
@@ -192,7 +210,7 @@ async fn a_lost_segment_is_not_missing_after_its_download() -> Result<()> {
             .remove(rand::random_range(0..2)),
     )?;
     cluster.start_all().await;
-    download_and_upload_again(&archive).await
+    Ok((cluster, bucket, archive))
 }
 
 async fn download_and_upload_again(archive: &TrackedTopic) -> Result<()> {

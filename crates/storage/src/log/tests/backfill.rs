@@ -59,7 +59,7 @@ fn replica(original: &Log) -> (Bench, Log) {
 }
 
 fn backfill(log: &mut Log, original: &Log, from: Offset, to: Offset) -> Result<(), Error> {
-    let mut segment = log.begin_backfill(from, NOW_MS, 0)?;
+    let mut segment = log.begin_backfill(from..END, NOW_MS, 0)?;
     segment.write(&batches(original, from..to))?;
     segment.finish()?;
     assert!(log.prepend(&segment)?);
@@ -142,7 +142,7 @@ fn offsets_without_records_do_not_make_recovery_truncate_the_log() {
 fn batches_and_epochs_that_do_not_fit_the_log_are_refused() {
     let original = original();
     let (_bench, mut log) = replica(&original);
-    let mut segment = log.begin_backfill(5, NOW_MS, 0).unwrap();
+    let mut segment = log.begin_backfill(5..10, NOW_MS, 0).unwrap();
     let mut corrupt = batches(&original, 5..6).to_vec();
     *corrupt.last_mut().unwrap() ^= 1;
     let mut overlapping = builder(3, NOW_MS);
@@ -156,8 +156,43 @@ fn batches_and_epochs_that_do_not_fit_the_log_are_refused() {
     let diverged = log.lower_log_start(0, &[(LeaderEpoch(3), 0)]);
     assert!(matches!(diverged, Err(Error::Invalid(_))));
     assert_eq!(log.log_start_offset(), 10);
-    let too_large = log.begin_backfill(0, NOW_MS, u64::MAX / 2 * 2 - (8 << 30));
+    let too_large = log.begin_backfill(0..5, NOW_MS, u64::MAX / 2 * 2 - (8 << 30));
     assert!(too_large.unwrap_err().is_disk_full());
+}
+
+#[test]
+fn a_remote_segment_that_ends_before_the_first_local_one_is_refused() {
+    let original = original();
+    let (_bench, mut log) = replica(&original);
+    let refused = log.begin_backfill(0..9, NOW_MS, 0);
+    assert!(matches!(refused, Err(Error::Invalid(_))), "{refused:?}");
+    // The log starts again at a later offset during the download.
+    let mut segment = log.begin_backfill(0..10, NOW_MS, 0).unwrap();
+    let producers = original.producer_snapshot_job(15).run().unwrap();
+    log.start_at_with_producers(15, &producers).unwrap();
+    segment.write(&batches(&original, 0..10)).unwrap();
+    segment.finish().unwrap();
+    assert!(!log.prepend(&segment).unwrap());
+}
+
+#[test]
+fn a_lost_first_segment_that_the_bucket_lacks_stays_missing_after_a_backfill() {
+    let original = original();
+    let (bench, mut log) = replica(&original);
+    log.close().unwrap();
+    let lost = bench.path(&format!("{:020}.log", 10));
+    bench.disk.remove(&lost).unwrap();
+    let mut log = bench.open(END, LastShutdown::Clean);
+    let missing = log.missing();
+    assert_eq!(missing.first(), Some(&(10..END)));
+    let mut segment = log.begin_backfill(0..10, NOW_MS, 0).unwrap();
+    segment.write(&batches(&original, 0..10)).unwrap();
+    segment.finish().unwrap();
+    assert!(log.prepend(&segment).unwrap());
+    log.lower_log_start(0, original.epochs()).unwrap();
+    assert_eq!(batches(&log, 0..10), batches(&original, 0..10));
+    assert_eq!(log.missing(), missing);
+    assert_eq!(bench.reopen(log).missing(), missing);
 }
 
 #[test]
@@ -166,7 +201,7 @@ fn a_segment_waits_until_retention_has_removed_the_files_of_its_predecessor() {
     let (_bench, mut log) = replica(&original);
     log.increment_log_start(END).unwrap();
     let retired = log.delete_old_segments(END, NOW_MS).unwrap();
-    let mut segment = log.begin_backfill(10, NOW_MS, 0).unwrap();
+    let mut segment = log.begin_backfill(10..END, NOW_MS, 0).unwrap();
     segment.write(&batches(&original, 10..END)).unwrap();
     segment.finish().unwrap();
     assert!(!log.prepend(&segment).unwrap());

@@ -112,7 +112,7 @@ fn a_segment_before_a_wide_gap_is_downloaded() {
     log.truncate_fully_and_start_at(FAR).unwrap();
     log.append_mirrored(vec![records_at(FAR, NOW_MS)], EPOCH)
         .unwrap();
-    let mut segment = log.begin_backfill(0, NOW_MS, 0).unwrap();
+    let mut segment = log.begin_backfill(0..FAR, NOW_MS, 0).unwrap();
     segment.write(&all_bytes(&original)).unwrap();
     segment
         .write(&records_at(WIDEST, NOW_MS).bytes)
