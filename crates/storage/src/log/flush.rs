@@ -178,11 +178,11 @@ impl Log {
     /// If the log is offline.
     pub fn begin_flush(&mut self) -> Result<Option<FlushJob>, Error> {
         self.check_online()?;
-        if self.recovery_point >= self.log_end_offset && self.unsynced.is_empty() {
-            return Ok(None);
-        }
         if self.missing.is_list_due {
             self.note_segments();
+        }
+        if self.recovery_point >= self.log_end_offset && self.unsynced.is_empty() {
+            return Ok(None);
         }
         if let Err(error) = self.write_caches() {
             // Recovery will only have to read a little more.
@@ -249,10 +249,10 @@ impl Log {
         self.dir_state.sync_pacer().has_backlog()
     }
 
-    /// Whether housekeeping has work to do for this log: a flush, or files to remove.
+    /// Whether housekeeping has work to do for this log: a flush, a list of segments to write, or files to remove.
     pub(crate) fn has_chores(&self) -> bool {
         let is_behind = self.recovery_point < self.log_end_offset || !self.unsynced.is_empty();
-        !self.is_offline() && (is_behind || !self.removals.is_empty())
+        !self.is_offline() && (is_behind || self.missing.is_list_due || !self.removals.is_empty())
     }
 
     /// Tells housekeeping that it has work to do for this log.

@@ -30,6 +30,7 @@ use types::{LeaderEpoch, Offset};
 
 use super::listing::LogFolderListing;
 use super::{LastShutdown, Log};
+use crate::Error;
 use crate::disk::{Disk, write_all_at};
 use crate::files::{SMALL_FILE_BYTES_MAX, checkpoint};
 
@@ -72,19 +73,20 @@ pub(super) struct KnownSegments {
 }
 
 impl KnownSegments {
-    /// `None` if the file does not exist. An unreadable file counts as an empty list, and the log opens without it.
-    pub(super) fn read(disk: &Arc<dyn Disk>, path: &Path) -> Option<Self> {
+    /// `None` if the file does not exist. A file that is too large counts as an empty list, and the log opens without it.
+    pub(super) fn read(disk: &Arc<dyn Disk>, path: &Path) -> Result<Option<Self>, Error> {
         let text = match disk.read(path, SMALL_FILE_BYTES_MAX) {
             Ok(text) => text,
-            Err(error) if error.kind() == ErrorKind::NotFound => return None,
-            Err(error) => {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            Err(error) if error.kind() == ErrorKind::FileTooLarge => {
                 tracing::warn!(
                     path = %path.display(),
                     %error,
                     "cannot read the list of segments; missing segments will not be detected"
                 );
-                return Some(Self::default());
+                return Ok(Some(Self::default()));
             }
+            Err(error) => return Err(Error::io(path, error)),
         };
         let mut known = Self::default();
         let lines = checkpoint::parse_segments(&text).unwrap_or_else(|error| {
@@ -106,7 +108,7 @@ impl KnownSegments {
         }
         known.bases.sort_unstable();
         known.ends.sort_unstable();
-        Some(known)
+        Ok(Some(known))
     }
 
     fn lines(&self) -> Vec<(Offset, Option<Offset>)> {
@@ -136,37 +138,42 @@ impl Log {
         &mut self,
         listing: &LogFolderListing,
         shutdown: LastShutdown,
-    ) -> Option<KnownSegments> {
+    ) -> Result<Option<KnownSegments>, Error> {
         let has_previous = listing.has_previous_known_segments;
         if !listing.has_known_segments && !has_previous {
-            return None;
+            return Ok(None);
         }
         let path = self.dir.join(NAME);
-        let mut known = KnownSegments::read(self.disk(), &path);
+        let mut known = KnownSegments::read(self.disk(), &path)?;
         self.missing.has_previous_list = has_previous;
         self.missing.is_list_due = shutdown == LastShutdown::FailedSync;
         let is_destroyed = |known: &KnownSegments| known.is_torn || known.bases.is_empty();
         if has_previous && known.as_ref().is_none_or(is_destroyed) {
-            known = KnownSegments::read(self.disk(), &self.dir.join(PREVIOUS_NAME));
+            known = KnownSegments::read(self.disk(), &self.dir.join(PREVIOUS_NAME))?;
             self.missing.is_list_due = true;
         }
         if has_previous || shutdown != LastShutdown::Clean {
             self.unsynced.files.insert(path);
         }
         self.missing.has_list = known.is_some();
-        known
+        Ok(known)
     }
 
-    /// Replaces the list. It becomes durable with the next flush.
+    /// Replaces the list. It becomes durable with the next flush. After an error the former one stays.
     pub(super) fn write_segment_list(&mut self, list: &KnownSegments) -> io::Result<()> {
-        let path = self.dir.join(NAME);
-        if self.missing.has_list && !self.missing.has_previous_list {
-            let renamed = self.disk().rename(&path, &self.dir.join(PREVIOUS_NAME));
-            self.missing.has_previous_list = renamed.is_ok();
-        }
+        let (path, previous) = (self.dir.join(NAME), self.dir.join(PREVIOUS_NAME));
+        let is_renamed = self.missing.has_list
+            && !self.missing.has_previous_list
+            && self.disk().rename(&path, &previous).is_ok();
+        self.missing.has_previous_list |= is_renamed;
         let lines = list.lines();
         let text = checkpoint::format_segments(&lines);
-        self.disk().replace(&path, &text, false)?;
+        if let Err(error) = self.disk().replace(&path, &text, false) {
+            if is_renamed {
+                self.missing.has_previous_list = self.disk().rename(&previous, &path).is_err();
+            }
+            return Err(error);
+        }
         self.missing.has_list = true;
         self.missing.list_size = Some((lines.len(), text.len() as u64));
         self.unsynced.files.insert(path);

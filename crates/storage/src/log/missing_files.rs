@@ -172,7 +172,8 @@ impl Log {
     }
 
     /// Writes the list before segments are deleted, or after a truncation. The previous list is removed, because a power
-    /// failure that destroys the new one would make those segments look missing.
+    /// failure that destroys the new one would make those segments look missing. So is a list that cannot be replaced,
+    /// unless it is the only record of missing segments.
     pub(super) fn note_fewer_segments(&mut self) {
         self.note_segments();
         // A start can list the segments again, but not what the log lacks.
@@ -180,22 +181,24 @@ impl Log {
         if is_incomplete && let Err(error) = self.flush() {
             let path = self.dir.join(NAME);
             tracing::warn!(path = %path.display(), %error, "cannot write the list of segments");
+        } else if !self.missing.is_list_due {
+            self.remove_previous_list();
+        } else if !is_incomplete {
+            // The failed write has been logged, and the next flush replaces the list.
+            drop(self.remove_segment_list());
         }
-        self.remove_previous_list();
     }
 
-    /// Writes the list of segments. Call it after a change, so that no crash hides a missing segment. Without a list no
-    /// segment counts as missing, so an error is only logged, and the next flush tries again.
+    /// Writes the list of segments. Call it after a change, so that no crash hides a missing segment. After an error
+    /// the former list stays, and housekeeping tries again.
     pub(super) fn note_segments(&mut self) {
         let result = match self.list() {
-            // An outdated list is worse than none.
-            Some(list) => self
-                .write_segment_list(&list)
-                .or_else(|error| self.remove_segment_list().and(Err(error))),
+            Some(list) => self.write_segment_list(&list),
             None => self.remove_segment_list(),
         };
         let was_due = std::mem::replace(&mut self.missing.is_list_due, result.is_err());
         if !was_due && let Err(error) = result {
+            self.note_chores();
             let path = self.dir.join(NAME);
             tracing::warn!(path = %path.display(), %error, "cannot write the list of segments");
         }

@@ -83,7 +83,7 @@ impl Log {
             log.unsynced.names = !is_new;
             log.unsynced.epochs = listing.has_epochs;
         }
-        let known = log.read_segment_list(&listing, shutdown);
+        let known = log.read_segment_list(&listing, shutdown)?;
         let mut report = RecoveryReport::default();
         let walked = log.open_segments(&listing, known.as_ref(), shutdown, &mut report)?;
         if is_new || shutdown != LastShutdown::Clean || log.log_end_offset == 0 {

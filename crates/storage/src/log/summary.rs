@@ -181,7 +181,7 @@ impl Log {
         log.producers.on_rebuilt(&filter);
         log.on_producers_loaded();
         if log.segments.len() > 1
-            && let Some(known) =
+            && let Ok(Some(known)) =
                 KnownSegments::read(log.disk(), &log.dir.join(known_segments::NAME))
         {
             log.restore_known_ends(&known);

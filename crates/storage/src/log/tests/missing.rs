@@ -167,10 +167,92 @@ fn a_flush_writes_the_segment_list_for_which_the_disk_had_no_space() {
     let mut log = filled(&bench);
     let full = DiskFault::Error(std::io::ErrorKind::StorageFull);
     bench.disk.plan(Some(DiskOperation::Write), 0, 1, full);
+    let former = bench.disk.contents(&bench.path(NAME));
     log.note_segments();
-    assert_eq!(bench.disk.contents(&bench.path(NAME)), None);
+    // A move to another directory copies only the file with this name.
+    assert_eq!(bench.disk.contents(&bench.path(NAME)), former);
     log.flush().unwrap();
     assert_loss_is_reported_after_power_failure(&bench, &log, 1);
+}
+
+fn fill_disk(bench: &Bench) {
+    let full = DiskFault::Error(std::io::ErrorKind::StorageFull);
+    (bench.disk).plan(Some(DiskOperation::Write), 0, u64::MAX, full);
+}
+
+#[test]
+fn a_full_disk_does_not_make_a_log_forget_its_missing_segments() {
+    let changes: [fn(&mut Log); 3] = [
+        Log::note_segments,
+        |log| drop(log.truncate_to(log.active_segment().base_offset() - 1)),
+        |log| {
+            let start = bases(log)[1];
+            log.increment_log_start(start).unwrap();
+            let retired = log.delete_old_segments(start, NOW_MS).unwrap();
+            log.remove_retired(retired, NOW_MS).unwrap();
+        },
+    ];
+    for (index, change) in changes.into_iter().enumerate() {
+        let bench = Bench::new();
+        let mut log = filled(&bench);
+        let bases = bases(&log);
+        log.close().unwrap();
+        lose(&bench, bases[2]);
+        let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
+        fill_disk(&bench);
+        change(&mut log);
+        bench.disk.heal();
+        let missing = bench.kill(log).missing();
+        assert!(missing.contains(&(bases[2]..bases[3])), "change {index}");
+    }
+}
+
+#[test]
+fn a_segment_that_is_lost_while_the_disk_is_full_is_reported() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    let bases = bases(&log);
+    log.flush().unwrap();
+    fill_disk(&bench);
+    log.note_segments();
+    bench.disk.heal();
+    lose(&bench, bases[0]);
+    assert_eq!(bench.kill(log).missing(), [bases[0]..bases[1]]);
+}
+
+#[test]
+fn no_read_error_at_startup_makes_a_log_forget_its_missing_segments() {
+    for read_count in 0..8 {
+        let bench = Bench::new();
+        let mut log = filled(&bench);
+        let bases = bases(&log);
+        log.close().unwrap();
+        lose(&bench, bases[0]);
+        let failure = DiskFault::Error(std::io::ErrorKind::Other);
+        (bench.disk).plan(Some(DiskOperation::Read), read_count, 1, failure);
+        if let Ok((mut log, _)) = bench.try_open(log.recovery_point(), LastShutdown::Clean) {
+            drop(log.close());
+        }
+        bench.disk.heal();
+        let missing = bench.kill(log).missing();
+        assert_eq!(missing, [bases[0]..bases[1]], "read {read_count}");
+    }
+}
+
+#[test]
+fn an_idle_log_writes_its_segment_list_once_the_disk_has_space() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    log.flush().unwrap();
+    fill_disk(&bench);
+    let start = delete_two_segments(&mut log);
+    log.flush().unwrap();
+    bench.disk.heal();
+    assert!(log.has_chores());
+    log.flush().unwrap();
+    lose(&bench, start);
+    let missing = bench.kill(log).missing();
+    assert_eq!(missing.first().map(|lost| lost.start), Some(start));
 }
 
 #[test]
