@@ -426,6 +426,10 @@ impl LogDirs {
             if !error.is_disk_full() {
                 return 0;
             }
+            for (log, _) in &retired {
+                dir.watch.note_progress();
+                log.lock().note_fewer_segments();
+            }
         }
         let now_ms = round.cluster_time_ms.unwrap_or(round.now_ms);
         let count = retired.iter().map(|(_, segments)| segments.len()).sum();

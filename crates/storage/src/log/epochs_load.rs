@@ -58,7 +58,10 @@ impl Log {
     }
 
     /// `None` if there is no usable checkpoint.
-    fn read_epochs(&self, listing: &LogFolderListing) -> Result<Option<LeaderEpochCache>, Error> {
+    pub(super) fn read_epochs(
+        &self,
+        listing: &LogFolderListing,
+    ) -> Result<Option<LeaderEpochCache>, Error> {
         if !listing.has_epochs {
             return Ok(None);
         }

@@ -19,7 +19,7 @@
 //! If a crash interrupts that, the complete lines still count; older versions then ignore the file. Other changes replace
 //! the file. A power failure may leave it empty then, so the last synced list is kept as `known-segments.previous`.
 //! Its removal after a flush is not synced, so it can come back much later. Therefore it must never list a segment that was
-//! deleted or truncated away: both remove it at once.
+//! truncated away, or deleted without a checkpoint of the log start offset: both remove it at once.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::ops::Range;

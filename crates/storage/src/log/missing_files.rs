@@ -12,7 +12,7 @@
 //! |---|---|
 //! | behind the last segment | the log was truncated; if not, recovery reports lost durable records |
 //! | the segment before it reaches beyond its first offset | they were compacted into one, or the log was truncated and written again |
-//! | below the log start offset | it was deleted: the list is replaced before the files are removed |
+//! | below the log start offset | it was deleted: that offset or the list is durable before the files are removed |
 //! | otherwise | its files were removed: the records are missing |
 //!
 //! Records that are missing at the beginning do not move the log start offset, because followers delete what their
@@ -27,8 +27,10 @@ use types::Offset;
 
 use super::Log;
 use super::known_segments::{KnownSegments, MissingRanges, NAME};
+use super::listing::LogFolderListing;
 use crate::Error;
 use crate::disk::Disk;
+use crate::epochs::LeaderEpochCache;
 use crate::files::names::{self, LogFileKind};
 use crate::segment::scan::ScanStopReason;
 use crate::segment::{LogSegment, SegmentIndexes};
@@ -64,6 +66,29 @@ impl Log {
             }
         }
         merged
+    }
+
+    /// A power failure can destroy a log's first list, which its first roll writes. The recovery point is not beyond that
+    /// roll then. The checkpoint of start offsets still shows whether first segments are missing, because it is written
+    /// before they are deleted. Kafka's has no line for most logs, so leader epochs that fit the log overrule it.
+    pub(super) fn complete_unsynced_list(
+        &self,
+        known: &mut Option<KnownSegments>,
+        listing: &LogFolderListing,
+    ) -> Result<(), Error> {
+        let first = listing.segments.keys().next().copied().unwrap_or(0);
+        let is_listed = known.as_ref().is_some_and(|it| !it.bases.is_empty());
+        if is_listed || first <= self.log_start_offset || first < self.recovery_point {
+            return Ok(());
+        }
+        let has_records = listing.segments.values().any(|it| it.size_bytes > 0);
+        let may_begin_earlier = |epochs: LeaderEpochCache| {
+            (epochs.entries().first()).map_or(has_records, |(_, start)| *start < first)
+        };
+        if self.read_epochs(listing)?.is_none_or(may_begin_earlier) {
+            known.get_or_insert_default().bases = vec![self.log_start_offset];
+        }
+        Ok(())
     }
 
     /// Compares the segments with those in the list.
@@ -171,22 +196,27 @@ impl Log {
         self.note_segments();
     }
 
-    /// Writes the list before segments are deleted, or after a truncation. The previous list is removed, because a power
-    /// failure that destroys the new one would make those segments look missing. So is a list that cannot be replaced,
-    /// unless it is the only record of missing segments.
-    pub(super) fn note_fewer_segments(&mut self) {
+    /// Writes and syncs the list after a truncation, or before segments are deleted without a checkpoint of the log start
+    /// offset. An older list would make those segments look missing, so it stays only if the log does lack records.
+    pub(crate) fn note_fewer_segments(&mut self) {
+        if self.offline.is_some() {
+            return;
+        }
         self.note_segments();
-        // A start can list the segments again, but not what the log lacks.
-        let is_incomplete = !self.lost().is_empty() || self.missing.unreplayed_from.is_some();
-        if is_incomplete && let Err(error) = self.flush() {
+        let flushed = self.flush();
+        if let Err(error) = &flushed {
             let path = self.dir.join(NAME);
             tracing::warn!(path = %path.display(), %error, "cannot write the list of segments");
-        } else if !self.missing.is_list_due {
+        }
+        // A start can list the segments again, but not what the log lacks.
+        let is_complete = self.lost().is_empty() && self.missing.unreplayed_from.is_none();
+        if !self.missing.is_list_due && (is_complete || flushed.is_ok()) {
             self.remove_previous_list();
-        } else if !is_incomplete {
-            // The failed write has been logged, and the next flush replaces the list.
+        } else if is_complete {
+            // The failure has been logged, and the next flush replaces the list.
             drop(self.remove_segment_list());
         }
+        self.mark_names();
     }
 
     /// Writes the list of segments. Call it after a change, so that no crash hides a missing segment. After an error

@@ -83,7 +83,11 @@ impl Log {
             log.unsynced.names = !is_new;
             log.unsynced.epochs = listing.has_epochs;
         }
-        let known = log.read_segment_list(&listing, shutdown)?;
+        let mut known = log.read_segment_list(&listing, shutdown)?;
+        // A log that was restarted at another offset does not start where its checkpoint says.
+        if shutdown.is_lossy() && lowered_start.is_none() {
+            log.complete_unsynced_list(&mut known, &listing)?;
+        }
         let mut report = RecoveryReport::default();
         let walked = log.open_segments(&listing, known.as_ref(), shutdown, &mut report)?;
         if is_new || shutdown != LastShutdown::Clean || log.log_end_offset == 0 {

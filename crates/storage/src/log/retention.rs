@@ -282,7 +282,7 @@ impl Log {
         if self.offline.is_some() {
             return Ok(());
         }
-        self.note_fewer_segments();
+        self.note_segments();
         for retired in retired {
             self.rename_away(&retired.segment, now_ms)?;
         }

@@ -154,6 +154,77 @@ fn any_missing_segment_is_reported_after_a_power_failure_even_if_the_log_rolled_
 }
 
 #[test]
+fn a_missing_first_segment_is_reported_although_a_power_failure_has_hit_the_segment_list() {
+    let changes: [fn(&mut Log); 3] = [
+        |_| {},
+        |log| {
+            log.flush().unwrap();
+            log.truncate_to(bases(log)[2] + 1).unwrap();
+        },
+        |log| {
+            log.flush().unwrap();
+            log.increment_log_start(bases(log)[1]).unwrap();
+            let retired = log.delete_old_segments(Offset::MAX, NOW_MS).unwrap();
+            log.remove_retired(retired, NOW_MS).unwrap();
+        },
+    ];
+    for (index, change) in changes.into_iter().enumerate() {
+        for seed in 0..32 {
+            let bench = Bench::new();
+            let mut log = bench.create();
+            append(&mut log, 1);
+            log.flush().unwrap();
+            for _ in 0..8 {
+                append(&mut log, 20);
+            }
+            change(&mut log);
+            let bases = bases(&log);
+            if seed % 2 == 0 {
+                bench.disk.sync_dir(Path::new(DIR)).unwrap();
+            }
+            bench.disk.crash(Some(seed));
+            let second = format!("{:020}.log", bases[1]);
+            if !bench.names().contains(&second) {
+                continue;
+            }
+            lose(&bench, bases[0]);
+            let options = LogOpenOptions {
+                shutdown: LastShutdown::PowerLoss,
+                ..log.open_options()
+            };
+            let mut log = Log::open(options, log.deps.clone()).unwrap().0;
+            let expected = (vec![bases[0]..bases[1]], bases[0]);
+            let found = (log.missing(), log.log_start_offset());
+            assert_eq!(found, expected, "change {index}, seed {seed}");
+            log.close().unwrap();
+            let log = Log::open(log.open_options(), log.deps.clone()).unwrap().0;
+            assert_eq!((log.missing(), log.log_start_offset()), expected);
+        }
+    }
+}
+
+#[test]
+fn a_log_that_starts_above_its_checkpoint_for_another_reason_lacks_nothing() {
+    for (is_adopted, has_records) in [(false, false), (true, false), (true, true)] {
+        let bench = Bench::new();
+        let mut log = bench.create();
+        log.truncate_fully_and_start_at(100).unwrap();
+        if is_adopted {
+            // Kafka's checkpoint has no line for a log that starts with its first segment.
+            log.on_cut_recorded(log.unrecorded_cut().unwrap());
+        }
+        if has_records {
+            append(&mut log, 1);
+            log.flush().unwrap();
+        }
+        bench.disk.sync_dir(Path::new(DIR)).unwrap();
+        bench.disk.crash(None);
+        let log = bench.open(0, LastShutdown::PowerLoss);
+        assert_eq!((log.missing(), log.log_start_offset()), (vec![], 100));
+    }
+}
+
+#[test]
 fn a_flush_syncs_the_segment_list_that_a_killed_process_has_written() {
     let bench = Bench::new();
     let mut log = bench.kill(filled(&bench));
@@ -189,6 +260,7 @@ fn a_full_disk_does_not_make_a_log_forget_its_missing_segments() {
             let start = bases(log)[1];
             log.increment_log_start(start).unwrap();
             let retired = log.delete_old_segments(start, NOW_MS).unwrap();
+            log.note_fewer_segments();
             log.remove_retired(retired, NOW_MS).unwrap();
         },
     ];
@@ -287,6 +359,7 @@ fn delete_two_segments(log: &mut Log) -> Offset {
     let start = bases(log)[2];
     log.increment_log_start(start).unwrap();
     let retired = log.delete_old_segments(start, NOW_MS).unwrap();
+    log.note_fewer_segments();
     log.remove_retired(retired, NOW_MS).unwrap();
     start
 }

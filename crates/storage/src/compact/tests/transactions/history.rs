@@ -145,6 +145,7 @@ impl World {
         let start = self.high_watermark.min(log.log_start_offset() + count);
         log.increment_log_start(start).unwrap();
         let retired = log.delete_old_segments(start, NOW_MS).unwrap();
+        log.note_fewer_segments();
         log.remove_retired(retired, NOW_MS).unwrap();
         log.flush().unwrap();
         self.deleted = self.deleted.max(start);
