@@ -25,7 +25,7 @@ pub(super) struct CutPosition {
 
 impl Log {
     /// Removes every batch that reaches `offset` or beyond, with its epochs and producers. Durable on return. The log
-    /// may end below `offset`, if that lies within a batch or in a gap that compaction has left.
+    /// may end below `offset`, if that lies within a batch, a missing segment or a gap that compaction has left.
     ///
     /// # Errors
     /// If the disk returns an error. Unless nothing was changed yet, the log is then offline; if the disk is failing,
@@ -37,7 +37,8 @@ impl Log {
         }
         let first = self.first_base_offset();
         if offset < first {
-            return self.truncate_fully_and_start_at(offset);
+            // If the first segments are missing, a later start would count their records as deleted.
+            return self.truncate_fully_and_start_at(offset.min(self.log_start_offset));
         }
         let index = self.segment_of(offset);
         let segment = Arc::clone(&self.segments[index]);

@@ -484,6 +484,28 @@ fn truncation_below_lost_segments_ends_the_loss_whenever_the_process_is_killed()
 }
 
 #[test]
+fn truncation_never_turns_missing_records_into_deleted_ones() {
+    for (lost, start) in [(0..1, 0), (0..2, 0), (0..2, 7), (1..3, 0)] {
+        for offset in (start..160).step_by(10) {
+            let bench = Bench::new();
+            let mut log = filled(&bench);
+            let bases = bases(&log);
+            log.close().unwrap();
+            for base in &bases[lost.clone()] {
+                lose(&bench, *base);
+            }
+            let mut log = bench.create_again(&log);
+            log.increment_log_start(start).unwrap();
+            log.truncate_to(offset).unwrap();
+            assert_eq!(log.log_start_offset(), start, "{lost:?}, offset {offset}");
+            let gap = bases[lost.start].max(start)..bases[lost.end];
+            let is_reported = log.missing() == std::slice::from_ref(&gap);
+            assert_eq!(is_reported, log.log_end_offset() > gap.start);
+        }
+    }
+}
+
+#[test]
 fn records_missing_at_the_leader_are_reported_once_passed_and_after_a_restart() {
     let bench = Bench::new();
     let mut log = bench.create();
