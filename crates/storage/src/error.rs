@@ -172,6 +172,12 @@ pub enum AppendError {
         /// `segment.bytes`.
         segment_bytes: u64,
     },
+    /// The batch is a retry, and the file with its first attempt is missing. No other replica may have copied it.
+    #[error("the first attempt of this retry, at offset {offset}, is missing")]
+    RetryOfMissing {
+        /// The base offset of the first attempt.
+        offset: Offset,
+    },
     /// The batch has an older leader epoch than the log's latest.
     #[error("leader epoch {epoch} is older than {latest}, the log's latest")]
     StaleLeaderEpoch {

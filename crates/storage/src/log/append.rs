@@ -237,11 +237,15 @@ impl Log {
                 reason: "some of the batches are retries, others are new".to_owned(),
             });
         }
+        let offset = first.base_offset();
+        if (self.lost().iter()).any(|lost| lost.start <= last.last_offset && offset < lost.end) {
+            return Err(AppendError::RetryOfMissing { offset });
+        }
         let log_append_time = placed
             .first()
             .map_or(NO_TIMESTAMP, |p| append_time(&p.header));
         Ok(Some(AppendInfo {
-            base_offset: first.base_offset(),
+            base_offset: offset,
             last_offset: last.last_offset,
             // The retry's own header does not have the append time of the first attempt.
             log_append_time: if log_append_time == NO_TIMESTAMP {

@@ -228,6 +228,12 @@ fn of_log(
         }
         AppendError::LargerThanSegment { .. } => return ErrorCode::RecordListTooLarge.into(),
         AppendError::StaleLeaderEpoch { .. } => return ErrorCode::NotLeaderOrFollower.into(),
+        AppendError::RetryOfMissing { .. } => {
+            return ProducePartitionError {
+                message: Some(error.to_string()),
+                ..ErrorCode::KafkaStorageError.into()
+            };
+        }
         AppendError::Malformed { .. } => ErrorCode::InvalidRecord,
         AppendError::UnexpectedOffset { .. } => {
             error!(partition = %name, %error, "leader append failed with an unexpected offset");

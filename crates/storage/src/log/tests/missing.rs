@@ -506,6 +506,27 @@ fn truncation_never_turns_missing_records_into_deleted_ones() {
 }
 
 #[test]
+fn a_retry_is_not_acknowledged_while_its_first_attempt_is_missing() {
+    let bench = Bench::new();
+    let mut log = bench.create();
+    let send = |log: &mut Log, id| log.append_as_leader(&[producer_batch(id, 0, 0, 20)], EPOCH);
+    let sent: Vec<_> = (0..8).map(|id| send(&mut log, id).unwrap()).collect();
+    let bases = bases(&log);
+    log.close().unwrap();
+    let files = lose(&bench, bases[1]);
+    let mut log = bench.create_again(&log);
+    for (id, first) in (0..).zip(&sent) {
+        let retried = send(&mut log, id).map(|info| info.base_offset).ok();
+        let is_present = !(bases[1]..bases[2]).contains(&first.base_offset);
+        assert_eq!(retried, is_present.then_some(first.base_offset));
+    }
+    log.close().unwrap();
+    put_back(&bench, files);
+    let mut log = bench.create_again(&log);
+    assert!((0..8).all(|id| send(&mut log, id).unwrap().duplicate));
+}
+
+#[test]
 fn records_missing_at_the_leader_are_reported_once_passed_and_after_a_restart() {
     let bench = Bench::new();
     let mut log = bench.create();
