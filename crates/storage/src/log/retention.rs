@@ -115,6 +115,10 @@ impl Log {
         self.cancel_swap()?;
         let start = self.segments.get(count).map_or(0, |s| s.base_offset());
         self.maybe_snapshot_before_deletion(start);
+        // The age of missing segments is unknown, and other replicas may have them. They expire with the next segment.
+        let last_base = self.segments[count - 1].base_offset();
+        let gaps = self.missing.files.iter().map(|gap| gap.start);
+        let start = gaps.filter(|gap| *gap > last_base).fold(start, Offset::min);
         self.move_log_start(start.max(self.log_start_offset));
         let mut retired = Vec::new();
         self.change_segments(|segments| retired.extend(segments.drain(..count).map(retire)));

@@ -506,6 +506,26 @@ fn truncation_never_turns_missing_records_into_deleted_ones() {
 }
 
 #[test]
+fn retention_deletes_missing_segments_only_with_the_segment_after_them() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    let bases = bases(&log);
+    log.close().unwrap();
+    lose(&bench, bases[1]);
+    let mut log = bench.create_again(&log);
+    for (expired_end, start) in [(bases[2], bases[1]), (bases[3], bases[3])] {
+        let later = NOW_MS + bench.config.retention_ms.unwrap() + 1000;
+        let retired = log.delete_old_segments(expired_end, later).unwrap();
+        assert_eq!(retired.len(), 1);
+        log.remove_retired(retired, later).unwrap();
+        assert_eq!(log.log_start_offset(), start);
+        log = bench.reopen(log);
+        assert_eq!(log.log_start_offset(), start);
+        assert_eq!(log.missing().is_empty(), start > bases[1]);
+    }
+}
+
+#[test]
 fn a_retry_is_not_acknowledged_while_its_first_attempt_is_missing() {
     let bench = Bench::new();
     let mut log = bench.create();
