@@ -30,6 +30,7 @@ mod regions;
 mod reserve;
 mod retention;
 mod room;
+mod segment_list;
 mod tiered;
 mod truncation;
 mod write_costs;
