@@ -17,7 +17,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use types::Offset;
+use types::{LeaderEpoch, Offset};
 
 use self::rebuilt_segment::RebuiltSegment;
 use self::source::read_own;
@@ -159,8 +159,8 @@ impl Repair<'_> {
         Ok((piece, true))
     }
 
-    /// A checkpoint that was rebuilt from a truncated segment lacks epochs, so the epoch after the segment is tried first.
-    /// Other replicas may not have that one, because it can be uncommitted.
+    /// A checkpoint that was rebuilt from truncated segments lacks epochs. So the epoch at the segment's end is tried first,
+    /// and the next one last. Other replicas may not have those, because they can be uncommitted.
     fn fetch(&mut self, request: RepairRequest, segment_end: Offset) -> RepairPiece {
         let epoch = self.log.lock().epoch_at(segment_end);
         if epoch > request.epoch
@@ -169,7 +169,16 @@ impl Repair<'_> {
         {
             return batches;
         }
-        self.context.fetch(request)
+        let piece = self.context.fetch(request);
+        let is_later = |(later, _): &&(LeaderEpoch, Offset)| *later > epoch.max(request.epoch);
+        let next = self.log.lock().epochs().iter().find(is_later).copied();
+        if let (RepairPiece::Unavailable { .. }, Some((epoch, _))) = (&piece, next)
+            && let batches @ RepairPiece::Batches { .. } =
+                self.context.fetch(RepairRequest { epoch, ..request })
+        {
+            return batches;
+        }
+        piece
     }
 }
 

@@ -124,6 +124,33 @@ fn repair_restores_the_epochs_that_a_rebuilt_checkpoint_lacks() {
 }
 
 #[test]
+fn repair_of_a_lost_segment_needs_no_epoch_from_the_truncated_segment_after_it() {
+    for (index, is_scrubbed) in [(0, false), (0, true), (1, false), (1, true)] {
+        let script = "a1 | b1 ^ c1 | d1 ^ e1 | f1 | g1";
+        let [mut bench, source] = [(); 2].map(|()| replica(false, script));
+        let paths = bench.paths(".log");
+        bench.disk.remove(&paths[index]).unwrap();
+        bench.disk.overwrite(&paths[index + 1], &[]);
+        let checkpoint = &bench.paths("epoch-checkpoint")[0];
+        bench.disk.remove(checkpoint).unwrap();
+        let end = bench.log.lock().recovery_point();
+        let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
+        let log = open_with_gaps(disk, clock, config, end, LastShutdown::Clean);
+        bench.log = Arc::new(Mutex::new(log.unwrap()));
+        if is_scrubbed {
+            bench.scrub();
+        }
+        assert_ne!(bench.log.lock().lost(), []);
+        bench.repair_from(&source).unwrap();
+        assert_eq!(bench.gaps(), "[]", "segment {index}, {is_scrubbed}");
+        bench.scrub();
+        bench.repair_from(&source).unwrap();
+        assert_eq!(bench.committed(), source.committed());
+        assert_eq!(bench.log.lock().epochs(), source.log.lock().epochs());
+    }
+}
+
+#[test]
 fn repair_keeps_the_segment_if_the_source_is_short_diverged_or_lacks_the_batch() {
     let sources = [
         "a1 (b1 c1 )",
