@@ -189,7 +189,9 @@ pub(crate) fn an_offline_partition_is_named_and_read_when_it_returns(cluster: &m
             .count(),
         1
     );
-    run(cluster, "topic delete partial partial-other -y").ok();
+    // The offsets have one replica, so they would go offline in the next test that kills a broker.
+    let topics = "partial partial-other __consumer_offsets";
+    run(cluster, &format!("topic delete {topics} -y")).ok();
 }
 
 fn start_reader(cluster: &Cluster, topic: &str) -> Child {
