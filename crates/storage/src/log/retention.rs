@@ -103,7 +103,10 @@ impl Log {
                 );
             }
         }
-        let count = count.min(self.segments.len() - 1);
+        let mut count = count.min(self.segments.len() - 1);
+        while count > 0 && self.is_followed_by_missing_files(count - 1) {
+            count -= 1;
+        }
         if count == 0 {
             return Ok(Vec::new());
         }
@@ -115,14 +118,18 @@ impl Log {
         self.cancel_swap()?;
         let start = self.segments.get(count).map_or(0, |s| s.base_offset());
         self.maybe_snapshot_before_deletion(start);
-        // The age of missing segments is unknown, and other replicas may have them. They expire with the next segment.
-        let last_base = self.segments[count - 1].base_offset();
-        let gaps = self.missing.files.iter().map(|gap| gap.start);
-        let start = gaps.filter(|gap| *gap > last_base).fold(start, Offset::min);
         self.move_log_start(start.max(self.log_start_offset));
         let mut retired = Vec::new();
         self.change_segments(|segments| retired.extend(segments.drain(..count).map(retire)));
         Ok(retired)
+    }
+
+    /// The age of missing segments is unknown, and other replicas may have them, so they expire with the next segment.
+    /// The one before them stays as long, because their repair replays the producers from there.
+    fn is_followed_by_missing_files(&self, index: usize) -> bool {
+        let offsets = self.segments[index].base_offset()..self.end_of(index);
+        let mut gaps = self.missing.files.iter();
+        gaps.any(|gap| offsets.contains(&gap.start) && gap.end > self.log_start_offset)
     }
 
     /// Without a snapshot at `start`, a restart or a truncation would miss the batches that are about to be deleted. A later

@@ -17,7 +17,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use types::{LeaderEpoch, Offset};
+use types::Offset;
 
 use self::rebuilt_segment::RebuiltSegment;
 use self::source::read_own;
@@ -162,23 +162,21 @@ impl Repair<'_> {
     /// A checkpoint that was rebuilt from truncated segments lacks epochs. So the epoch at the segment's end is tried first,
     /// and the next one last. Other replicas may not have those, because they can be uncommitted.
     fn fetch(&mut self, request: RepairRequest, segment_end: Offset) -> RepairPiece {
-        let epoch = self.log.lock().epoch_at(segment_end);
-        if epoch > request.epoch
-            && let batches @ RepairPiece::Batches { .. } =
-                self.context.fetch(RepairRequest { epoch, ..request })
-        {
-            return batches;
+        let log = self.log.lock();
+        let at_end = log.epoch_at(segment_end).max(request.epoch);
+        let mut epochs = vec![at_end, request.epoch];
+        let known = log.epochs().iter().map(|(epoch, _)| *epoch);
+        epochs.extend(known.filter(|epoch| *epoch > at_end).take(1));
+        epochs.dedup();
+        drop(log);
+        let mut lowest = Offset::MAX;
+        for epoch in epochs {
+            match self.context.fetch(RepairRequest { epoch, ..request }) {
+                RepairPiece::Unavailable { until } => lowest = lowest.min(until),
+                batches @ RepairPiece::Batches { .. } => return batches,
+            }
         }
-        let piece = self.context.fetch(request);
-        let is_later = |(later, _): &&(LeaderEpoch, Offset)| *later > epoch.max(request.epoch);
-        let next = self.log.lock().epochs().iter().find(is_later).copied();
-        if let (RepairPiece::Unavailable { .. }, Some((epoch, _))) = (&piece, next)
-            && let batches @ RepairPiece::Batches { .. } =
-                self.context.fetch(RepairRequest { epoch, ..request })
-        {
-            return batches;
-        }
-        piece
+        RepairPiece::Unavailable { until: lowest }
     }
 }
 

@@ -123,20 +123,39 @@ fn repair_restores_the_epochs_that_a_rebuilt_checkpoint_lacks() {
     }
 }
 
+/// A replica that has lost its epoch checkpoint, the segment with this index, and the contents of the next one.
+fn replica_without_epochs(script: &str, index: usize) -> Bench {
+    let mut bench = replica(false, script);
+    let paths = bench.paths(".log");
+    bench.disk.remove(&paths[index]).unwrap();
+    bench.disk.overwrite(&paths[index + 1], &[]);
+    let checkpoint = &bench.paths("epoch-checkpoint")[0];
+    bench.disk.remove(checkpoint).unwrap();
+    let end = bench.log.lock().recovery_point();
+    let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
+    let log = open_with_gaps(disk, clock, config, end, LastShutdown::Clean);
+    bench.log = Arc::new(Mutex::new(log.unwrap()));
+    bench
+}
+
+#[test]
+fn repair_with_a_later_epoch_continues_after_damage_in_the_source() {
+    let script = "a1 b1 c1 | d1 ^ e1 | f1 | g1";
+    let (bench, source) = (replica_without_epochs(script, 0), replica(false, script));
+    source.damage(0, |bytes| {
+        let end_of_first_batch = bytes.len() / 3;
+        bytes[end_of_first_batch - 1] ^= 1;
+    });
+    bench.repair_from(&source).unwrap();
+    assert_eq!(format!("{:?}", bench.log.lock().lost()), "[0..1]");
+}
+
 #[test]
 fn repair_of_a_lost_segment_needs_no_epoch_from_the_truncated_segment_after_it() {
     for (index, is_scrubbed) in [(0, false), (0, true), (1, false), (1, true)] {
         let script = "a1 | b1 ^ c1 | d1 ^ e1 | f1 | g1";
-        let [mut bench, source] = [(); 2].map(|()| replica(false, script));
-        let paths = bench.paths(".log");
-        bench.disk.remove(&paths[index]).unwrap();
-        bench.disk.overwrite(&paths[index + 1], &[]);
-        let checkpoint = &bench.paths("epoch-checkpoint")[0];
-        bench.disk.remove(checkpoint).unwrap();
-        let end = bench.log.lock().recovery_point();
-        let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
-        let log = open_with_gaps(disk, clock, config, end, LastShutdown::Clean);
-        bench.log = Arc::new(Mutex::new(log.unwrap()));
+        let bench = replica_without_epochs(script, index);
+        let source = replica(false, script);
         if is_scrubbed {
             bench.scrub();
         }
@@ -254,6 +273,28 @@ fn repair_of_a_copied_gap_restores_its_epochs_and_ends_its_transactions() {
         assert_eq!(bench.log.lock().epochs(), source.log.lock().epochs());
         bench.reopen(LastShutdown::Killed);
     }
+}
+
+#[test]
+fn repair_after_retention_ends_the_transactions_whose_markers_were_missing() {
+    let [bench, source] = [(); 2].map(|()| replica(false, "a1 | (b1 | ) c1 | d1 | e1"));
+    bench.lose_segment(2);
+    for path in bench.paths(".snapshot") {
+        bench.disk.remove(&path).unwrap();
+    }
+    let config = LogConfig {
+        delete: true,
+        retention_bytes: Some(0),
+        ..bench.config.clone()
+    };
+    let log = open_with_gaps(&bench.disk, &bench.clock, &config, 6, LastShutdown::Clean);
+    let mut log = log.unwrap();
+    let retired = log.delete_old_segments(4, NOW_MS).unwrap();
+    log.remove_retired(retired, NOW_MS).unwrap();
+    assert!(log.log_start_offset() > 0);
+    *bench.log.lock() = log;
+    bench.repair_from(&source).unwrap();
+    assert_eq!(bench.committed(), "c1@3 d1@4 e1@5");
 }
 
 #[test]
