@@ -16,7 +16,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("compression.type", "The default for the topic config compression.type."),
     ("compression.zstd.level", "The default for the topic config compression.zstd.level."),
     ("config.providers", "The names of the config providers that resolve placeholders of the form ${name:path:key} at startup. Set config.providers.NAME.class to EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider in the package org.apache.kafka.common.config.provider. This key is read only at startup, so a change at run time does nothing."),
-    ("connection.failed.authentication.delay.ms", "The delay before the response to a failed authentication. It slows down password guessing."),
+    ("connection.failed.authentication.delay.ms", "The delay before the response to a failed authentication, and again before the connection is closed. It slows down password guessing."),
     ("connections.max.idle.ms", "The time without a request after which a connection is closed. A negative value disables the timeout."),
     ("connections.max.reauth.ms", "The time after which a client of a SASL listener must reauthenticate, which recent clients do automatically. 0 disables reauthentication."),
     ("controlled.shutdown.enable", "Whether a broker transfers the leadership of its partitions to other brokers before it shuts down."),

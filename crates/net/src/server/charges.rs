@@ -3,7 +3,7 @@
 use crate::budget::ListenerBudgets;
 
 /// The memory that is accounted to one request in flight.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct MemoryCharge {
     /// The size of the frame, which counts towards the connection's limit until the request is
     /// answered.

@@ -494,7 +494,9 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
     /// Drops the requests in flight and closes the connection after the responses in the outbox: one response is
     /// missing, and without it clients cannot match the later ones.
     fn abandon(&mut self, reason: &'static str) {
-        self.stage = Stage::Closing(Some(reason));
+        if !matches!(self.stage, Stage::Closing(Some(_))) {
+            self.stage = Stage::Closing(Some(reason));
+        }
         self.held_back_bytes = 0;
         for slot in self.slots.drain(..) {
             self.charges.release(slot.charge);

@@ -44,7 +44,7 @@ pub struct SaslAuthenticator {
     pub mechanisms: Vec<SaslMechanism>,
     /// Looks up the credentials of users.
     pub accounts: Arc<dyn CredentialProvider>,
-    /// The delay before a client is told of a failure: `connection.failed.authentication.delay.ms`.
+    /// The delay before the response to a failure, and again before the close: `connection.failed.authentication.delay.ms`.
     pub failure_delay: Duration,
     /// The time after which a client must re-authenticate: `connections.max.reauth.ms`. `None`
     /// means never, because no mechanism has tokens that expire. [`Duration::MAX`] means only when

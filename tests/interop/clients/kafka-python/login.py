@@ -5,7 +5,6 @@ import logging
 import os
 
 from kafka.net.sasl.oauth import AbstractTokenProvider
-from kafka.net.transport import KafkaSSLTransport
 
 
 class Provider(AbstractTokenProvider):
@@ -19,23 +18,10 @@ class Provider(AbstractTokenProvider):
         return self.text
 
 
-def keep_last_response():
-    """This client discards a response that it reads together with the end of the connection, as after a failed login."""
-    receive = KafkaSSLTransport._sock_recv
-
-    def receive_before_error(transport):
-        data, error = receive(transport)
-        return data, None if data else error
-
-    KafkaSSLTransport._sock_recv = receive_before_error
-
-
 def config(bootstrap):
     # This client reports a failed login only in its log.
     logging.basicConfig()
     login = json.loads(os.environ.get("INTEROP_LOGIN", "{}"))
-    if login.get("password") == "wrong":
-        keep_last_response()
     settings = {
         "bootstrap_servers": bootstrap,
         "security_protocol": login.get("protocol"),

@@ -77,10 +77,15 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
                 self.stage = Stage::Closing(Some("not authenticated"));
                 // Those who guess passwords wait, too.
                 let delay = authenticator.map_or(Duration::ZERO, |sasl| sasl.failure_delay);
-                ServiceReply::Later(Box::pin(async move {
-                    sleep(delay).await;
-                    answer.map(ResponseFrame::from)
-                }))
+                let delayed = |response: Option<ResponseFrame>| {
+                    ServiceReply::Later(Box::pin(async move {
+                        sleep(delay).await;
+                        response
+                    }))
+                };
+                self.queue(delayed(answer.map(ResponseFrame::from)), charge);
+                // kafka-python discards a response that it reads together with the end of the connection.
+                return self.queue(delayed(None), MemoryCharge::default());
             }
         };
         self.queue(reply, charge);

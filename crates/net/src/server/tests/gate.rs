@@ -200,6 +200,22 @@ async fn a_client_is_served_after_its_login_and_not_before() {
 }
 
 #[tokio::test]
+async fn a_failed_login_is_delayed_before_its_response_and_before_the_close() {
+    let failure_delay = Duration::from_millis(100);
+    let authenticator = SaslAuthenticator {
+        failure_delay,
+        ..gate()
+    };
+    let server = start_guarded(ListenerLimits::default(), authenticator);
+    let mut peer = Peer::connect(&server).await;
+    let start = std::time::Instant::now();
+    assert_eq!(peer.log_in(SaslMechanism::Plain, "eva", "eva").await, 58);
+    assert!(start.elapsed() >= failure_delay);
+    assert!(peer.is_closed().await);
+    assert!(start.elapsed() >= 2 * failure_delay);
+}
+
+#[tokio::test]
 async fn api_versions_is_rejected_after_the_sasl_handshake() {
     let server = start_guarded(ListenerLimits::default(), gate());
     let mut peer = Peer::connect(&server).await;
