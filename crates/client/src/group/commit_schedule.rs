@@ -5,15 +5,16 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 use types::TopicPartition;
 
 use super::commit::{CommitFailure, OffsetsToCommit};
 use super::consumer::{GroupConsumer, GroupTaskResult};
+use crate::consumer::SILENT_AFTER;
 use crate::{Error, Result};
 
-/// How long a member that leaves waits for a commit of unchanged offsets.
-const RENEW_WITHIN: Duration = Duration::from_secs(2);
+/// How long a member that leaves waits for a commit that records no progress.
+const OPTIONAL_COMMIT_WITHIN: Duration = Duration::from_secs(2);
 
 impl GroupConsumer {
     pub(super) fn maybe_commit(&mut self, now: Instant) {
@@ -148,10 +149,48 @@ impl GroupConsumer {
         if !self.committed.changed(positions.clone()).is_empty() {
             return self.commit_now(positions, deadline).await;
         }
-        let deadline = deadline.min(Instant::now() + RENEW_WITHIN);
-        if let Err(error) = self.commit_now(positions, deadline).await {
-            tracing::debug!(%error, "renewing the committed offsets failed");
-        }
+        self.try_commit(positions, deadline).await;
         Ok(())
+    }
+
+    /// Finishes the lookups of positions, and commits their results. Otherwise the next member would reset again, and
+    /// `latest` would skip the records in between. Nothing was read from these partitions, so errors are only logged.
+    pub(super) async fn commit_pending_positions(&mut self, deadline: Instant) {
+        let mut pending = self.assigned.clone();
+        pending.retain(|partition| self.consumer.fetch_position(partition).is_none());
+        let resolve_by = deadline.min(Instant::now() + SILENT_AFTER);
+        let _elapsed = timeout_at(resolve_by, self.resolve_positions()).await;
+        // A lookup that is opening a connection would block other requests to that broker.
+        self.work.clear();
+        for partition in &pending {
+            self.cancel_start(partition);
+        }
+        let positions = self.committed.changed(self.positions_of(&pending));
+        if !positions.is_empty() {
+            self.try_commit(positions, deadline).await;
+        }
+    }
+
+    async fn resolve_positions(&mut self) {
+        let backoff = self.client.config().retry_backoff;
+        while !self.starting.is_empty() || !self.resets.is_empty() {
+            self.look_up_starts(Instant::now());
+            let result = tokio::select! {
+                Some(done) = self.work.next() => self.on_done(done),
+                resolved = self.resets.resolved() => self.on_reset(resolved),
+                () = sleep(backoff) => Ok(()),
+            };
+            if let Err(error) = result {
+                tracing::debug!(%error, "looking up a position failed");
+                sleep(backoff).await;
+            }
+        }
+    }
+
+    async fn try_commit(&mut self, positions: OffsetsToCommit, deadline: Instant) {
+        let deadline = deadline.min(Instant::now() + OPTIONAL_COMMIT_WITHIN);
+        if let Err(error) = self.commit_now(positions, deadline).await {
+            tracing::debug!(%error, "the last commit failed, but had no progress");
+        }
     }
 }

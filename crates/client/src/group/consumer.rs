@@ -355,6 +355,7 @@ impl GroupConsumer {
                 committed = committed.and(self.commit_now(giving_up.offsets, deadline).await);
             }
             committed = committed.and(self.commit_last(deadline).await);
+            self.commit_pending_positions(deadline).await;
         }
         self.orders
             .send_modify(|orders| orders.leaves = Some("the consumer is being closed".to_owned()));

@@ -1,7 +1,10 @@
 //! Consumers while partition 1 is offline, or its leader hangs.
 
+use std::time::Duration;
+
 use client::consumer::{UnavailablePartitions, UnavailableReason};
 use client::{Consumer, GroupConfig, GroupProtocol, Reset};
+use protocol::ApiKey;
 
 use super::cluster::{Cluster, Outage, consumer, group};
 use super::{LONG, SOON, all, id, member, partition, read};
@@ -77,6 +80,29 @@ async fn latest_does_not_skip_what_is_written_as_a_partition_returns() {
     cluster.state.lock().first_new = Some((1, 3));
     cluster.end_outage();
     assert_eq!(read(&mut member, 2).await, [(1, 3), (1, 4)]);
+}
+
+#[tokio::test]
+async fn close_commits_the_positions_that_were_still_being_looked_up() {
+    for is_reset_requested in [false, true] {
+        let cluster = Cluster::start(&[3, 5]).await;
+        cluster.state.lock().has_no_leader = true;
+        let mut member = member(&cluster, Some(Reset::Latest), group()).await;
+        while member.assignment().is_empty() {
+            member.poll(Duration::ZERO).await.expect("polls");
+            tokio::task::yield_now().await;
+        }
+        if is_reset_requested {
+            tokio::select! {
+                () = cluster.next(ApiKey::ListOffsets) => {}
+                polled = member.poll(LONG) => panic!("{polled:?}"),
+            }
+        }
+        cluster.state.lock().has_no_leader = false;
+        member.close().await.expect("commits");
+        let expected = [((id(1), 0), 3), ((id(1), 1), 5)];
+        assert_eq!(cluster.state.lock().committed, expected.into());
+    }
 }
 
 #[tokio::test]
