@@ -157,7 +157,10 @@ impl GroupConsumer {
     /// `latest` would skip the records in between. Nothing was read from these partitions, so errors are only logged.
     pub(super) async fn commit_pending_positions(&mut self, deadline: Instant) {
         let mut pending = self.assigned.clone();
-        pending.retain(|partition| self.consumer.fetch_position(partition).is_none());
+        // An offset that the application has committed in the meantime takes precedence.
+        pending.retain(|partition| {
+            self.consumer.fetch_position(partition).is_none() && !self.committed.contains(partition)
+        });
         let resolve_by = deadline.min(Instant::now() + SILENT_AFTER);
         let _elapsed = timeout_at(resolve_by, self.resolve_positions()).await;
         // A lookup that is opening a connection would block other requests to that broker.

@@ -47,6 +47,10 @@ impl LastCommits {
         self.partitions.remove(partition);
     }
 
+    pub(super) fn contains(&self, partition: &TopicPartition) -> bool {
+        self.partitions.contains_key(partition)
+    }
+
     /// The offsets that differ from the committed ones.
     pub(super) fn changed(&self, mut offsets: OffsetsToCommit) -> OffsetsToCommit {
         offsets.retain(|partition, progress| {

@@ -106,6 +106,22 @@ async fn close_commits_the_positions_that_were_still_being_looked_up() {
 }
 
 #[tokio::test]
+async fn close_keeps_an_offset_that_was_committed_during_a_reset() {
+    let cluster = Cluster::start(&[5]).await;
+    cluster.state.lock().has_no_leader = true;
+    let mut member = member(&cluster, Some(Reset::Latest), group()).await;
+    tokio::select! {
+        () = cluster.next(ApiKey::ListOffsets) => {}
+        polled = member.poll(LONG) => panic!("{polled:?}"),
+    }
+    let offsets = [(partition(0), 2.into())];
+    member.commit_offsets(&offsets).await.expect("commits");
+    cluster.state.lock().has_no_leader = false;
+    member.close().await.expect("closes");
+    assert_eq!(cluster.state.lock().committed, [((id(1), 0), 2)].into());
+}
+
+#[tokio::test]
 async fn a_consumer_starts_and_resets_the_available_partitions_first() {
     for outage in OUTAGES {
         let cluster = cluster(outage).await;
