@@ -208,7 +208,7 @@ async fn a_failed_login_is_delayed_before_its_response_and_before_the_close() {
     };
     let server = start_guarded(ListenerLimits::default(), authenticator);
     let mut peer = Peer::connect(&server).await;
-    let start = std::time::Instant::now();
+    let start = tokio::time::Instant::now();
     assert_eq!(peer.log_in(SaslMechanism::Plain, "eva", "eva").await, 58);
     assert!(start.elapsed() >= failure_delay);
     assert!(peer.is_closed().await);
