@@ -179,9 +179,10 @@ fn retention_deletes_missing_segments_only_with_the_segment_after_them() {
     log.close().unwrap();
     lose(&bench, bases[1]);
     let mut log = bench.create_again(&log);
-    for (expired_end, start) in [(bases[2], bases[0]), (bases[3], bases[3])] {
+    for (expired_end, retired_count, start) in [(bases[2], 0, bases[0]), (bases[3], 2, bases[3])] {
         let later = NOW_MS + bench.config.retention_ms.unwrap() + 1000;
         let retired = log.delete_old_segments(expired_end, later).unwrap();
+        assert_eq!(retired.len(), retired_count);
         log.remove_retired(retired, later).unwrap();
         assert_eq!(log.log_start_offset(), start);
         log = bench.reopen(log);
