@@ -238,6 +238,7 @@ impl Log {
     /// missing at the leader stay known, because a follower may do this when it copies its first batch.
     pub(super) fn forget_segments(&mut self, offset: Offset) -> Result<(), Error> {
         self.missing.files.clear();
+        self.missing.unreplayed_from = None;
         self.missing.at_leader.retain(|it| it.start >= offset);
         self.remove_segment_list()
             .map_err(|error| Error::io(&self.dir.join(NAME), error))

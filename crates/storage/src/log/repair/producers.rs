@@ -52,24 +52,21 @@ pub(super) fn replay_restored(
 ) -> Result<(), CleaningAborted> {
     while !context.is_stopped() {
         let mut log = shared.lock();
+        let first = log.first_base_offset();
+        // A replay also reads the segments below the log start offset.
+        let is_complete =
+            || log.missing().is_empty() && log.missing.files.iter().all(|gap| gap.start < first);
         let Some(from) = log
             .missing
             .unreplayed_from
-            .filter(|_| log.missing().is_empty() && !log.is_offline())
+            .filter(|_| is_complete() && !log.is_offline())
         else {
             return Ok(());
         };
-        let Some(&offset) = log
-            .snapshots
-            .range(from.max(log.first_base_offset()) + 1..)
-            .next()
-        else {
+        let Some(&offset) = log.snapshots.range((from + 1).max(first)..).next() else {
             return Ok(log.reload_producers()?);
         };
-        let (job, truncation_count) = (
-            log.producer_snapshot_job(offset).recomputing(),
-            log.truncation_count,
-        );
+        let (job, truncation_count) = (log.producer_snapshot_job(offset), log.truncation_count);
         drop(log);
         let snapshot = job.run().map_err(|error| match error {
             ReadError::Storage(error) => error.into(),

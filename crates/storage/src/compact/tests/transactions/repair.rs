@@ -297,6 +297,81 @@ fn repair_after_retention_ends_the_transactions_whose_markers_were_missing() {
     assert_eq!(bench.committed(), "c1@3 d1@4 e1@5");
 }
 
+/// A replica that has copied and repaired a gap at offset 1, and has lost the segment at offset 4, as has its source.
+fn replica_between_two_repairs(script: &str) -> (Bench, Bench) {
+    let (bench, source) = (Bench::new(), replica(false, script));
+    let gap = std::slice::from_ref(&(1..2));
+    bench.log.lock().note_missing_at_leader(gap);
+    let copies = batches(&source.log.lock());
+    for offset in [0, 2, 3, 4, 5, 6] {
+        let copy = copies[offset].bytes.clone();
+        bench.log.lock().append_as_follower(copy).unwrap();
+        bench.seal();
+    }
+    bench.lose_segment(3);
+    source.lose_segment(4);
+    bench.repair_from(&source).unwrap();
+    assert_eq!(bench.gaps(), "[4..5]");
+    bench.log.lock().set_config(LogConfig {
+        delete: true,
+        retention_bytes: Some(0),
+        ..bench.config.clone()
+    });
+    (bench, source)
+}
+
+impl Bench {
+    fn delete_segments_below(&self, offset: Offset) {
+        let mut log = self.log.lock();
+        let retired = log.delete_old_segments(offset, NOW_MS).unwrap();
+        log.remove_retired(retired, NOW_MS).unwrap();
+        assert_eq!(log.log_start_offset(), offset);
+    }
+}
+
+const MARKER_IN_FIRST_GAP: &str = "(a1 | ) | b1 | c1 | d1 | e1 | f1";
+const MARKER_IN_SECOND_GAP: &str = "a1 | b1 | c1 | (d1 | ) | e1 | f1";
+
+#[test]
+fn deletion_of_two_gaps_leaves_no_transaction_open() {
+    for script in [MARKER_IN_FIRST_GAP, MARKER_IN_SECOND_GAP] {
+        for deletes_records in [false, true] {
+            let (mut bench, source) = replica_between_two_repairs(script);
+            if deletes_records {
+                bench.log.lock().increment_log_start(6).unwrap();
+                bench.repair_from(&source).unwrap();
+            }
+            bench.delete_segments_below(6);
+            bench.repair_from(&source).unwrap();
+            assert!(!bench.log.lock().wants_repair());
+            for _ in 0..2 {
+                assert_eq!(bench.committed(), "f1@6", "{script}, {deletes_records}");
+                bench.reopen(LastShutdown::Killed);
+            }
+        }
+    }
+}
+
+#[test]
+fn snapshot_for_a_follower_has_no_transaction_that_a_repair_has_ended() {
+    let (leader, _) = replica_between_two_repairs(MARKER_IN_FIRST_GAP);
+    leader.delete_segments_below(3);
+    let snapshot = leader.log.lock().producer_snapshot_job(3).run().unwrap();
+    let follower = Bench::new();
+    let mut log = follower.log.lock();
+    log.start_at_with_producers(3, &snapshot).unwrap();
+    log.append_as_leader(&[batch("c1", |_| {})], EPOCH).unwrap();
+    assert_eq!(log.last_stable_offset(4), 4);
+}
+
+#[test]
+fn restart_of_a_log_cancels_the_correction_of_its_producers() {
+    let (bench, _) = replica_between_two_repairs(MARKER_IN_FIRST_GAP);
+    let mut log = bench.log.lock();
+    log.start_at_with_producers(9, &[]).unwrap();
+    assert!(!log.wants_repair());
+}
+
 #[test]
 fn repair_unblocks_the_truncation_of_a_tail_that_no_replica_can_read() {
     let (bench, leader) = (replica(false, "a1 b1 x1"), replica(false, "a1 b1 ^ c1"));
