@@ -66,6 +66,8 @@ pub(super) struct PreviousBatch {
     /// The lowest offset that the next batch may have.
     pub(super) next_offset: Offset,
     pub(super) epoch: Option<LeaderEpoch>,
+    /// The offset of the next batch's index entry, if the read begins there. The batch before it is unknown then.
+    pub(super) indexed_offset: Option<Offset>,
 }
 
 impl PreviousBatch {
@@ -73,7 +75,13 @@ impl PreviousBatch {
         Self {
             next_offset: header.next_offset(),
             epoch: Some(header.partition_leader_epoch),
+            indexed_offset: None,
         }
+    }
+
+    /// Whether the offsets of the next batch cannot have been raised.
+    fn confirms_offsets(self, header: &BatchHeader) -> bool {
+        header.base_offset == self.next_offset || Some(header.last_offset()) <= self.indexed_offset
     }
 
     fn may_precede(self, header: &BatchHeader, wanted: &ReadRequest) -> bool {
@@ -95,7 +103,8 @@ impl LogSegment {
     }
 
     /// Whether the batch at `position` fits between its neighbours. `rest` has the bytes that were read from there on.
-    /// The next header is only examined after a gap or a change of the epoch.
+    /// The next header is only examined after a gap or a change of the epoch. A batch between a gap and damage does not
+    /// fit, because its offset may have been raised.
     pub(super) fn is_in_order(
         &self,
         header: &BatchHeader,
@@ -122,11 +131,17 @@ impl LogSegment {
             return Ok(true);
         }
         let size = header.size_in_bytes();
+        let lost_offsets = header.next_offset() + 1..=wanted.segment_end_offset;
+        let is_last = position + size as u64 >= self.size_bytes()
+            && (self.known_end()).is_none_or(|end| !lost_offsets.contains(&end));
         let next = match rest.get(size..size + HEADER_LEN) {
             Some(bytes) => BatchHeader::parse(bytes).ok(),
             None => self.header_at(position + size as u64, wanted.mode)?,
         };
-        Ok(next.is_none_or(|next| PreviousBatch::of(header).may_precede(&next, wanted)))
+        Ok(match next {
+            Some(next) => PreviousBatch::of(header).may_precede(&next, wanted),
+            None => is_last || previous.confirms_offsets(header),
+        })
     }
 
     /// `None` at the end of the segment, or if the header is malformed, which the read that reaches it reports.

@@ -113,8 +113,8 @@ pub(super) struct Start {
     pub(super) position: u64,
     /// How many bytes further the requested batch may be.
     pub(super) slack: usize,
-    /// Whether the position comes from the index, which may be wrong.
-    is_from_index: bool,
+    /// The offset of the index entry that the position comes from, which may be wrong.
+    indexed_offset: Option<Offset>,
     /// The lowest offset that the batch at `position` may have.
     offset_min: Offset,
 }
@@ -145,7 +145,7 @@ impl LogSegment {
         let mut result = self.read_from(&start, wanted);
         let is_blocking = wanted.mode == SegmentReadMode::Blocking;
         let is_corrupt = matches!(result, Err(ReadError::Storage(Error::Corrupt { .. })));
-        if start.is_from_index && is_corrupt && is_blocking {
+        if start.indexed_offset.is_some() && is_corrupt && is_blocking {
             self.check_end(wanted.segment_end_offset)?;
             // The damage may be in the index only.
             if self.may_rebuild_indexes() {
@@ -159,7 +159,7 @@ impl LogSegment {
         if first_offset.unwrap_or(wanted.segment_end_offset) <= offset {
             return Ok(found);
         }
-        if start.is_from_index {
+        if start.indexed_offset.is_some() {
             // If the gap comes from a lowered offset in the indexed batch, only the batch before it shows that.
             let offset = offset - 1;
             let earlier = self.locate(&ReadRequest { offset, ..*wanted })?;
@@ -198,7 +198,7 @@ impl LogSegment {
         let file = self.open_file().map_err(|e| self.read_error(e))?;
         let mut position = start.position;
         let mut at_least = HEADER_LEN.saturating_add(start.slack);
-        let mut is_guess = start.is_from_index;
+        let mut is_guess = start.indexed_offset.is_some();
         if is_guess && position >= size_bytes {
             return Err(self.bad(
                 position,
@@ -209,6 +209,7 @@ impl LogSegment {
         let mut previous = PreviousBatch {
             next_offset: start.offset_min,
             epoch: None,
+            indexed_offset: start.indexed_offset,
         };
         while position < size_bytes {
             let rest = usize::try_from(size_bytes - position).unwrap_or(usize::MAX);
@@ -247,7 +248,7 @@ impl LogSegment {
             position,
             offset_min,
             slack: 0,
-            is_from_index: false,
+            indexed_offset: None,
         };
         if wanted.offset <= self.base_offset() {
             return Ok(exact(0, self.base_offset()));
@@ -264,7 +265,7 @@ impl LogSegment {
         Ok(Start {
             position: entry.map_or(0, |entry| u64::try_from(entry.position).unwrap_or(0)),
             slack,
-            is_from_index: entry.is_some(),
+            indexed_offset: entry.map(|it| self.base_offset() + i64::from(it.relative_offset)),
             offset_min: self.base_offset(),
         })
     }

@@ -155,6 +155,28 @@ fn a_segment_that_is_truncated_behind_its_index_entries_is_damaged() {
 }
 
 #[test]
+fn a_truncated_segment_serves_its_last_batch_only_at_its_own_offset() {
+    for index_interval_bytes in [1, 4096] {
+        for (raise, kept_bytes) in [(0, 0), (0, 30), (1, 0), (1, 30)] {
+            let mut bench = Bench::new();
+            bench.config.index_interval_bytes = index_interval_bytes;
+            closed_segment(&bench, &[0; 5]).close().unwrap();
+            let path = bench.path("00000000000000000000.log");
+            let mut bytes = bench.disk.contents(&path).unwrap();
+            let size = bytes.len() / 5;
+            bytes[2 * size + 7] += raise;
+            bench.disk.overwrite(&path, &bytes[..3 * size + kept_bytes]);
+            let log = bench.open(5, LastShutdown::Clean);
+            for offset in [3, 2] {
+                let is_served = log.reader().read(offset, 1, 5, true).is_ok();
+                let case = (index_interval_bytes, raise, kept_bytes, offset);
+                assert_eq!(is_served, (raise, offset) == (0, 2), "{case:?}");
+            }
+        }
+    }
+}
+
+#[test]
 fn a_read_error_in_a_closed_segment_damages_only_that_replica() {
     let bench = Bench::new();
     let mut log = closed_segment(&bench, &[0]);

@@ -106,6 +106,32 @@ fn repair_undoes_any_flipped_bit_and_any_truncation() {
 }
 
 #[test]
+fn repair_undoes_a_raised_offset_before_other_damage() {
+    let script = "a1 b1 c1 d1 e1 f1 | g1";
+    for compact in [false, true] {
+        let source = replica(compact, script);
+        let path = &source.paths(".log")[0];
+        let expected = source.disk.contents(path).unwrap();
+        let size = expected.len() / 6;
+        for (index, raise) in [(0, 1), (0, 2), (0, 4), (2, 1), (3, 1)] {
+            // The file ends after the batch or within the next header, or that header is malformed.
+            for kept_bytes in [0, 30, size] {
+                let (mut bench, next) = (replica(compact, script), (index + 1) * size);
+                let mut bytes = expected[..next + kept_bytes].to_vec();
+                bytes[index * size + 7] += raise;
+                bytes[next..].fill(0xff);
+                bench.disk.overwrite(path, &bytes);
+                bench.reopen(LastShutdown::Clean);
+                bench.scrub();
+                bench.repair_from(&source).unwrap();
+                let contents = bench.disk.contents(path).unwrap();
+                assert!(contents == expected, "{index}, {raise}, {kept_bytes}");
+            }
+        }
+    }
+}
+
+#[test]
 fn repair_restores_the_epochs_that_a_rebuilt_checkpoint_lacks() {
     for index in 0..2 {
         let [mut bench, source] = [(); 2].map(|()| replica(false, "a1 | ^ b1 ^ c1 | d1 | e1"));
