@@ -146,6 +146,7 @@ impl Log {
             && self.producers.len() <= PRODUCERS_MAX
             && self.missing.files.is_empty()
             && self.missing.at_leader.is_empty()
+            && self.missing.unreplayed_from.is_none()
     }
 
     /// Opens a log without reading more than its list of segments. The summary must [fit](LogStateSummary::fits).

@@ -192,6 +192,24 @@ fn retention_deletes_missing_segments_only_with_the_segment_after_them() {
 }
 
 #[test]
+fn a_log_gets_no_summary_until_its_producers_are_corrected() {
+    let bench = Bench::new();
+    let mut log = filled(&bench);
+    log.close().unwrap();
+    let mut log = bench.create_again(&log);
+    log.topic_id = Some(TopicId::default());
+    let mut files = log.disk().list(&log.dir).unwrap();
+    files.push(crate::disk::DirEntry {
+        name: "partition.metadata".to_owned(),
+        ..files[0].clone()
+    });
+    for (unreplayed_from, has_summary) in [(Some(0), false), (None, true)] {
+        (log.missing.unreplayed_from, log.is_summarized) = (unreplayed_from, false);
+        assert_eq!(log.summarize(&files).is_some(), has_summary);
+    }
+}
+
+#[test]
 fn a_retry_is_not_acknowledged_while_its_first_attempt_is_missing() {
     let bench = Bench::new();
     let mut log = bench.create();
