@@ -10,10 +10,10 @@ use types::Offset;
 use super::Log;
 use super::replay::replay;
 use super::truncate::{CutPosition, find_cut};
-use crate::Error;
 use crate::files::names::LogFileKind;
 use crate::producers::{ProducerExpiryFilter, ProducerStateManager};
 use crate::segment::LogSegment;
+use crate::{Error, ReadError};
 
 impl Log {
     /// The offsets of the damaged segments, ascending. They may begin below the log start offset.
@@ -50,6 +50,13 @@ impl Log {
         offset: Offset,
     ) -> Result<CutPosition, Error> {
         let cut = find_cut(segment, offset).and_then(|cut| {
+            if cut.position == segment.size_bytes() && cut.position > 0 {
+                // The cut discards the segment's known end, which is all that can show a raised offset in its last batch.
+                let (reader, end) = (self.reader().for_repair(), cut.end_offset);
+                if let Err(ReadError::Storage(error)) = reader.read(end - 1, 1, end, true) {
+                    return Err(error);
+                }
+            }
             if self.is_damaged() {
                 // The truncation replays these batches, and would take the log offline if that failed.
                 let snapshot = self.snapshots.range(..=cut.end_offset).next_back();

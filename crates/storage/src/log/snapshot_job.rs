@@ -29,21 +29,22 @@ pub struct ProducerSnapshotJob {
 impl Log {
     /// Prepares the snapshot of the producers after all batches that end at or below `offset`. Reads no file.
     pub fn producer_snapshot_job(&self, offset: Offset) -> ProducerSnapshotJob {
-        let mut snapshots: Vec<_> = self.snapshots.range(..=offset).copied().collect();
-        if let Some(from) = self.missing.unreplayed_from {
-            // Later snapshots have not seen the batches that a repair has restored.
-            snapshots.retain(|snapshot| (self.first_base_offset()..=from).contains(snapshot));
-        }
         ProducerSnapshotJob {
             reader: self.reader(),
             offset,
-            snapshots,
+            snapshots: self.snapshots.range(..=offset).copied().collect(),
             filter: ProducerExpiryFilter::below(self.producer_expiry_offset()),
         }
     }
 }
 
 impl ProducerSnapshotJob {
+    /// Ignores the snapshot file at the offset itself.
+    pub(super) fn recomputing(mut self) -> Self {
+        self.snapshots.retain(|offset| *offset < self.offset);
+        self
+    }
+
     /// Returns the snapshot in the format of a `.snapshot` file. Blocks for the disk.
     ///
     /// A missing or damaged snapshot file is no error: the replay begins at an earlier one, or at the first segment.

@@ -18,7 +18,7 @@ use crate::segment::{IndexBuilder, LogSegment, SegmentIndexes};
 
 /// Where to truncate a segment.
 pub(super) struct CutPosition {
-    position: u64,
+    pub(super) position: u64,
     /// The end offset of the last batch that is kept. Exclusive.
     pub(super) end_offset: Offset,
 }

@@ -131,9 +131,9 @@ impl LogSegment {
             return Ok(true);
         }
         let size = header.size_in_bytes();
-        let lost_offsets = header.next_offset() + 1..=wanted.segment_end_offset;
-        let is_last = position + size as u64 >= self.size_bytes()
-            && (self.known_end()).is_none_or(|end| !lost_offsets.contains(&end));
+        let is_end = |end| end == header.next_offset() || end > wanted.segment_end_offset;
+        let is_last =
+            position + size as u64 >= self.size_bytes() && self.known_end().is_none_or(is_end);
         let next = match rest.get(size..size + HEADER_LEN) {
             Some(bytes) => BatchHeader::parse(bytes).ok(),
             None => self.header_at(position + size as u64, wanted.mode)?,

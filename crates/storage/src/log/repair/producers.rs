@@ -27,6 +27,16 @@ impl Log {
             .min();
     }
 
+    /// The lowest offset that a replay would miss. It also reads the segments below the log start offset.
+    fn first_unreadable_offset(&self) -> Option<Offset> {
+        let files = self.missing.files.iter().map(|gap| gap.start);
+        let files = files.filter(|start| *start >= self.first_base_offset());
+        let damaged = self.segments.iter().filter(|it| it.damage.is_found());
+        let lost = self.lost().into_iter().map(|gap| gap.start);
+        let offsets = files.chain(damaged.map(|it| it.base_offset())).chain(lost);
+        offsets.min()
+    }
+
     fn reload_producers(&mut self) -> Result<(), Error> {
         let (former, high_watermark) = (self.producers.clone(), self.markers_known_from);
         if let Err(error) = self.load_producers() {
@@ -44,29 +54,31 @@ impl Log {
     }
 }
 
-/// Computes each later snapshot from the one before, and then reloads the producers. Waits until no gap is left, because
-/// a snapshot may have seen the batches of another gap.
+/// Computes each later snapshot from the one before, and then reloads the producers. Waits at the next gap, because a
+/// snapshot after it may have seen its batches.
 pub(super) fn replay_restored(
     shared: &Mutex<Log>,
     context: &dyn RepairContext,
 ) -> Result<(), CleaningAborted> {
     while !context.is_stopped() {
         let mut log = shared.lock();
-        let first = log.first_base_offset();
-        // A replay also reads the segments below the log start offset.
-        let is_complete =
-            || log.missing().is_empty() && log.missing.files.iter().all(|gap| gap.start < first);
-        let Some(from) = log
-            .missing
-            .unreplayed_from
-            .filter(|_| is_complete() && !log.is_offline())
-        else {
+        let Some(from) = log.missing.unreplayed_from.filter(|_| !log.is_offline()) else {
             return Ok(());
         };
-        let Some(&offset) = log.snapshots.range((from + 1).max(first)..).next() else {
+        // The first segment's snapshot is emptied if restored batches have been deleted without reaching it.
+        let outdated = (from + 1).max(log.first_base_offset())..;
+        let next = log.snapshots.range(outdated).next().copied();
+        let unreadable = log.first_unreadable_offset();
+        if unreadable.is_some_and(|gap| next.is_none_or(|next| gap < next)) {
+            return Ok(());
+        }
+        let Some(offset) = next else {
             return Ok(log.reload_producers()?);
         };
-        let (job, truncation_count) = (log.producer_snapshot_job(offset), log.truncation_count);
+        let (job, truncation_count) = (
+            log.producer_snapshot_job(offset).recomputing(),
+            log.truncation_count,
+        );
         drop(log);
         let snapshot = job.run().map_err(|error| match error {
             ReadError::Storage(error) => error.into(),

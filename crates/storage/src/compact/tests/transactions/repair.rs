@@ -132,6 +132,33 @@ fn repair_undoes_a_raised_offset_before_other_damage() {
 }
 
 #[test]
+fn truncation_keeps_no_raised_offset_at_the_end_of_a_truncated_file() {
+    let [mut bench, source] = [(); 2].map(|()| replica(false, "a1 b1 c1 d1 e1 | f1"));
+    let path = &bench.paths(".log")[0];
+    let mut bytes = bench.disk.contents(path).unwrap();
+    let size = bytes.len() / 5;
+    bytes[size + 7] += 1;
+    bench.disk.overwrite(path, &bytes[..2 * size]);
+    bench.reopen(LastShutdown::Clean);
+    bench.log.lock().truncate_to(4).unwrap_err();
+    bench.repair_from(&source).unwrap();
+    bench.log.lock().truncate_to(4).unwrap();
+    assert_eq!(bench.committed(), "a1@0 b1@1 c1@2 d1@3");
+}
+
+#[test]
+fn repair_undoes_an_offset_that_was_raised_into_a_lost_segment() {
+    let [bench, source] = [(); 2].map(|()| replica(false, "a1 b1 | c1 d1 e1 | f1"));
+    bench.lose_segment(1);
+    bench.damage(0, |bytes| {
+        let second = bytes.len() / 2;
+        bytes[second + 7] += 2;
+    });
+    bench.repair_from(&source).unwrap();
+    assert_eq!(bench.committed(), source.committed());
+}
+
+#[test]
 fn repair_restores_the_epochs_that_a_rebuilt_checkpoint_lacks() {
     for index in 0..2 {
         let [mut bench, source] = [(); 2].map(|()| replica(false, "a1 | ^ b1 ^ c1 | d1 | e1"));
@@ -379,15 +406,18 @@ fn deletion_of_two_gaps_leaves_no_transaction_open() {
 }
 
 #[test]
-fn snapshot_for_a_follower_has_no_transaction_that_a_repair_has_ended() {
-    let (leader, _) = replica_between_two_repairs(MARKER_IN_FIRST_GAP);
-    leader.delete_segments_below(3);
-    let snapshot = leader.log.lock().producer_snapshot_job(3).run().unwrap();
-    let follower = Bench::new();
-    let mut log = follower.log.lock();
-    log.start_at_with_producers(3, &snapshot).unwrap();
-    log.append_as_leader(&[batch("c1", |_| {})], EPOCH).unwrap();
-    assert_eq!(log.last_stable_offset(4), 4);
+fn snapshot_for_a_follower_between_two_repairs_has_no_ended_transaction() {
+    for (script, start) in [(MARKER_IN_FIRST_GAP, 3), (MARKER_IN_SECOND_GAP, 6)] {
+        let (leader, _) = replica_between_two_repairs(script);
+        leader.log.lock().increment_log_start(start).unwrap();
+        let snapshot = leader.log.lock().producer_snapshot_job(start).run();
+        let follower = Bench::new();
+        let mut log = follower.log.lock();
+        log.start_at_with_producers(start, &snapshot.unwrap())
+            .unwrap();
+        log.append_as_leader(&[batch("x1", |_| {})], EPOCH).unwrap();
+        assert_eq!(log.last_stable_offset(start + 1), start + 1, "{script}");
+    }
 }
 
 #[test]
