@@ -52,8 +52,9 @@ impl Log {
         let cut = find_cut(segment, offset).and_then(|cut| {
             if cut.position == segment.size_bytes() && cut.position > 0 {
                 // The cut discards the segment's known end, which is all that can show a raised offset in its last batch.
-                let (reader, end) = (self.reader().for_repair(), cut.end_offset);
-                if let Err(ReadError::Storage(error)) = reader.read(end - 1, 1, end, true) {
+                let (reader, end) = (self.reader().for_repair().without_crc(), cut.end_offset);
+                let last = reader.read(end - 1, 1, end, false);
+                if let Err(ReadError::Storage(error @ Error::Corrupt { .. })) = last {
                     return Err(error);
                 }
             }

@@ -8,6 +8,7 @@ use types::Offset;
 
 use super::RepairContext;
 use crate::cleaner_throttler::CleaningAborted;
+use crate::producers::{ProducerExpiryFilter, snapshot};
 use crate::{Error, Log, ReadError};
 
 impl Log {
@@ -35,6 +36,18 @@ impl Log {
         let lost = self.lost().into_iter().map(|gap| gap.start);
         let offsets = files.chain(damaged.map(|it| it.base_offset())).chain(lost);
         offsets.min()
+    }
+
+    /// Removes the open transactions from the first segment's snapshot, because their markers may have been restored and
+    /// deleted since. They stay in a tiered log, where consumers can still read their records.
+    fn forget_deleted_transactions(&mut self) -> Result<(), Error> {
+        let first = self.first_base_offset();
+        let stored = self.read_snapshot(first, &ProducerExpiryFilter::default());
+        let Some(mut producers) = stored.filter(|_| !self.config.is_tiered) else {
+            return Ok(());
+        };
+        producers.forget_transactions();
+        self.write_snapshot_file(first, &snapshot::encode(&producers), true)
     }
 
     fn reload_producers(&mut self) -> Result<(), Error> {
@@ -65,9 +78,8 @@ pub(super) fn replay_restored(
         let Some(from) = log.missing.unreplayed_from.filter(|_| !log.is_offline()) else {
             return Ok(());
         };
-        // The first segment's snapshot is emptied if restored batches have been deleted without reaching it.
-        let outdated = (from + 1).max(log.first_base_offset())..;
-        let next = log.snapshots.range(outdated).next().copied();
+        let first = log.first_base_offset();
+        let next = log.snapshots.range((from + 1).max(first)..).next().copied();
         let unreadable = log.first_unreadable_offset();
         if unreadable.is_some_and(|gap| next.is_none_or(|next| gap < next)) {
             return Ok(());
@@ -75,6 +87,11 @@ pub(super) fn replay_restored(
         let Some(offset) = next else {
             return Ok(log.reload_producers()?);
         };
+        if offset == first {
+            log.forget_deleted_transactions()?;
+            log.missing.unreplayed_from = Some(first);
+            continue;
+        }
         let (job, truncation_count) = (
             log.producer_snapshot_job(offset).recomputing(),
             log.truncation_count,

@@ -147,6 +147,15 @@ fn truncation_keeps_no_raised_offset_at_the_end_of_a_truncated_file() {
 }
 
 #[test]
+fn truncation_into_a_lost_segment_ignores_the_checksum_before_it() {
+    let bench = replica(false, "a1 b1 | c1 d1 | e1");
+    bench.lose_segment(1);
+    bench.damage(0, |bytes| *bytes.last_mut().unwrap() ^= 1);
+    bench.log.lock().truncate_to(3).unwrap();
+    assert_eq!(bench.log.lock().log_end_offset(), 2);
+}
+
+#[test]
 fn repair_undoes_an_offset_that_was_raised_into_a_lost_segment() {
     let [bench, source] = [(); 2].map(|()| replica(false, "a1 b1 | c1 d1 e1 | f1"));
     bench.lose_segment(1);
@@ -398,11 +407,25 @@ fn deletion_of_two_gaps_leaves_no_transaction_open() {
             bench.repair_from(&source).unwrap();
             assert!(!bench.log.lock().wants_repair());
             for _ in 0..2 {
+                assert_eq!(bench.log.lock().producers().len(), 1);
                 assert_eq!(bench.committed(), "f1@6", "{script}, {deletes_records}");
                 bench.reopen(LastShutdown::Killed);
             }
         }
     }
+}
+
+#[test]
+fn deletion_of_two_gaps_from_a_tiered_log_forgets_no_transaction() {
+    let (bench, source) = replica_between_two_repairs(MARKER_IN_FIRST_GAP);
+    bench.delete_segments_below(6);
+    bench.log.lock().set_config(LogConfig {
+        is_tiered: true,
+        ..bench.config.clone()
+    });
+    bench.repair_from(&source).unwrap();
+    assert!(!bench.log.lock().wants_repair());
+    assert_eq!(bench.committed(), "");
 }
 
 #[test]
