@@ -218,6 +218,7 @@ impl Log {
                 // Segments that Raudal has compacted reach to the next one (see `compact`). So after a power failure a
                 // gap shows lost records.
                 may_have_gaps: (self.config.compact || is_missing) && !shutdown.is_lossy(),
+                cut_position: None,
             };
             let walked = self.walk(*base, segment, rules, report)?;
             seen.note(&walked);

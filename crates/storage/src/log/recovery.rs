@@ -56,6 +56,8 @@ pub(super) struct RecoveryRules {
     pub(super) next_base: Option<Offset>,
     /// Whether the segment may end before the next one begins, as after Kafka's compaction.
     pub(super) may_have_gaps: bool,
+    /// The position at which a sealed segment is truncated, because a first scan has found damage after a gap.
+    pub(super) cut_position: Option<u64>,
 }
 
 impl RecoveryRules {
@@ -105,6 +107,7 @@ pub(super) fn walk(
         segment,
         epochs: Vec::new(),
         verified_from: None,
+        unconfirmed_position: None,
         had_indexes: trusted.is_whole,
         has_index_file: listed
             .offset_index_bytes
@@ -114,6 +117,15 @@ pub(super) fn walk(
     let scan = walk.segment.scan(start, base_offset);
     let mut scan = scan.map_err(|e| walk.segment.corrupt(e.into()))?;
     let stop = walk.run(&mut scan, rules, report);
+    // A raised offset would make this replica seem to be the most complete one.
+    if let (Some(ScanStopReason::Bad { .. }), Some(_)) = (&stop, walk.unconfirmed_position)
+        && !rules.is_active()
+        && rules.shutdown.is_lossy()
+    {
+        let mut rules = rules.clone();
+        rules.cut_position = walk.unconfirmed_position;
+        return self::walk(disk, dir, base_offset, listed, &rules, report);
+    }
     walk.finish(&scan, stop, rules, report)
 }
 
@@ -187,6 +199,8 @@ struct Walk {
     builder: IndexBuilder,
     epochs: Vec<(LeaderEpoch, Offset)>,
     verified_from: Option<Offset>,
+    /// The position from which on each batch has followed a gap beyond the recovery point.
+    unconfirmed_position: Option<u64>,
     had_indexes: bool,
     has_index_file: bool,
 }
@@ -221,12 +235,23 @@ impl Walk {
                 scan.verify(verify);
                 self.verified_from = Some(scan.next_offset());
             }
+            let (position, offset) = (scan.position(), scan.next_offset());
+            if rules.cut_position == Some(position) {
+                return Some(ScanStopReason::Bad {
+                    position,
+                    offset,
+                    reason: "the offsets between a gap and damage may be corrupt".to_owned(),
+                });
+            }
             let scanned = match scan.next_in_place(rules.next_base) {
                 Ok(Some(scanned)) => scanned,
                 Ok(None) => return missing_end(scan, rules),
                 Err(stop) => return Some(stop),
             };
             let header = &scanned.header;
+            let follows_gap = header.base_offset > offset && offset >= rules.recovery_point;
+            self.unconfirmed_position =
+                follows_gap.then(|| self.unconfirmed_position.unwrap_or(position));
             if self.verified_from.is_some() {
                 report.scanned_bytes += header.size_in_bytes() as u64;
             }

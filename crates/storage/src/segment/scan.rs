@@ -156,8 +156,8 @@ impl SegmentScan {
     }
 
     /// As [`Self::next`], but stops before a batch whose base offset, which no checksum covers, has been raised. It
-    /// differs from a batch after a gap in that it would fit exactly between its neighbours. `next_base` is the base
-    /// offset of the next segment.
+    /// differs from a batch after a gap in that it would fit exactly between its neighbours, or reaches beyond
+    /// `next_base`, the base offset of the next segment.
     pub(crate) fn next_in_place(
         &mut self,
         next_base: Option<Offset>,
@@ -175,7 +175,8 @@ impl SegmentScan {
         } else {
             next_base
         };
-        if following != Some(header.next_offset() - (header.base_offset - expected)) {
+        let would_fit = following == Some(header.next_offset() - (header.base_offset - expected));
+        if !would_fit && next_base.is_none_or(|base| header.next_offset() <= base) {
             return Ok(scanned);
         }
         (self.position, self.next_offset) = (position, expected);

@@ -165,6 +165,34 @@ fn damage_in_a_sealed_segment_is_refused_unless_the_machine_lost_power() {
 }
 
 #[test]
+fn recovery_keeps_no_raised_offset_before_a_cut() {
+    let size = batch(2).bytes().len();
+    // By how much the offsets of the third and fourth batch are raised, and how many batches the file keeps.
+    for (raises, kept_count) in [
+        ([1, 4], 6),
+        ([1 << 20, 1 << 30], 6),
+        ([1, 0], 3),
+        ([1, 1 << 20], 4),
+    ] {
+        let bench = Bench::new();
+        drop(filled(&bench, 20));
+        let path = bench.path(SEGMENT);
+        let mut bytes = bench.disk.contents(&path).unwrap();
+        for (index, raise) in (2..).zip(raises) {
+            let offset = 2 * i64::try_from(index).unwrap() + raise;
+            bytes[index * size..][..8].copy_from_slice(&offset.to_be_bytes());
+        }
+        bench.disk.overwrite(&path, &bytes[..kept_count * size]);
+        if raises[0] > 1 {
+            bench.try_open(6, LastShutdown::PowerLoss).unwrap_err();
+        }
+        let (log, report) = bench.try_open(0, LastShutdown::PowerLoss).unwrap();
+        let ends = (log.log_end_offset(), report.cut_at_offset);
+        assert_eq!(ends, (4, Some(4)), "{raises:?}");
+    }
+}
+
+#[test]
 fn a_shortened_sealed_segment_is_noticed() {
     let bench = Bench::new();
     let log = filled(&bench, 20);
