@@ -45,6 +45,8 @@ pub(super) struct MissingRanges {
     /// Records that the leader lacked when this log was copied from it. The ranges may lie beyond the log's end, as
     /// long as they are not copied yet.
     pub(super) at_leader: Vec<Range<Offset>>,
+    /// The segment that a repair is about to put into a gap. It is listed first, so that no crash leaves its end unknown.
+    pub(super) restoring: Option<Range<Offset>>,
     /// The producer snapshots after this offset lack batches that a repair has restored.
     pub(super) unreplayed_from: Option<Offset>,
     /// The offsets that a truncation could not remove because of damage, and the log's latest epoch at that time.

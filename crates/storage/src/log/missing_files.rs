@@ -167,16 +167,19 @@ impl Log {
         let missing = self.missing.files.iter();
         let missing = missing.filter(|it| it.end > self.log_start_offset);
         let mut bases: Vec<_> = there.map(|(_, segment)| segment.base_offset()).collect();
-        bases.extend(missing.map(|it| it.start));
+        bases.extend(missing.chain(&self.missing.restoring).map(|it| it.start));
         bases.sort_unstable();
         bases.dedup();
         let ends = self
             .segments
             .iter()
             .filter_map(|segment| segment.known_end());
-        let ends = ends
+        let mut ends: Vec<_> = ends
+            .chain(self.missing.restoring.iter().map(|it| it.end))
             .filter(|end| bases.binary_search(end).is_ok())
             .collect();
+        ends.sort_unstable();
+        ends.dedup();
         let at_leader = self.missing.at_leader.clone();
         let unreplayed_from = self.missing.unreplayed_from;
         let is_needed = bases.len() > 1 || !at_leader.is_empty() || unreplayed_from.is_some();

@@ -37,6 +37,7 @@ impl RebuiltSegment<'_> {
         let aborts_file = log.aborts.is_kept.then(create_aborts).transpose()?;
         log.add_epochs(&self.epochs)?;
         log.note_unreplayed(&self.covered);
+        log.missing.restoring = target.segments.is_empty().then_some(base..self.batches_end);
         log.split_missing(&self.covered);
         // Recovery must never scan a segment that was swapped in.
         let flush = log.begin_flush()?;

@@ -30,7 +30,7 @@ pub(super) struct RebuiltSegment<'a> {
     pub(super) abandoned: Option<Range<Offset>>,
     /// The first offset of each epoch in the batches.
     pub(super) epochs: Vec<(LeaderEpoch, Offset)>,
-    batches_end: Offset,
+    pub(super) batches_end: Offset,
     fetched_end: Offset,
     last_timestamp: TimestampMs,
     has_files: bool,
@@ -161,7 +161,9 @@ impl<'a> RebuiltSegment<'a> {
 impl Drop for RebuiltSegment<'_> {
     fn drop(&mut self) {
         if self.has_files {
-            self.log.lock().discard_cleaned(self.target.base_offset);
+            let mut log = self.log.lock();
+            log.missing.restoring = None;
+            log.discard_cleaned(self.target.base_offset);
         }
     }
 }

@@ -482,6 +482,39 @@ fn truncation_and_deletion_cancel_a_repair() {
     }
 }
 
+#[test]
+fn a_restored_segment_has_a_known_end_after_a_power_cut_at_any_call() {
+    let script = "a1 | b1 c1 d1 | e1";
+    let source = replica(false, script);
+    for at in 0..1000 {
+        let mut was_hit = false;
+        for seed in 0..4 {
+            let bench = replica(false, script);
+            bench.lose_segment(1);
+            bench.disk.plan(None, at, u64::MAX, DiskFault::Killed);
+            was_hit |= bench.repair_from(&source).is_err();
+            bench.disk.heal();
+            bench.disk.crash(Some(seed));
+            // Neither the recovery of the swap nor an index may be needed to notice the truncation.
+            for path in [bench.paths("1.log.swap"), bench.paths("1.log")].concat() {
+                bench.disk.overwrite(&path, &[]);
+            }
+            for path in bench.paths("index") {
+                bench.disk.remove(&path).unwrap();
+            }
+            let (disk, clock) = (&bench.disk, &bench.clock);
+            *bench.log.lock() =
+                open_with_gaps(disk, clock, &bench.config, 5, LastShutdown::PowerLoss).unwrap();
+            bench.scrub();
+            assert_eq!(bench.gaps(), "[1..4]", "call {at}");
+        }
+        if !was_hit {
+            return;
+        }
+    }
+    panic!("the repair never succeeds");
+}
+
 /// The first source has only a part of the lost segment, and the rest must stay missing.
 #[test]
 fn a_power_cut_or_a_full_disk_at_any_call_of_a_repair_hides_no_gap() {
