@@ -164,10 +164,10 @@ impl Log {
         let there = segments.filter(|(i, segment)| {
             *i == last || !segment.is_empty() || segment.known_end().is_some()
         });
-        let missing = self.missing.files.iter();
+        let missing = self.missing.files.iter().chain(&self.missing.restoring);
         let missing = missing.filter(|it| it.end > self.log_start_offset);
         let mut bases: Vec<_> = there.map(|(_, segment)| segment.base_offset()).collect();
-        bases.extend(missing.chain(&self.missing.restoring).map(|it| it.start));
+        bases.extend(missing.map(|it| it.start));
         bases.sort_unstable();
         bases.dedup();
         let ends = self
@@ -241,7 +241,7 @@ impl Log {
     /// missing at the leader stay known, because a follower may do this when it copies its first batch.
     pub(super) fn forget_segments(&mut self, offset: Offset) -> Result<(), Error> {
         self.missing.files.clear();
-        self.missing.unreplayed_from = None;
+        (self.missing.restoring, self.missing.unreplayed_from) = (None, None);
         self.missing.at_leader.retain(|it| it.start >= offset);
         self.remove_segment_list()
             .map_err(|error| Error::io(&self.dir.join(NAME), error))

@@ -192,6 +192,27 @@ fn retention_deletes_missing_segments_only_with_the_segment_after_them() {
 }
 
 #[test]
+fn a_deleted_gap_is_not_listed_for_its_cancelled_repair() {
+    for restarts in [false, true] {
+        let bench = Bench::new();
+        let mut log = filled(&bench);
+        let bases = bases(&log);
+        log.missing.restoring = Some(bases[0]..bases[1]);
+        if restarts {
+            log.truncate_fully_and_start_at(bases[2]).unwrap();
+        } else {
+            log.increment_log_start(bases[2]).unwrap();
+            let retired = log.delete_old_segments(0, NOW_MS).unwrap();
+            log.remove_retired(retired, NOW_MS).unwrap();
+        }
+        log.note_segments();
+        log.close().unwrap();
+        let log = bench.create_again(&log);
+        assert_eq!((log.log_start_offset(), log.lost()), (bases[2], vec![]));
+    }
+}
+
+#[test]
 fn a_log_gets_no_summary_until_its_producers_are_corrected() {
     let bench = Bench::new();
     let mut log = filled(&bench);
