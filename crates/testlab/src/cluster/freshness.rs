@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 const SERVER: &str = "raudal";
+/// `cargo xtask mutants` compiles the same crates from this copy of their sources, but links no server with them.
+const MUTANTS: &str = "target/mutants/";
 
 /// A source file in `workspace` that has changed since cargo linked `server`.
 pub(super) fn newer_source(workspace: &Path, server: &Path) -> Option<PathBuf> {
@@ -31,11 +33,12 @@ pub(super) fn newer_source(workspace: &Path, server: &Path) -> Option<PathBuf> {
         };
         let prefix = format!("{name}-");
         let of_crate = units.iter().filter(|unit| unit.starts_with(&prefix));
+        let dep_info = |unit: &str| fs::read_to_string(deps.join(format!("{unit}.d"))).ok();
         let (_, latest) = of_crate
-            .filter_map(|unit| Some((built(unit)?, unit)))
+            .filter_map(|unit| Some((built(unit)?, dep_info(unit)?)))
+            .filter(|(_, dep_info)| !dep_info.contains(MUTANTS))
             .max()?;
-        let dep_info = fs::read_to_string(deps.join(format!("{latest}.d"))).ok()?;
-        dep_info
+        latest
             .lines()
             .filter_map(|line| line.strip_suffix(':'))
             .map(|source| workspace.join(source.replace("\\ ", " ")))
@@ -98,7 +101,9 @@ mod tests {
             ("net-1", "libnet-1.rlib", 3, "net.rs", true),
             ("net-2", "net-2", 4, "net_tests.rs", false),
             ("net-3", "libnet-3.rlib", 2, "former.rs", false),
-            ("net-4", "libnet-4.rlib", 9, "debug/generated.rs", false),
+            ("net-4", "libnet-4.rlib", 7, "target/mutants/net.rs", false),
+            ("net-1", "libnet-1.rlib", 3, "net.rs", true),
+            ("net-5", "libnet-5.rlib", 9, "debug/generated.rs", false),
             ("lab-1", "liblab-1.rlib", 3, "lab.rs", false),
         ] {
             write(
