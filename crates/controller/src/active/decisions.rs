@@ -194,6 +194,9 @@ impl ControllerEngine {
             return answer(reply, Err(ControllerRequestError::Busy));
         }
         let known = batch.image().broker(broker);
+        if known.is_some() {
+            self.sessions.on_registration_attempt(broker, now);
+        }
         let is_stopping = known.is_some_and(|known| known.in_controlled_shutdown);
         let kind = RegistrantKind::of(batch.image(), registration, self.is_registrant_controller);
         let decided = match kind {

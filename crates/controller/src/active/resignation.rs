@@ -70,9 +70,11 @@ impl ControllerEngine {
             return;
         }
         let brokers = || {
-            image
-                .brokers()
-                .filter(|broker| broker.is_live() || is_recheck)
+            image.brokers().filter(|broker| {
+                broker.is_live()
+                    || is_recheck
+                    || self.sessions.is_registering(broker.id, heard_up_to)
+            })
         };
         let unheard = brokers().filter(|broker| self.is_silent_only_here(broker.id, heard_up_to));
         if unheard.count() <= brokers().count() / 2 {
@@ -88,10 +90,11 @@ impl ControllerEngine {
         }
     }
 
-    /// Whether the broker sends no heartbeats, although no other broker reports a stalled link to it.
+    /// Whether the broker neither sends heartbeats nor tries to register, although no other broker reports a stalled link to it.
     fn is_silent_only_here(&self, broker: NodeId, now: Duration) -> bool {
         let heard_at = self.sessions.heard_at(broker);
         heard_at.is_none_or(|at| now >= at + self.config.session_timeout / 2)
+            && !self.sessions.is_registering(broker, now)
             && !self.demotions.detector.is_unresponsive(broker, now)
     }
 }

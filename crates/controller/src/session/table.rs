@@ -29,6 +29,8 @@ pub(crate) struct BrokerSessionTable {
     sessions: BTreeMap<NodeId, Session>,
     /// The epoch and time of each broker's last fencing because of a refused connection.
     fast_fences: BTreeMap<NodeId, (BrokerEpoch, Duration)>,
+    /// When a process last tried to register with each broker's ID.
+    registration_attempts: BTreeMap<NodeId, Duration>,
 }
 
 #[derive(Debug)]
@@ -78,6 +80,7 @@ impl BrokerSessionTable {
             timeout,
             sessions: BTreeMap::new(),
             fast_fences: BTreeMap::new(),
+            registration_attempts: BTreeMap::new(),
         }
     }
 
@@ -89,6 +92,7 @@ impl BrokerSessionTable {
     ) {
         self.sessions.clear();
         self.fast_fences.clear();
+        self.registration_attempts.clear();
         for (broker, epoch) in brokers {
             self.on_registered(broker, epoch, now);
         }
@@ -109,6 +113,18 @@ impl BrokerSessionTable {
             contenders: BTreeMap::new(),
         };
         self.sessions.insert(broker, session);
+    }
+
+    /// A process tries to register with the ID of a known broker. This does not extend the session, because the process
+    /// may be waiting for it to end.
+    pub(crate) fn on_registration_attempt(&mut self, broker: NodeId, now: Duration) {
+        self.registration_attempts.insert(broker, now);
+    }
+
+    /// Whether a process has tried to register with the broker's ID within the last session timeout.
+    pub(crate) fn is_registering(&self, broker: NodeId, now: Duration) -> bool {
+        let attempt = self.registration_attempts.get(&broker);
+        attempt.is_some_and(|at| now.saturating_sub(*at) < self.timeout)
     }
 
     /// A registered broker has sent a heartbeat.

@@ -134,7 +134,8 @@ impl Scene {
         self.decide(event);
     }
 
-    fn decide(&mut self, event: ControllerEvent) {
+    /// Runs one batch. Without an event, only the time has passed.
+    fn decide(&mut self, event: impl Into<Option<ControllerEvent>>) {
         let Self {
             cluster,
             engine,
@@ -145,14 +146,13 @@ impl Scene {
             .open_batch(&cluster.image, cluster.image.offset() + 1, 1, *now)
             .unwrap()
             .unwrap();
-        engine.decide(
-            &mut batch,
-            event,
-            DecisionTime {
+        if let Some(event) = event.into() {
+            let time = DecisionTime {
                 monotonic: *now,
                 wall_ms: 0,
-            },
-        );
+            };
+            engine.decide(&mut batch, event, time);
+        }
         if let BatchRequirement::Commit(records) = engine.close_batch(&mut batch, true, *now) {
             cluster.commit(&records);
             cluster.check_snapshot();

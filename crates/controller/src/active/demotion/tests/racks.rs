@@ -99,3 +99,66 @@ fn a_cut_off_controller_resigns_again_once_it_has_a_successor() {
         assert_eq!(scene.engine.demotions.wants_resignation, has_successor);
     }
 }
+
+/// A new process of the broker tries to register, with the broker's disk or with an empty one.
+fn register(scene: &mut Scene, id: i32, has_new_disk: bool) {
+    let registration = Box::new(rpc::RegistrationParams {
+        incarnation_id: types::Uuid::from_bytes([7; 16]),
+        log_dirs: registration(if has_new_disk { id + 10 } else { id }).log_dirs,
+        ..registration(id)
+    });
+    let (reply, _response) = reply();
+    scene.decide(ControllerEvent::Register {
+        registration,
+        reply,
+    });
+}
+
+#[test]
+fn a_controller_does_not_resign_while_restarted_brokers_try_to_register() {
+    for case @ (fenced, restarted, attempts, has_new_disk, resigns) in [
+        (&[][..], &[1, 2, 3][..], 6, false, false),
+        (&[], &[1, 2, 3], 6, true, false),
+        (&[], &[1, 2], 6, false, false),
+        (&[1, 2], &[1, 2], 6, false, false),
+        (&[], &[1], 6, false, true),
+        (&[], &[1, 2, 3], 2, false, false),
+        (&[], &[1, 2, 3], 1, false, true),
+    ] {
+        let mut scene = Scene::new(100);
+        scene.silent = fenced.to_vec();
+        scene.run(4, healthy);
+        scene.engine.begin_term(&scene.cluster.image, scene.now);
+        scene.engine.has_successor = true;
+        let old_epoch = scene.cluster.epoch(NodeId(1));
+        for half_second in 0..6 {
+            for id in restarted.iter().filter(|_| half_second < attempts) {
+                register(&mut scene, *id, has_new_disk);
+            }
+            scene.now += SECOND / 2;
+        }
+        assert_eq!(scene.cluster.epoch(NodeId(1)), old_epoch, "{case:?}");
+        scene.decide(None);
+        let has_resigned = scene.engine.demotions.wants_resignation;
+        register(&mut scene, 1, has_new_disk);
+        let still_waits = scene.cluster.epoch(NodeId(1)) == old_epoch;
+        assert_eq!((has_resigned, still_waits), (resigns, resigns), "{case:?}");
+    }
+}
+
+#[test]
+fn a_controller_does_not_resign_after_the_sessions_of_restarted_brokers_have_ended() {
+    let mut scene = Scene::new(100);
+    (scene.silent, scene.engine.has_successor) = (vec![1, 2], true);
+    scene.run(1, healthy);
+    scene.now += SECOND;
+    register(&mut scene, 1, true);
+    register(&mut scene, 2, true);
+    for is_live in [[false, false, true], [false; 3]] {
+        scene.now += SECOND;
+        scene.decide(None);
+        assert!(!scene.engine.demotions.wants_resignation);
+        let image = &scene.cluster.image;
+        assert_eq!([1, 2, 3].map(|id| image.is_live(NodeId(id))), is_live);
+    }
+}
