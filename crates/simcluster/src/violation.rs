@@ -46,17 +46,19 @@ pub(crate) fn exit_on_panic() {
 }
 
 /// Reports a run that takes too much real time, for example because a thread spins. Call it outside the simulation.
+#[expect(clippy::exit, reason = "the simulation may never return")]
 pub(crate) fn exit_after(real_seconds: u64) {
+    let stdout = std::io::stdout();
+    let line = format!("violated no-hang: no result after {real_seconds} s of real time\n");
     #[expect(
         clippy::disallowed_methods,
         reason = "this thread has nothing else to wait for"
     )]
     std::thread::spawn(move || {
         std::thread::sleep(Duration::from_secs(real_seconds));
-        report(
-            "no-hang",
-            format_args!("no result after {real_seconds} s of real time"),
-        );
+        // `report` would wait for the lock of stdout, and a simulated thread that releases it wakes only simulated ones.
+        let _is_written = rustix::io::write(stdout, line.as_bytes()).is_ok();
+        std::process::exit(1)
     });
 }
 
