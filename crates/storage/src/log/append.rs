@@ -336,6 +336,7 @@ impl Log {
         };
         self.reserve_space(size_of(placed))?;
         self.create_folder()
+            .and_then(|()| self.allow_gaps_before(placed))
             .map_err(|error| self.dir_state.on_error(error))?;
         let now_ms = self.now_ms();
         let max_timestamp = placed.iter().map(|p| p.header.max_timestamp).max();

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use types::{LeaderEpoch, Offset};
 
-use super::{EPOCHS_FILE, LogReader, aborts, known_segments, producer_expiry};
+use super::{EPOCHS_FILE, LogReader, aborts, gap_limit, known_segments, producer_expiry};
 use crate::Error;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskFile, write_all_at};
@@ -163,6 +163,7 @@ impl LogCopy {
                 Some((_, LogFileKind::Log)) => continue,
                 Some((base, kind)) => self.auxiliary_size(base, kind) == Some(entry.size_bytes),
                 None if NAMED_FILES.contains(&entry.name.as_str()) => false,
+                None if gap_limit::is_file(&entry.name) => false,
                 None => continue,
             };
             if !is_copied {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs, TopicId};
 
+use super::gap_limit;
 use super::swap_recovery::finish_swaps;
 use crate::Error;
 use crate::disk::{DirEntry, Disk, write_all_at};
@@ -66,6 +67,7 @@ impl ListedSegment {
 pub(super) struct LogFolderListing {
     pub(super) segments: BTreeMap<Offset, ListedSegment>,
     pub(super) snapshots: BTreeSet<Offset>,
+    pub(super) gap_limit: Option<Offset>,
     pub(super) has_epochs: bool,
     pub(super) has_known_segments: bool,
     pub(super) has_previous_known_segments: bool,
@@ -103,7 +105,7 @@ impl LogFolderListing {
     pub(super) fn of_settled(entries: &[DirEntry]) -> Option<Self> {
         let is_usual = |entry: &DirEntry| match names::parse(&entry.name) {
             Some((_, kind)) => kind != LogFileKind::TransactionIndex,
-            None => USUAL_FILES.contains(&entry.name.as_str()),
+            None => USUAL_FILES.contains(&entry.name.as_str()) || gap_limit::is_file(&entry.name),
         };
         let mut listing = Self::default();
         entries.iter().for_each(|entry| listing.note(entry));
@@ -145,6 +147,8 @@ impl LogFolderListing {
         self.has_known_aborts |= entry.name == super::aborts::NAME;
         self.has_producer_expiry |= entry.name == super::producer_expiry::NAME;
         self.has_lowered |= entry.name == super::lowered_offsets::NAME;
+        // A move that was retried can leave an earlier file too.
+        self.gap_limit = self.gap_limit.max(gap_limit::parse(&entry.name));
         let Some((offset, kind)) = names::parse(&entry.name) else {
             return;
         };
@@ -162,10 +166,12 @@ impl LogFolderListing {
     }
 }
 
+/// The file of the gap limit has its suffix only so that other versions remove it.
 fn is_leftover(name: &str) -> bool {
     [names::DELETED, names::CLEANED, names::TEMPORARY]
         .iter()
         .any(|suffix| name.ends_with(suffix))
+        && !gap_limit::is_file(name)
 }
 
 fn remove(disk: &Arc<dyn Disk>, dir: &Path, name: &str) -> Result<(), Error> {

@@ -26,6 +26,7 @@ mod epochs_load;
 mod file_check;
 mod first_write;
 mod flush;
+mod gap_limit;
 mod known_segments;
 mod listing;
 mod lookup;
@@ -125,6 +126,8 @@ pub struct Log {
     log_start_offset: Offset,
     log_end_offset: Offset,
     recovery_point: Offset,
+    /// See [`gap_limit`]. `None` while the folder has no such file.
+    gap_limit: Option<Offset>,
     /// First offset of the oldest transaction whose marker may lie beyond the recovery point.
     undurable_transaction: Option<Offset>,
     epochs: LeaderEpochCache,

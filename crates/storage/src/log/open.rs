@@ -73,6 +73,7 @@ impl Log {
             log_start_offset: options.log_start_offset.min(log_start_max).max(0),
             recovery_point: options.recovery_point.min(recovery_point_max).max(0),
             topic_id,
+            gap_limit: listing.gap_limit,
             snapshots: listing.snapshots.clone(),
             lowered,
             clean_offset_max: recovery_point_max,
@@ -137,6 +138,7 @@ impl Log {
             log_start_offset: 0,
             log_end_offset: 0,
             recovery_point: 0,
+            gap_limit: None,
             epochs: LeaderEpochCache::default(),
             undurable_transaction: None,
             producers: ProducerStateManager::default(),
@@ -218,6 +220,7 @@ impl Log {
                 // Segments that Raudal has compacted reach to the next one (see `compact`). So after a power failure a
                 // gap shows lost records.
                 may_have_gaps: (self.config.compact || is_missing) && !shutdown.is_lossy(),
+                gap_limit: self.gap_limit.unwrap_or(Offset::MAX),
                 cut_position: None,
             };
             let walked = self.walk(*base, segment, rules, report)?;

@@ -12,6 +12,8 @@
 //!  in a sealed segment                  corruption, unless the machine lost power
 //!  at the end of the active segment     an incomplete write: truncated, and reported
 //! ```
+//!
+//! In the active segment, a gap beyond the [gap limit](super::gap_limit) is damage too.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -56,6 +58,8 @@ pub(super) struct RecoveryRules {
     pub(super) next_base: Option<Offset>,
     /// Whether the segment may end before the next one begins, as after Kafka's compaction.
     pub(super) may_have_gaps: bool,
+    /// No batch after a real gap ends beyond this offset.
+    pub(super) gap_limit: Offset,
     /// The position at which a sealed segment is truncated, because a first scan has found damage after a gap.
     pub(super) cut_position: Option<u64>,
 }
@@ -114,7 +118,9 @@ pub(super) fn walk(
             .or(listed.time_index_bytes)
             .is_some(),
     };
-    let scan = walk.segment.scan(start, base_offset);
+    let scan = walk
+        .segment
+        .scan(start, trusted.start_offset.unwrap_or(base_offset));
     let mut scan = scan.map_err(|e| walk.segment.corrupt(e.into()))?;
     let stop = walk.run(&mut scan, rules, report);
     // A raised offset would make this replica seem to be the most complete one.
@@ -134,6 +140,8 @@ pub(super) fn walk(
 struct ValidEntries {
     offsets: Vec<OffsetEntry>,
     times: Vec<TimeEntry>,
+    /// The base offset of the batch to which the last offset entry points.
+    start_offset: Option<Offset>,
     /// Whether the files held nothing else.
     is_whole: bool,
 }
@@ -172,9 +180,14 @@ impl ValidEntries {
             let limit = segment.relative(rules.recovery_point);
             offsets.truncate(offsets.partition_point(|entry| entry.relative_offset < limit));
         }
-        if let Some(last) = offsets.last()
-            && !segment.points_to_batch(last)?
-        {
+        let mut start_offset = None;
+        if let Some(last) = offsets.last() {
+            // The scan begins at this batch, so only the entry can show that its offset was raised.
+            start_offset = (segment.indexed_batch(last)?)
+                .filter(|header| segment.relative(header.last_offset()) <= last.relative_offset)
+                .map(|header| header.base_offset);
+        }
+        if start_offset.is_none() {
             offsets.clear();
         }
         let last = offsets.last().map_or(-1, |entry| entry.relative_offset);
@@ -185,6 +198,7 @@ impl ValidEntries {
             is_whole: were_there && is_whole_offsets && is_whole_times && kept_all,
             offsets,
             times,
+            start_offset,
         })
     }
 
@@ -243,7 +257,7 @@ impl Walk {
                     reason: "the offsets between a gap and damage may be corrupt".to_owned(),
                 });
             }
-            let scanned = match scan.next_in_place(rules.next_base) {
+            let scanned = match scan.next_in_place(rules.next_base, rules.gap_limit) {
                 Ok(Some(scanned)) => scanned,
                 Ok(None) => return missing_end(scan, rules),
                 Err(stop) => return Some(stop),

@@ -162,6 +162,7 @@ impl Log {
             log_start_offset: summary.log_start_offset,
             log_end_offset: end,
             recovery_point: end,
+            gap_limit: listing.gap_limit,
             epochs: summary.epochs,
             epochs_file: summary.epochs_file,
             markers_known_from: end,

@@ -96,6 +96,8 @@ impl Log {
     pub(crate) fn create_cleaned(&mut self, base_offset: Offset) -> Result<CleanedFiles, Error> {
         self.check_online()?;
         self.cancel_swap()?;
+        // The new segment may have gaps, and a truncation can make it the active one.
+        self.update_gap_limit(self.active_segment().base_offset())?;
         Ok(CleanedFiles {
             disk: Arc::clone(self.disk()),
             dir: Arc::clone(&self.dir),

@@ -19,6 +19,7 @@ mod damage;
 mod disk;
 mod flush;
 mod follower;
+mod gap_limit;
 mod many_segments;
 mod mirrored;
 mod missing;

@@ -89,6 +89,8 @@ impl Log {
         self.cut_segment(segment, cut)?;
         self.log_end_offset = cut.end_offset;
         self.log_start_offset = self.log_start_offset.min(cut.end_offset);
+        // A limit beyond the log would hide a raised offset in its last batch.
+        self.update_gap_limit(cut.end_offset)?;
         let mut epochs = self.epochs.clone();
         epochs.truncate_end(cut.end_offset);
         self.set_epochs(epochs)?;

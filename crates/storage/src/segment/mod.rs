@@ -445,13 +445,18 @@ impl LogSegment {
 
     /// Whether there is a batch at the entry's position, with an offset that fits the entry.
     pub(crate) fn points_to_batch(&self, entry: &OffsetEntry) -> Result<bool, Error> {
+        let header = self.indexed_batch(entry)?;
+        Ok(header.is_some_and(|header| self.relative(header.base_offset) <= entry.relative_offset))
+    }
+
+    /// The header at the entry's position; `None` if no batch begins there.
+    pub(crate) fn indexed_batch(&self, entry: &OffsetEntry) -> Result<Option<BatchHeader>, Error> {
         let position = u64::try_from(entry.position).unwrap_or(0);
         let scan = self.scan(position, self.base_offset);
         let mut scan = scan.map_err(|e| self.corrupt(e.into()))?;
         match scan.next() {
-            Ok(scanned) => Ok(scanned
-                .is_some_and(|s| self.relative(s.header.base_offset) <= entry.relative_offset)),
-            Err(ScanStopReason::Bad { .. }) => Ok(false),
+            Ok(scanned) => Ok(scanned.map(|scanned| scanned.header)),
+            Err(ScanStopReason::Bad { .. }) => Ok(None),
             Err(stop) => Err(self.corrupt(stop)),
         }
     }

@@ -157,10 +157,11 @@ impl SegmentScan {
 
     /// As [`Self::next`], but stops before a batch whose base offset, which no checksum covers, has been raised. It
     /// differs from a batch after a gap in that it would fit exactly between its neighbours, or reaches beyond
-    /// `next_base`, the base offset of the next segment.
+    /// `next_base`, the base offset of the next segment, or in the active segment beyond the log's `gap_limit`.
     pub(crate) fn next_in_place(
         &mut self,
         next_base: Option<Offset>,
+        gap_limit: Offset,
     ) -> Result<Option<ScannedBatch>, ScanStopReason> {
         let expected = self.next_offset;
         let scanned = self.next()?;
@@ -176,7 +177,7 @@ impl SegmentScan {
             next_base
         };
         let would_fit = following == Some(header.next_offset() - (header.base_offset - expected));
-        if !would_fit && next_base.is_none_or(|base| header.next_offset() <= base) {
+        if !would_fit && header.next_offset() <= next_base.unwrap_or(gap_limit) {
             return Ok(scanned);
         }
         (self.position, self.next_offset) = (position, expected);

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use simos::LinkFault;
 use storage::disk::{Disk as _, FaultDisk};
 use tokio::time::sleep;
@@ -26,6 +26,8 @@ scenarios![
     log_recovery_waits_for_the_fallback_replica,
     log_recovery_waits_for_the_fallback_replica_after_a_second_power_cut,
     log_recovery_makes_no_truncated_replica_eligible,
+    log_recovery_elects_no_replica_whose_last_offset_was_raised,
+    a_follower_whose_last_offset_was_raised_misses_no_record,
 ];
 
 const SETTINGS: &str =
@@ -131,6 +133,43 @@ async fn log_recovery_makes_no_truncated_replica_eligible() -> Result<()> {
     cluster.node(2).kill();
     sleep(ELECTION_TIME).await;
     check_after_return(&cluster, &orders).await
+}
+
+async fn log_recovery_elects_no_replica_whose_last_offset_was_raised() -> Result<()> {
+    let (cluster, orders) = write_segments(WITHOUT_CHECKPOINTS, 3).await?;
+    orders.produce(3).await?;
+    cluster.nodes.iter().for_each(SimulatedNode::cut_power);
+    raise_last_offset(cluster.node(3), 1 << 10)?;
+    start_in_order(&cluster, &[3, 2, 1]).await;
+    check_after_return(&cluster, &orders).await
+}
+
+/// The leader has a batch at the raised log end offset, so replication would continue from there.
+async fn a_follower_whose_last_offset_was_raised_misses_no_record() -> Result<()> {
+    let (cluster, orders) = write_segments(SETTINGS, 3).await?;
+    orders.produce(3).await?;
+    raise_last_offset(cluster.node(3), 1)?;
+    cluster.start_all().await;
+    orders.wait_for_full_isr("R13").await;
+    orders.transfer_leadership(3).await?;
+    orders.check_records("R1").await;
+    Ok(())
+}
+
+/// Sets these bits in the base offset of the active segment's only batch.
+fn raise_last_offset(node: &SimulatedNode, bits: u64) -> Result<()> {
+    let disk = node.disk();
+    let segment = disk.segment_paths("orders", 0).pop();
+    let segment = segment.context("no segment")?;
+    let mut contents = disk.files.contents(&segment).context("no file")?;
+    ensure!(!contents.is_empty(), "the active segment is empty");
+    for (byte, bits) in contents.iter_mut().zip(bits.to_be_bytes()) {
+        *byte |= bits;
+    }
+    disk.files.overwrite(&segment, &contents);
+    // A summary of the log would still have the true end offset.
+    let summaries = segment.ancestors().nth(2).context("no log directory")?;
+    Ok(disk.files.remove(&summaries.join("log-summaries"))?)
 }
 
 /// All machines lose power, and no follower can join the ISR of this `leader` afterwards.

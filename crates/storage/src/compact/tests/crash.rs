@@ -348,3 +348,24 @@ fn compaction_does_not_hide_a_truncated_segment_and_resumes_after_its_repair() {
     log.truncate_to(0).unwrap();
     assert_eq!(log.uncleanable(), None);
 }
+
+#[test]
+fn gaps_survive_if_a_compacted_segment_becomes_the_active_one() {
+    let bench = Bench::new();
+    for items in ["a1", "b1", "c1", "b2"] {
+        bench.produce(items);
+    }
+    bench.clean();
+    bench.disk.crash(None);
+    let active = Path::new(DIR).join("00000000000000000004.log");
+    assert!(bench.disk.exists(&active).unwrap());
+    bench.disk.remove(&active).unwrap();
+    let log = open(
+        &bench.disk,
+        &bench.clock,
+        &bench.config,
+        0,
+        LastShutdown::PowerLoss,
+    );
+    assert_eq!(log.unwrap().log_end_offset(), 4);
+}

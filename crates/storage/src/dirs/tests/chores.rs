@@ -393,7 +393,7 @@ fn housekeeping_flushes_applies_retention_and_persists_the_start_before_files_go
         bench
             .names("/d/a/t-0")
             .iter()
-            .any(|n| n.ends_with(".deleted"))
+            .any(|n| n.starts_with('0') && n.ends_with(".deleted"))
     };
     assert!(has_deleted(&bench));
     dirs.housekeep(now_ms + 360_000, &|_| Some(30));
@@ -597,7 +597,9 @@ fn a_file_that_cannot_be_removed_is_retried_and_does_not_block_others() {
     dirs.housekeep(NOW_MS + 300_000, &|_| Some(30));
     let deleted = || {
         let names = bench.names("/d/a/t-0").into_iter();
-        names.filter(|name| name.ends_with(".deleted")).count()
+        names
+            .filter(|name| name.starts_with('0') && name.ends_with(".deleted"))
+            .count()
     };
     // This flush removes the previous list of segments, which would otherwise meet the fault.
     dirs.housekeep(NOW_MS + 330_000, &|_| Some(30));

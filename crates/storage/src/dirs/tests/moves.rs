@@ -176,6 +176,11 @@ fn a_moved_log_keeps_its_contents_and_frees_its_source_once_confirmed() {
     assert_eq!(log.lock().segment_summaries().unwrap(), segments);
     assert_eq!(log.lock().dir(), Path::new("/d/b/t-0"));
     assert_eq!(dirs.checkpointed_high_watermark(&tp(0)), 11);
+    assert!(
+        bench
+            .names("/d/b/t-0")
+            .contains(&"gap-limit-0.deleted".to_owned())
+    );
     assert!(matches!(
         reader.read(2, 100, 12, true),
         Err(ReadError::Changed)

@@ -55,7 +55,7 @@ fn indexes_that_were_built_anew_survive_a_power_cut() {
 }
 
 /// The bytes of one record, as a leader has them at that offset.
-fn copied(offset: Offset) -> Bytes {
+pub(super) fn copied(offset: Offset) -> Bytes {
     let batch = batch(1);
     let mut bytes = batch.bytes().to_vec();
     bytes[..8].copy_from_slice(&offset.to_be_bytes());

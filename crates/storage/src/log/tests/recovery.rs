@@ -416,6 +416,7 @@ fn leftover_files_are_removed_but_not_those_of_a_damaged_compaction() {
     let bench = Bench::new();
     let mut log = filled(&bench, 2);
     log.close().unwrap();
+    let names = bench.names();
     for name in [
         "00000000000000000009.log.deleted",
         "x.tmp",
@@ -424,7 +425,7 @@ fn leftover_files_are_removed_but_not_those_of_a_damaged_compaction() {
         bench.disk.overwrite(&bench.path(name), b"x");
     }
     bench.open(log.recovery_point(), LastShutdown::Clean);
-    assert_eq!(bench.names().len(), 5, "{:?}", bench.names());
+    assert_eq!(bench.names(), names);
     bench
         .disk
         .overwrite(&bench.path("00000000000000000000.log.swap"), b"x");
@@ -432,7 +433,7 @@ fn leftover_files_are_removed_but_not_those_of_a_damaged_compaction() {
         .try_open(log.recovery_point(), LastShutdown::Clean)
         .unwrap_err();
     assert!(matches!(error, Error::Corrupt { .. }), "{error}");
-    assert_eq!(bench.names().len(), 6, "{:?}", bench.names());
+    assert_eq!(bench.names().len(), names.len() + 1, "{:?}", bench.names());
 }
 
 #[test]

@@ -154,7 +154,7 @@ fn files_are_renamed_first_and_removed_after_the_delay() {
         bench
             .names()
             .iter()
-            .filter(|n| n.ends_with(".deleted"))
+            .filter(|n| n.starts_with('0') && n.ends_with(".deleted"))
             .count()
     };
     assert!(deleted(&bench) > 3);

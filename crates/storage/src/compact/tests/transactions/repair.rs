@@ -246,7 +246,11 @@ fn repair_keeps_the_segment_if_the_source_is_short_diverged_or_lacks_the_batch()
     for source in sources {
         let bench = replica(true, SCRIPT);
         bench.damage(1, |bytes| *bytes.last_mut().unwrap() ^= 1);
-        let files = || (bench.names(), bench.disk.contents(&bench.paths(".log")[1]));
+        let files = || {
+            let mut names = bench.names();
+            names.retain(|name| !name.starts_with("gap-limit-"));
+            (names, bench.disk.contents(&bench.paths(".log")[1]))
+        };
         let before = files();
         bench.repair_from(&source).unwrap();
         assert_eq!((&*bench.gaps(), files()), ("[2..5]", before));
