@@ -52,7 +52,8 @@ fn report_full_disk(broker: &TestBroker) {
 
 fn has_deleted_entries(broker: &TestBroker, folder: &str) -> bool {
     let entries = broker.disk.list(Path::new(folder)).expect("listed");
-    entries.iter().any(|entry| entry.name.contains("delete"))
+    let mut names = entries.iter().map(|entry| &entry.name);
+    names.any(|name| name.contains("delete") && !name.starts_with("gap-limit-"))
 }
 
 #[tokio::test]
