@@ -140,8 +140,8 @@ fn a_log_that_grows_before_its_turn_is_written_in_steps_and_pauses_copies() {
         append_mebibytes(&growing, 30);
         let report = move || sender.send(growing.lock().has_sync_backlog()).unwrap();
         disk.meanwhile(DiskOperation::Sync, report);
-        // 34 MiB take 17 steps of at least two calls each.
-        disk.plan(Some(DiskOperation::Writeback), 30, 1, DiskFault::Errno(EIO));
+        // 34 MiB take 17 steps of at least two calls each. An I/O error would make the disk list each lost byte.
+        disk.plan(Some(DiskOperation::Writeback), 30, 1, DiskFault::Killed);
     });
     dirs.housekeep(NOW_MS, &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 0);
