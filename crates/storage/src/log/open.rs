@@ -233,6 +233,10 @@ impl Log {
             }
             segments.push(segment);
             if walked.is_cut {
+                if next_base.is_some() && self.gap_limit.is_some() {
+                    // The limit must cover a closed segment before that becomes the active one.
+                    self.update_gap_limit(self.log_end_offset)?;
+                }
                 self.remove_after_cut(listed.get(i + 1..).unwrap_or_default(), report)?;
                 break;
             }

@@ -84,13 +84,17 @@ impl Log {
         segment: &Arc<LogSegment>,
         cut: &CutPosition,
     ) -> Result<(), Error> {
+        if index + 1 < self.segments.len() {
+            // The limit must cover a closed segment before that becomes the active one.
+            self.update_gap_limit(self.segments[index + 1].base_offset())?;
+        }
         self.remove_segment_files_from(index + 1)?;
         self.change_segments(|segments| segments.truncate(index + 1));
         self.cut_segment(segment, cut)?;
         self.log_end_offset = cut.end_offset;
         self.log_start_offset = self.log_start_offset.min(cut.end_offset);
         // A limit beyond the log would hide a raised offset in its last batch.
-        self.update_gap_limit(cut.end_offset)?;
+        self.update_gap_limit(0)?;
         let mut epochs = self.epochs.clone();
         epochs.truncate_end(cut.end_offset);
         self.set_epochs(epochs)?;

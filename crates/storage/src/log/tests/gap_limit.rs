@@ -175,17 +175,43 @@ fn a_gap_that_is_gone_hides_no_raised_offset() {
     }
 }
 
-#[test]
-fn a_closed_segment_from_a_compacted_replica_keeps_its_gaps() {
+/// A durable log whose closed segment an operator has replaced with that of a compacted replica, up to `size_bytes`.
+fn with_foreign_segment(size_bytes: usize) -> Bench {
     let bench = Bench::new();
     let mut log = bench.create();
-    for _ in 0..5 {
+    for _ in 0..6 {
         append(&mut log, 1);
     }
-    log.roll(5).unwrap();
+    log.roll(6).unwrap();
     append(&mut log, 1);
-    let compacted = [copied(0), copied(4)].concat();
+    log.flush().unwrap();
+    let mut compacted = [0, 3, 4, 5].map(copied).concat();
+    compacted.truncate(size_bytes);
     bench.disk.overwrite(&bench.path(SEGMENT), &compacted);
-    let log = bench.open(0, LastShutdown::PowerLoss);
-    assert_eq!(offsets(&log), [(0, 0), (4, 4), (5, 5)]);
+    bench
+}
+
+#[test]
+fn a_foreign_segment_keeps_its_gaps_if_a_truncation_into_it_is_killed() {
+    for skip in 0.. {
+        let bench = with_foreign_segment(usize::MAX);
+        let mut log = bench.open(0, LastShutdown::PowerLoss);
+        bench.disk.plan(None, skip, u64::MAX, DiskFault::Killed);
+        let is_complete = log.truncate_to(5).is_ok();
+        bench.disk.heal();
+        let found = offsets(&bench.open(0, LastShutdown::Killed));
+        assert_eq!(found[..3], [(0, 0), (3, 3), (4, 4)], "call {skip}");
+        if is_complete {
+            break;
+        }
+    }
+}
+
+#[test]
+fn a_foreign_segment_keeps_its_gaps_after_recovery_has_truncated_it() {
+    let bench = with_foreign_segment(3 * copied(0).len() + 20);
+    for _ in 0..2 {
+        let log = bench.open(0, LastShutdown::PowerLoss);
+        assert_eq!(offsets(&log), [(0, 0), (3, 3), (4, 4)]);
+    }
 }
