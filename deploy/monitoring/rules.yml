@@ -138,6 +138,14 @@ groups:
     annotations:
       summary: "Log directory {{ $labels.dir }} on {{ $labels.instance }} is offline."
       runbook_url: "docs/monitoring.md#raudallogdiroffline"
+  - alert: RaudalReplicasOffline
+    expr: "kafka_server_replicamanager_offlinereplicacount{job=~\"raudal.*\"} > 0 unless on (job, instance) raudal_log_dir_offline{job=~\"raudal.*\"} == 1"
+    for: "5m"
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.instance }} cannot use the logs of {{ $value }} replicas."
+      runbook_url: "docs/monitoring.md#raudalreplicasoffline"
   - alert: RaudalDiskFull
     expr: "raudal_disk_full{job=~\"raudal.*\"} == 1"
     for: "0m"

@@ -94,17 +94,24 @@ impl AuditSource for ReplicaAuditService {
 
 /// Blocks for the disk.
 fn data_loss(state: &BrokerState) -> DataLossReport {
-    let records = |(topic_id, partition), offsets: std::ops::Range<Offset>| MissingRecords {
-        partition: PartitionId {
-            topic_id,
-            partition,
-        },
+    let id = |(topic_id, partition)| PartitionId {
+        topic_id,
+        partition,
+    };
+    let records = |key, offsets: std::ops::Range<Offset>| MissingRecords {
+        partition: id(key),
         from_offset: offsets.start,
         end_offset: offsets.end,
     };
-    let partitions = state.partitions.all().into_iter();
-    let online = partitions.filter(|partition| !state.is_on_failed_disk(partition));
-    let missing = online.flat_map(|partition| {
+    let mut partitions = state.partitions.all();
+    partitions.retain(|partition| !state.is_on_failed_disk(partition));
+    let damaged = state.failed_partitions.damaged().into_keys();
+    let unopened = damaged.filter(|key| state.partitions.get(key.0, key.1).is_none());
+    let out_of_service = partitions
+        .iter()
+        .filter(|partition| partition.is_out_of_service());
+    let offline = unopened.chain(out_of_service.map(|partition| partition.key()));
+    let missing = partitions.iter().flat_map(|partition| {
         let ranges = partition.missing().into_iter();
         ranges.map(move |offsets| records(partition.key(), offsets))
     });
@@ -118,6 +125,7 @@ fn data_loss(state: &BrokerState) -> DataLossReport {
     DataLossReport {
         missing: missing.collect(),
         discarded: discarded.collect(),
+        offline: offline.map(id).collect(),
         recovery_blockers: state.replication.recovery.blockers.lock().clone(),
     }
 }

@@ -1,6 +1,6 @@
-//! Asks each broker which records it has lost or discarded, and why partitions cannot be recovered.
+//! Asks each broker which records it has lost or discarded, which logs it cannot use, and why partitions cannot be recovered.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use client::Admin;
@@ -8,7 +8,7 @@ use client::admin::ClusterDescription;
 use client::metadata::Cluster;
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
-use rpc::audit::MissingRecords;
+use rpc::audit::{MissingRecords, PartitionId};
 use tokio::time::{sleep, timeout};
 use types::{LeaderEpoch, Offset, TopicPartition};
 
@@ -44,6 +44,8 @@ pub struct ClusterDataLoss {
     pub unchecked_count: usize,
     /// Why the controller leaves partitions without a complete replica offline.
     pub recovery_blockers: Vec<String>,
+    /// By broker, the replicas whose logs cannot be opened or written, although their log directories are online.
+    pub offline: BTreeMap<i32, Vec<TopicPartition>>,
 }
 
 /// Asks all live brokers, which must be Raudal's. Where there is an authorizer, they respond only to users who may audit.
@@ -74,10 +76,15 @@ pub(crate) async fn data_loss(
         .map(|topic| (topic.id, &*topic.name))
         .collect();
     // The records of a deleted topic are left out.
+    let name_of = |id: PartitionId| {
+        Some(TopicPartition::new(
+            *names.get(&id.topic_id.0)?,
+            id.partition,
+        ))
+    };
     let named = |broker, records: MissingRecords| {
-        let topic = names.get(&records.partition.topic_id.0)?;
         Some(ReplicaDataLoss {
-            partition: TopicPartition::new(*topic, records.partition.partition),
+            partition: name_of(records.partition)?,
             broker,
             from_offset: records.from_offset,
             end_offset: records.end_offset,
@@ -88,6 +95,9 @@ pub(crate) async fn data_loss(
     for (broker, report) in join_all(requests).await.into_iter().flatten() {
         let missing = report.missing.into_iter();
         (loss.missing).extend(missing.filter_map(|records| named(broker, records)));
+        for partition in report.offline.into_iter().filter_map(name_of) {
+            loss.offline.entry(broker).or_default().push(partition);
+        }
         let notes = report.discarded.into_iter();
         discarded
             .extend(notes.filter_map(|(records, epoch)| Some((named(broker, records)?, epoch))));

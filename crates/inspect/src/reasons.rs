@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use client::admin::QuorumDescription;
 use config::server::VoterMismatch;
 use serde::Serialize;
+use types::TopicPartition;
 use utoipa::ToSchema;
 
 use crate::controllers::{LOSS, REMEDY};
@@ -22,6 +23,8 @@ const NAMED_REPLICAS_MAX: usize = 10;
 
 const RECOVERY_REMEDY: &str = "start all brokers; if that is not enough or they cannot come back, `kcli partition \
                                elect-unclean TOPIC` elects the most complete live replica, and may lose records";
+const OFFLINE_REMEDY: &str =
+    "remove the cause that the broker has logged, and restart it if the replicas stay offline";
 const DISCARDED_REMEDY: &str = "a log that was set aside is in a `-stray` directory, which `kcli \
     debug dump-log --events` reads; to accept the loss, remove the directory `discarded` from \
     that broker's log directories";
@@ -189,6 +192,8 @@ fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     }
     let full_disks = broker_conditions::full_disks(snapshot, &reasons);
     reasons.extend(full_disks);
+    let offline = snapshot.data_loss.offline.iter();
+    reasons.extend(offline.map(|(broker, partitions)| offline_replicas(*broker, partitions)));
     reasons.extend(incomplete(&snapshot.data_loss.missing));
     reasons.extend(remote::unknown(snapshot));
     reasons.extend(snapshot.remote.repairing());
@@ -223,6 +228,27 @@ fn incomplete(missing: &[ReplicaDataLoss]) -> Vec<HealthReason> {
     reasons
 }
 
+/// The metadata do not show these replicas as offline, and a partition without another eligible replica keeps its leader.
+fn offline_replicas(broker: i32, partitions: &[TopicPartition]) -> HealthReason {
+    let mut partitions: Vec<_> = partitions.iter().collect();
+    partitions.sort_by_key(|&partition| (is_internal(&partition.topic), partition));
+    let named = list_replicas(partitions.iter().map(ToString::to_string));
+    let message = format!("broker {broker} cannot use the logs of {named}");
+    HealthReason {
+        remedy: Some(OFFLINE_REMEDY.to_owned()),
+        ..HealthReason::new("replicaOffline", message).blames([broker])
+    }
+}
+
+/// Joins the first descriptions, and counts the others.
+fn list_replicas(mut descriptions: impl ExactSizeIterator<Item = String>) -> String {
+    let mut named: Vec<_> = descriptions.by_ref().take(NAMED_REPLICAS_MAX).collect();
+    if descriptions.len() > 0 {
+        named.push(format!("{} more", descriptions.len()));
+    }
+    named.join(", ")
+}
+
 /// One reason for each broker that has discarded records which the leaders lack.
 fn discarded(records: &[ReplicaDataLoss]) -> Vec<HealthReason> {
     let brokers: BTreeSet<i32> = records.iter().map(|range| range.broker).collect();
@@ -232,17 +258,13 @@ fn discarded(records: &[ReplicaDataLoss]) -> Vec<HealthReason> {
             .filter(|range| range.broker == broker)
             .collect();
         own.sort_by_key(|range| is_internal(&range.partition.topic));
-        let named = own.iter().take(NAMED_REPLICAS_MAX).map(|range| {
+        let named = own.iter().map(|range| {
             let (first, last) = (range.from_offset, range.end_offset - 1);
             format!("offsets {first}-{last} of {}", range.partition)
         });
-        let mut named: Vec<_> = named.collect();
-        if own.len() > named.len() {
-            named.push(format!("{} more", own.len() - named.len()));
-        }
         let message = format!(
             "broker {broker} has truncated or set aside records that the leader lacks: {}",
-            named.join(", ")
+            list_replicas(named)
         );
         HealthReason {
             remedy: Some(DISCARDED_REMEDY.to_owned()),
@@ -447,7 +469,7 @@ mod tests {
     #[test]
     fn missing_records_of_the_users_topics_are_named_first() {
         let missing = |topic: &str, partition| ReplicaDataLoss {
-            partition: types::TopicPartition::new(topic, partition),
+            partition: TopicPartition::new(topic, partition),
             broker: 1,
             from_offset: 0,
             end_offset: 1,
@@ -464,7 +486,7 @@ mod tests {
     #[test]
     fn what_a_replica_lacks_is_told_in_one_line() {
         let missing = |broker, from_offset, end_offset| ReplicaDataLoss {
-            partition: types::TopicPartition::new("t", 3),
+            partition: TopicPartition::new("t", 3),
             broker,
             from_offset,
             end_offset,

@@ -39,6 +39,7 @@ locals {
         "(count(process_open_fds${local.selector}) or vector(0)) < ${length(var.nodes)}",
         "sum(kafka_controller_kafkacontroller_activecontrollercount${local.selector}) < 1",
         "sum(kafka_controller_kafkacontroller_offlinepartitionscount${local.selector}) > 0",
+        "sum(kafka_server_replicamanager_offlinereplicacount${local.selector}) > 0",
         "sum(kafka_server_replicamanager_underreplicatedpartitions${local.selector}) > 0",
       ])
       remedy = "A node does not report, no controller is active, or partitions are offline or under-replicated. Run `kcli cluster health`."

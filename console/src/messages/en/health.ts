@@ -185,6 +185,11 @@ const reasons: Record<
     remedy:
       'Export the records that you need with “kcli debug dump-log --events”, then remove the directory “discarded” from the broker’s log directories.',
   },
+  replicaOffline: {
+    title: () => 'A broker cannot use some logs',
+    meaning: 'They cannot be opened or written. A partition without another in-sync replica is unavailable.',
+    remedy: 'Remove the cause that the broker has logged, and restart it if the replicas stay offline.',
+  },
   recordsMissing: {
     title: () => 'Log files are missing or damaged',
     meaning: 'A replica has lost records that it had stored.',

@@ -197,6 +197,13 @@ const es: typeof en = {
       remedy:
         'Exporta los registros que necesites con «kcli debug dump-log --events» y borra el directorio «discarded» de los directorios de logs del broker.',
     },
+    replicaOffline: {
+      title: () => 'Un broker no puede usar algunos logs',
+      meaning:
+        'No se pueden abrir o escribir. Una partición sin otra réplica sincronizada no está disponible.',
+      remedy:
+        'Elimina la causa que el broker ha registrado y reinícialo si las réplicas siguen fuera de línea.',
+    },
     recordsMissing: {
       title: () => 'Hay archivos de log perdidos o dañados',
       meaning: 'Una réplica ha perdido registros que tenía guardados.',

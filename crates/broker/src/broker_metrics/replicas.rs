@@ -142,7 +142,7 @@ impl<'a> ReplicaMetricsScan<'a> {
         let Some(replica) = replica else {
             return;
         };
-        self.offline_count += usize::from(replica.is_stopped);
+        self.offline_count += usize::from(replica.is_offline);
         let leads = scanned_replica.registration.leader == Some(state.node_id());
         scanned_replica.high_watermark = leads.then_some(replica.high_watermark);
         scanned_replica.log = partition.log_stats();

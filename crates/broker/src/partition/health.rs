@@ -30,6 +30,11 @@ use super::gaps::{RepairableGaps, is_within};
 use super::{Partition, State};
 
 impl State {
+    /// A failed append counts until the next check, whose smaller write may succeed although appends keep failing.
+    pub(super) const fn is_out_of_service(&self) -> bool {
+        self.health.is_out_of_service || self.health.is_unfit
+    }
+
     /// Ends a follower's session with a storage error, upon which the leader removes it from the ISR.
     pub(super) fn refuse_session(&mut self) {
         if let Some(follower) = self.replica.following_mut()
@@ -51,7 +56,8 @@ impl Partition {
             return false;
         }
         if let ReplicaRole::Stopped(stop) = state.replica.role() {
-            return !matches!(stop, ReplicaStopReason::CannotLead(_));
+            state.health.is_out_of_service = matches!(stop, ReplicaStopReason::CannotLead(_));
+            return !state.health.is_out_of_service;
         }
         let (is_out_of_service, is_complete) = {
             let mut log = self.log.lock();
@@ -59,10 +65,16 @@ impl Partition {
             let is_out_of_service = log.is_offline() || state.health.is_unfit;
             (is_out_of_service, !log.wants_repair())
         };
+        state.health.is_out_of_service = is_out_of_service;
         if is_out_of_service {
             state.refuse_session();
         }
         !is_out_of_service && is_complete
+    }
+
+    /// Whether the log is offline or unwritable.
+    pub(crate) fn is_out_of_service(&self) -> bool {
+        self.state.lock().is_out_of_service()
     }
 
     /// Has the next retry of failed partitions report the damage that a read may have found.

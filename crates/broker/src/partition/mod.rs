@@ -148,6 +148,8 @@ struct Health {
     /// The log could not be written, for another reason than a full disk. The replica refuses to follow
     /// until it can be: once in sync it might be elected.
     is_unfit: bool,
+    /// The last [`Partition::check_health`] found the log offline, or unable to store records or a leader epoch.
+    is_out_of_service: bool,
     /// Another leader was asked for, and may be there already: nothing is served.
     is_suspended: bool,
     /// Whether the replica is elected, but its log has to be repaired from the bucket before it leads.

@@ -18,8 +18,8 @@ const LOCK_WAIT_MAX: Duration = Duration::from_millis(200);
 /// A snapshot of a replica's replication state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReplicaStats {
-    /// It serves nothing, and does not follow.
-    pub(crate) is_stopped: bool,
+    /// The replica is stopped, or its log is offline or unwritable.
+    pub(crate) is_offline: bool,
     pub(crate) high_watermark: Offset,
 }
 
@@ -95,7 +95,8 @@ impl Partition {
             }
         }
         Some(ReplicaStats {
-            is_stopped: matches!(state.replica.role(), ReplicaRole::Stopped(_)),
+            is_offline: matches!(state.replica.role(), ReplicaRole::Stopped(_))
+                || state.is_out_of_service(),
             high_watermark: state.replica.high_watermark(),
         })
     }

@@ -188,9 +188,18 @@ async fn the_only_replica_that_could_lead_stays_and_serves_once_its_log_opens() 
     broker.keep_house(20).await;
     let asked = broker.ask(|| Err(AlterPartitionError::Invalid)).await;
     assert!(asked.is_empty());
+    assert_eq!(count_offline_replicas(&broker).await, 1);
     broker.disk.heal();
     broker.keep_house(1).await;
     append(&broker, id).expect("appended");
+    assert_eq!(count_offline_replicas(&broker).await, 0);
+}
+
+/// The number that `kcli cluster health` gets from the broker.
+async fn count_offline_replicas(broker: &TestBroker) -> usize {
+    let service = crate::audit::ReplicaAuditService::new(Arc::clone(&broker.state));
+    let report = rpc::audit::AuditSource::data_loss(&service).await;
+    report.expect("a report").offline.len()
 }
 
 #[tokio::test]

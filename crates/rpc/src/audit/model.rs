@@ -49,6 +49,8 @@ pub struct DataLossReport {
     pub discarded: Vec<(MissingRecords, LeaderEpoch)>,
     /// Why the controller leaves partitions without a complete replica offline.
     pub recovery_blockers: Vec<String>,
+    /// Replicas whose logs cannot be opened or written, although their log directories are online.
+    pub offline: Vec<PartitionId>,
 }
 
 /// Records that a replica should have but has lost.

@@ -105,7 +105,9 @@ pub(super) fn data_loss_to_wire(report: DataLossReport) -> wire::MissingResponse
         records: Some(missing_to_wire(records)),
         last_epoch: last_epoch.0,
     });
+    let offline = report.offline.iter().take(MISSING_MAX);
     wire::MissingResponse {
+        offline: offline.map(partition_to_wire).collect(),
         missing: missing.map(missing_to_wire).collect(),
         discarded: discarded.collect(),
         recovery_blockers: report.recovery_blockers,
@@ -118,7 +120,9 @@ pub(super) fn data_loss_from_wire(response: wire::MissingResponse) -> Option<Dat
         let records = missing_from_wire(discarded.records.as_ref()?)?;
         Some((records, LeaderEpoch(discarded.last_epoch)))
     });
+    let offline = response.offline.iter().map(partition_from_wire);
     Some(DataLossReport {
+        offline: offline.collect::<Result<_, _>>().ok()?,
         missing: missing.collect::<Option<_>>()?,
         discarded: discarded.collect::<Option<_>>()?,
         recovery_blockers: response.recovery_blockers,

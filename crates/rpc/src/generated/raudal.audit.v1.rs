@@ -93,6 +93,9 @@ pub struct MissingResponse {
     /// Why the controller leaves partitions without a complete replica offline, one sentence for each cause.
     #[prost(string, repeated, tag = "3")]
     pub recovery_blockers: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Replicas whose logs cannot be opened or written, although their log directories are online.
+    #[prost(message, repeated, tag = "4")]
+    pub offline: ::prost::alloc::vec::Vec<Partition>,
 }
 /// Records that the broker has truncated below its high watermark, or has set aside with their log.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -37,6 +37,7 @@ fn data_loss() -> DataLossReport {
         missing: vec![MISSING],
         discarded: vec![(MISSING, LeaderEpoch(4))],
         recovery_blockers: vec!["t-0: the logs diverge".to_owned()],
+        offline: vec![HERE],
     }
 }
 

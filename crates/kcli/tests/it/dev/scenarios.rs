@@ -254,6 +254,27 @@ pub(super) fn an_audit_finds_the_batch_that_was_changed_on_one_replica(binary: &
     }
 }
 
+/// No other replica can lead, so the partition keeps its leader and a full ISR.
+pub(super) fn health_reports_the_only_replica_while_its_log_is_unusable(binary: &Path) {
+    let cluster = Cluster::start(binary, 1);
+    let reports_offline_replica = || {
+        let health = cluster.kcli("cluster health -o json").exits(10).json();
+        let reason = &health["reasons"][0];
+        assert_eq!(reason["code"], "replicaOffline", "{health}");
+        assert_eq!(reason["message"], "broker 1 cannot use the logs of t-0");
+    };
+    cluster.kcli("topic create t -p 1 -r 1").ok();
+    cluster.kcli("perf produce t -n 10 --size 10").ok();
+    cluster.kcli("dev stop --timeout 60s").ok();
+    let segment = cluster.path("dev/node-1/data/t-0/00000000000000000000.log");
+    let intact = fs::read(&segment).expect("a segment");
+    fs::write(&segment, &intact[..intact.len() - 1]).expect("written");
+    cluster.kcli("dev restart 1 --timeout 120s").ok();
+    reports_offline_replica();
+    fs::write(&segment, intact).expect("written");
+    cluster.kcli("cluster health --wait 120s").ok();
+}
+
 /// One replica loses the first half of its log: it gets it back if it knows of that, else an audit tells.
 pub(super) fn an_audit_tells_lost_records_from_those_that_retention_deletes(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
