@@ -136,7 +136,7 @@ pub(super) fn a_replica_that_does_not_get_in_sync_stops_the_roll(binary: &Path) 
     fs::create_dir(&log).expect("created");
     let line = "cluster roll --yes --only 2 --wait 10s";
     let stopped = cluster.kcli(line).exits(10);
-    let why = "after 10 s: topic t: partition 0 is under-replicated (out of sync: broker 2)";
+    let why = "after 10 s: broker 2 cannot use the logs of t-0";
     assert!(stopped.stderr.contains(why), "{}", stopped.stderr);
     // A running broker keeps trying to open the log, and could find the file missing or empty.
     cluster.kcli("dev stop 2").ok();
