@@ -89,7 +89,7 @@ fn compaction_does_not_rewrite_segments_without_removable_records() {
         bench
             .names()
             .iter()
-            .all(|name| !name.ends_with(".log.deleted"))
+            .all(|name| !name.ends_with(".deleted") || name.starts_with("gap-limit-"))
     );
     // The segment is only read.
     assert!(bench.disk.calls() - calls < 20);
