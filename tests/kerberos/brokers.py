@@ -107,7 +107,7 @@ class Cluster:
     def await_brokers(self):
         for node, broker in self.brokers.items():
             until(broker, functools.partial(is_listening, node))
-        self.admin("cluster", "health", "--wait", "120s")
+        self.admin("cluster", "health", "--wait", "120s", "--min-brokers", str(len(self.brokers)))
 
     def restart(self, *variables):
         for node, (prefix, command) in self.commands.items():

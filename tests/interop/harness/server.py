@@ -6,6 +6,7 @@ import os
 import pathlib
 import random
 import socket
+import struct
 import subprocess
 import tempfile
 import time
@@ -16,6 +17,8 @@ REQUEST_THREADS = "KAFKA_RAUDAL_REQUEST_THREADS"
 CLUSTER_ID = "aW50ZXJvcC1jbHVzdGVyLQ"
 # Below those that the kernel gives to whoever dials.
 PORTS = range(10_240, 28_000)
+# The size, API key, version, correlation ID and a null client ID.
+API_VERSIONS_REQUEST = struct.pack(">ihhih", 10, 18, 0, 0, -1)
 
 PROPERTIES = """\
 process.roles=broker,controller
@@ -112,10 +115,13 @@ def kafka(libs, properties):
 
 
 def await_port(process, port, log):
+    """Waits for a response. Raudal binds its port before it registers, and responds only once it is unfenced."""
     deadline = time.monotonic() + START_S
     while time.monotonic() < deadline and process.poll() is None:
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 1):
-            return
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 1) as connection:
+            connection.sendall(API_VERSIONS_REQUEST)
+            if connection.recv(4096):
+                return
         time.sleep(0.05)
     tail = log.read_text(errors="replace")[-3000:]
     raise SystemExit(f"the server did not start (exit code {process.poll()}):\n{tail}")
