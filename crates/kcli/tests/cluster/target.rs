@@ -10,6 +10,8 @@ use lab::cluster::{HOST, ServerInstallation};
 use lab::ports::ReservedPort;
 use parking_lot::Mutex;
 use serde_json::Value;
+use testkit::{eventually, ok_if};
+use testlab::clients::admin;
 use testlab::cluster::ClusterLayout;
 use testlab::cluster::find_server;
 
@@ -147,6 +149,23 @@ impl Cluster {
     pub(crate) fn kill(&mut self, id: i32) {
         RUNTIME.block_on(self.nodes.kill(id)).expect("it ends");
         self.killed.insert(id);
+    }
+
+    /// Waits until a killed broker is fenced in the metadata of all others. `topic describe` cannot show this: while the
+    /// quorum has no leader, it already reports the partitions of an unreachable broker as offline.
+    pub(crate) fn wait_until_fenced(&mut self, id: i32) {
+        for other in self.nodes.running() {
+            let metadata = async || {
+                let admin = admin(vec![self.nodes.address(other)]).await?;
+                admin.client().all_topics_from(other).await
+            };
+            eventually(testkit::TIMEOUT, || {
+                let cluster = RUNTIME.block_on(metadata());
+                let brokers = cluster.map_err(|error| error.to_string())?.brokers;
+                let listed = format!("broker {other} lists {brokers:?}");
+                ok_if(!brokers.contains_key(&id), listed)
+            });
+        }
     }
 
     /// Makes a node hang.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::json;
 use testkit::{eventually, ok_if};
 
-use crate::kcli::{Kcli, consume, ended, produce, run, timed, until_json};
+use crate::kcli::{Kcli, consume, ended, produce, run, timed};
 use crate::target::{Cluster, ServerSoftware, pause};
 
 /// Events of one run, and how many a second.
@@ -21,6 +21,7 @@ pub(crate) fn a_killed_broker_shows_until_it_is_back(cluster: &mut Cluster) {
     )
     .ok();
     cluster.kill(3);
+    cluster.wait_until_fenced(3);
     let (status, health) = eventually(Duration::from_secs(30), || {
         let health = run(cluster, "cluster health -o json");
         let json: serde_json::Value = serde_json::from_str(&health.stdout).unwrap_or_default();
@@ -140,11 +141,9 @@ pub(crate) fn an_offline_partition_is_named_and_read_when_it_returns(cluster: &m
     let victim = if coordinator == 3 { 2 } else { 3 };
     let lost = victim - 1;
     cluster.kill(victim);
-    until_json(
-        cluster,
-        "topic describe partial --unavailable -o json",
-        |topics| *topics != json!([]),
-    );
+    cluster.wait_until_fenced(victim);
+    let offline = run(cluster, "topic describe partial --unavailable -o json").json();
+    assert_eq!(offline[0]["partitions"][0]["partition"], lost, "{offline}");
 
     let named = format!("cannot read partial-{lost} (offline, no leader)");
     for options in [
