@@ -72,7 +72,7 @@ fn moment(text: &str, now_ms: TimestampMs, zone: &TimeZone) -> Option<TimestampM
     };
     Some(
         local
-            .to_zoned(zone.clone())
+            .to_zoned_datetime(zone.clone())
             .ok()?
             .timestamp()
             .as_millisecond(),
@@ -94,9 +94,13 @@ fn number(text: &str) -> Option<TimestampMs> {
 }
 
 fn start_of_day(now: Timestamp, zone: &TimeZone, back: Span) -> Option<TimestampMs> {
-    let day = now.to_zoned(zone.clone()).date().checked_sub(back).ok()?;
+    let day = now
+        .to_zoned_datetime(zone.clone())
+        .date()
+        .checked_sub(back)
+        .ok()?;
     Some(
-        day.to_zoned(zone.clone())
+        day.to_zoned_datetime(zone.clone())
             .ok()?
             .timestamp()
             .as_millisecond(),
@@ -138,7 +142,7 @@ pub fn strftime(timestamp_ms: TimestampMs, format: &str) -> String {
     let Ok(moment) = Timestamp::from_millisecond(timestamp_ms) else {
         return timestamp_ms.to_string();
     };
-    let utc = moment.to_zoned(TimeZone::UTC);
+    let utc = moment.to_zoned_datetime(TimeZone::UTC);
     jiff::fmt::strtime::format(format, &utc).unwrap_or_else(|_| format.to_owned())
 }
 
@@ -147,7 +151,7 @@ pub fn strftime(timestamp_ms: TimestampMs, format: &str) -> String {
 /// # Errors
 /// jiff's explanation.
 pub fn check_strftime(format: &str) -> Result<(), String> {
-    let epoch = Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC);
+    let epoch = Timestamp::UNIX_EPOCH.to_zoned_datetime(TimeZone::UTC);
     jiff::fmt::strtime::format(format, &epoch)
         .map(drop)
         .map_err(|error| error.to_string())

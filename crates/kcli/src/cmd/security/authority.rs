@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
     ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, date_time_ymd,
@@ -94,7 +94,7 @@ fn named(name: &str) -> DistinguishedName {
 
 /// The same day so many years from now; the 28th if that is later in its month than every February has.
 fn in_years(years: i32) -> time::OffsetDateTime {
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     let month = u8::try_from(now.month()).unwrap_or(1);
     let day = u8::try_from(now.day()).unwrap_or(1).min(28);
     date_time_ymd(i32::from(now.year()) + years, month, day)

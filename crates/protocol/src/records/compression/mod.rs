@@ -156,6 +156,8 @@ pub fn compress_at(
                 .block_size(BlockSize::Max64KB);
             let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
             encoder.write_all(input)?;
+            // Without a flush, `finish` adds the content size to a frame of one block.
+            encoder.flush()?;
             encoder.finish().map_err(io::Error::from)
         }
         Compression::Zstd => zstd::bulk::compress(input, levels.zstd),

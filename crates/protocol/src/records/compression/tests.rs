@@ -106,6 +106,14 @@ fn a_snappy_block_with_a_wrong_length_gets_no_memory() {
 }
 
 #[test]
+fn lz4_frames_of_every_size_have_the_header_that_kafka_writes() {
+    for size_bytes in [0, 1, 64 * 1024, 200_000] {
+        let frame = compressed(Compression::Lz4, &vec![7; size_bytes]);
+        assert_eq!(frame[..7], *b"\x04\x22\x4d\x18\x60\x40\x82", "{size_bytes}");
+    }
+}
+
+#[test]
 fn lz4_checksums_are_compared() {
     let info = FrameInfo::new()
         .block_checksums(true)

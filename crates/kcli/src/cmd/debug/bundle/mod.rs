@@ -94,7 +94,8 @@ fn missing(items: &[BundleItem]) -> String {
 
 fn write(file: File, items: &[BundleItem], now_ms: TimestampMs) -> ZipResult<()> {
     let now = jiff::Timestamp::from_millisecond(now_ms).unwrap_or_default();
-    let now = DateTime::try_from(now.to_zoned(TimeZone::UTC).datetime()).unwrap_or_default();
+    let now =
+        DateTime::try_from(now.to_zoned_datetime(TimeZone::UTC).datetime()).unwrap_or_default();
     let mut archive = ZipWriter::new(file);
     let options = SimpleFileOptions::default()
         .compression_method(CompressionMethod::Deflated)
