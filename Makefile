@@ -1,5 +1,5 @@
 # What a newcomer needs: `make run` and `make test`. Both set up what they need first.
-# `make help` lists the rest.
+# `make help` lists the main targets, and `make help-all` the rest.
 
 # This comes first, because Windows has neither bash nor uname.
 ifneq ($(if $(filter Windows_NT,$(OS)),Windows,$(shell uname -s)),Linux)
@@ -15,6 +15,7 @@ CARGO ?= cargo
 WORK ?= $(CURDIR)/.work
 CONFIG ?=
 FUZZ_SECONDS ?= 20
+FUZZ_SEED ?=
 RUNS ?= 2000
 BENCH ?= --quick
 NATS ?=
@@ -23,7 +24,6 @@ SCALE ?= crowd
 MIRROR ?= kills migrate adopt
 PACKAGES ?=
 SEED ?= 1
-FROM ?=
 FILTER ?=
 # Eight test slots for each processor; .config/nextest.toml says how many a test takes.
 SLOTS ?= $(shell expr 8 '*' $$(getconf _NPROCESSORS_ONLN))
@@ -53,9 +53,16 @@ SECOND_TIER = binary_id(kcli::cli) | binary_id(kcli::cluster) | binary_id(kcli::
 	- test(=raudal::committed_offsets_survive_coordinators_that_die_again_and_again) \
 	- test(=raudal::transactions_survive_their_coordinator_and_their_producers))
 
-.PHONY: help
-help: ## list the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /\1\t/' | expand -t 16
+# Prints the description of each target that matches a regular expression.
+DESCRIBE = sed -nE "s/^($(1)):.*\#\# /\1\t/p" $(MAKEFILE_LIST) | expand -t 16
+
+.PHONY: help help-all
+help:
+	@for target in run test test-all verify build; do $(call DESCRIBE,$$target); done
+	@printf '\nmake help-all lists all targets, including the test suites and benchmarks.\n'
+
+help-all:
+	@$(call DESCRIBE,[a-z-]+)
 
 .PHONY: setup
 setup: ## check for (and where possible install) the compilers
@@ -96,7 +103,7 @@ test: server ## unit tests, simulated clusters, and failovers of three real brok
 
 # FILTER has to match in at least one of the tiers.
 .PHONY: test-all
-test-all: ## the same, and then all other tests; those that need Kafka's jars use KAFKA_LIBS
+test-all: ## `make test`, and then all other tests; those that need Kafka's jars use KAFKA_LIBS
 ifneq ($(FILTER),)
 	@$(MAKE) --silent test-list test-rest-list LIST='oneline $(FILTER)' | grep . >/dev/null || \
 		{ echo "no test matches FILTER=$(FILTER), or the tests do not build" >&2; exit 1; }
@@ -187,8 +194,8 @@ answers: ## asks Apache Kafka about transactions, request by request: the table 
 	tests/interop/answers --write
 
 .PHONY: fuzz
-fuzz: ## every fuzz target for FUZZ_SECONDS each (needs a nightly toolchain)
-	PATH="$$(tests/tools cargo-fuzz):$$PATH" tests/fuzz $(FUZZ_SECONDS)
+fuzz: ## every fuzz target for FUZZ_SECONDS each; FUZZ_SEED=n searches from a new seed (needs a nightly toolchain)
+	PATH="$$(tests/tools cargo-fuzz):$$PATH" tests/fuzz $(FUZZ_SECONDS) $(FUZZ_SEED)
 
 .PHONY: oracles
 oracles: setup ## RUNS generated schemas and records from SEED on, compared with other libraries (tests/oracles)
@@ -246,8 +253,8 @@ faults: quick ## the outages of real clients while one node is sick; FILTER=isol
 	tests/faults/run target/quick $(FILTER)
 
 .PHONY: upgrade
-upgrade: server ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again (FROM=0.2.0: from that version)
-	RAUDAL_FORMER=$$(tests/former $(FROM)); export RAUDAL_FORMER; \
+upgrade: server ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again
+	RAUDAL_FORMER=$$(tests/former); export RAUDAL_FORMER; \
 	$(NEXTEST) run --locked --workspace --test scenarios --no-capture raudal::a_cluster_is_upgraded
 
 .PHONY: buckets
@@ -302,8 +309,8 @@ mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over
 	"$$(tests/tools confluent-kafka)/python" tests/bench/mirror $(MIRROR)
 
 .PHONY: soak
-soak: build ## 20 minutes of topics, groups and clients that come and go; fails if memory keeps growing; SOAK='--rate 2' (tests/bench/README.md)
-	"$$(tests/tools confluent-kafka)/python" tests/bench/soak target/release/raudal $(SOAK)
+soak: quick ## 20 minutes of topics, groups and clients that come and go; fails if memory keeps growing; SOAK='--rate 2' (tests/bench/README.md)
+	"$$(tests/tools confluent-kafka)/python" tests/bench/soak target/quick/raudal $(SOAK)
 
 .PHONY: scale
 scale: build ## a healthy client in a crowd; SCALE=readers: stalled consumers; SCALE=partitions: 100,000 with records; SCALE=state: producers and segments; SCALE=million (tests/bench/README.md)

@@ -1,4 +1,5 @@
-# What .ci/run and .ci/nightly share. A stage is a function named stage_NAME, and the script lists them in `stages`.
+# The environment of all scripts in this folder, and how .ci/run runs its stages.
+# A stage is a function named stage_NAME, and the script lists them in `stages`.
 # However the script ends, it prints a table with the minutes, budget and result of each stage, and after it what a
 # stage has written to "$scratch/epilogue". A truncated log keeps these last lines.
 # shellcheck shell=bash
@@ -49,12 +50,6 @@ run_stage() { # STAGE
   record "$1" "$started" "$status"
 }
 
-# Ends the current stage, which the table then lists as skipped.
-skip() { # REASON
-  echo "skipped: $1" | tee "$scratch/skipped"
-  exit 0
-}
-
 # Starts a function in the background. It gets a session of its own, so that `finish` can end all its processes and
 # so that Linux, which divides the processors among sessions first, does not let the compilers starve it.
 start() { # FUNCTION
@@ -76,12 +71,7 @@ await() { # FUNCTION LABEL
 record() { # LABEL STARTED STATUS
   local result=passed
   running=()
-  if [ "$3" != 0 ]; then
-    result=FAILED failures=$((failures + 1))
-  elif [ -f "$scratch/skipped" ]; then
-    result=$(cat "$scratch/skipped")
-  fi
-  rm -f "$scratch/skipped"
+  [ "$3" = 0 ] || result=FAILED failures=$((failures + 1))
   results+=("$(row "$1" $((SECONDS - $2)) "$result")")
 }
 
