@@ -1,40 +1,107 @@
+# Runs each stage of .ci/nightly in a job of its own. The last job collects their results, and decides.
 name: Nightly
 
 on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      release:
+        description: A skipped stage is a failure
+        type: boolean
+        required: true
 
 permissions:
   contents: read
 
+defaults:
+  run:
+    shell: bash
+
+env:
+  ADVISORIES: "1"
+  CONFORMANCE: ${{ vars.CONFORMANCE }}
+  GATE_OPTION: ${{ inputs.release && '--release' || '' }}
+
 jobs:
-  nightly:
+  list:
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 5
+    outputs:
+      stages: ${{ steps.list.outputs.stages }}
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade tests take former releases from the history.
+          persist-credentials: false
+      - id: list
+        run: |
+          stages=$(.ci/nightly --list | jq -Rnc '[inputs | split(" ") | {stage: .[0], host: .[1]} | select(.stage != "unrun")]')
+          echo "stages=$stages" >>"$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.stage }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.list.outputs.stages) }}
+    runs-on: ${{ vars.LARGE_RUNNER_AMD64 || 'ubuntu-24.04' }}
+    timeout-minutes: 240
+    env:
+      STAGE: ${{ matrix.stage }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade tests take the latest release from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
       - uses: mamba-org/setup-micromamba@v2
-      - name: Install the toolchain for fuzzing, and the keys for bootstrapping Debian
+      # Not as root: in a user namespace, root could not read a checkout that belongs to another user.
+      - name: Run the stage on the runner
+        if: matrix.host == 'runner'
         run: |
-          rustup toolchain install nightly --profile minimal
-          sudo apt-get install -y -qq debian-archive-keyring
-      # The stage `installed` creates containers and network namespaces, which needs root.
-      - name: Run .ci/nightly as root
-        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/nightly
+          sudo apt-get install -y -qq iproute2 nftables strace
+          .ci/nightly ${GATE_OPTION:+"$GATE_OPTION"} "$STAGE"
         env:
-          ADVISORIES: "1"
           CHROMIUM: /usr/bin/google-chrome
-          CONFORMANCE: ${{ vars.CONFORMANCE }}
+      - name: Run the stage as root in Debian
+        if: matrix.host == 'debian'
+        run: .github/debian .ci/nightly ${GATE_OPTION:+"$GATE_OPTION"} "$STAGE"
+      - name: Keep the result
+        if: always()
+        uses: actions/upload-artifact@v7
+        with:
+          name: result-${{ matrix.stage }}
+          path: .work/gate
+          include-hidden-files: true
+          overwrite: true
       - name: Keep the inputs that crashed a fuzz target
-        if: failure()
+        if: failure() && matrix.stage == 'fuzz'
         uses: actions/upload-artifact@v7
         with:
           name: fuzz-artifacts
           path: fuzz/artifacts
-          if-no-files-found: ignore
+          overwrite: true
+
+  unrun:
+    name: unrun and status
+    needs: stage
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - uses: actions/download-artifact@v8
+        with:
+          pattern: result-*
+          path: .work/gate
+          merge-multiple: true
+      - run: .ci/nightly unrun
+      - name: Show the status of all stages
+        if: ${{ !cancelled() }}
+        run: .ci/nightly --status ${GATE_OPTION:+"$GATE_OPTION"} | sed 's/^/    /' | tee --append "$GITHUB_STEP_SUMMARY"

@@ -1,10 +1,12 @@
 # Publishes a tag: the files as a GitHub release, and the image and the Helm chart in the owner's container registry.
-# The programs are compiled once for each architecture, and nothing is uploaded until they have run there.
+# The programs are compiled once for each architecture, and nothing is uploaded until they have run there, and until
+# both .ci/run and .ci/nightly have passed. A manual run is a rehearsal: it does everything except the upload.
 name: Release
 
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -17,20 +19,45 @@ env:
   REGISTRY: ghcr.io/${{ github.repository_owner }}
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
+  gate:
+    uses: ./.github/workflows/nightly.yml
+    with:
+      release: true
+
   packages:
     strategy:
+      fail-fast: false
       matrix:
         include:
-          - {arch: amd64, runner: ubuntu-24.04}
-          - {arch: arm64, runner: ubuntu-24.04-arm}
+          - arch: amd64
+            runner: ${{ vars.LARGE_RUNNER_AMD64 || 'ubuntu-24.04' }}
+          - arch: arm64
+            runner: ${{ vars.LARGE_RUNNER_ARM64 || 'ubuntu-24.04-arm' }}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 180
+    # The limit of a hosted runner.
+    timeout-minutes: 360
+    env:
+      # Three compilers of libraries need less memory than the link-time optimization of one program, which runs alone.
+      CARGO_BUILD_JOBS: "3"
     steps:
+      - name: Check that the runner has 16 GB of memory
+        run: |
+          if [ "$(awk '$1 == "MemTotal:" { print $2 }' /proc/meminfo)" -lt 15000000 ]; then
+            echo "::error::Name runners with 16 GB in the variables LARGE_RUNNER_AMD64 and LARGE_RUNNER_ARM64"
+            exit 1
+          fi
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
           persist-credentials: false
+      - name: Tag the commit of a rehearsal, only in this checkout
+        if: github.event_name != 'push'
+        run: git tag --force "v$(deploy/packages/version | sed 's/[~+].*//')"
       - name: Check that the tag is the version in Cargo.toml
+        if: github.event_name == 'push'
         run: test "v$(deploy/packages/version)" = "$GITHUB_REF_NAME"
       - uses: ./.github/actions/setup
       - run: sudo apt-get install -y -qq rpm
@@ -44,6 +71,8 @@ jobs:
           name: packages-${{ matrix.arch }}
           path: target/packages
           if-no-files-found: error
+          overwrite: true
+          retention-days: 7
 
   prepare:
     needs: packages
@@ -71,6 +100,8 @@ jobs:
           name: release
           path: target/publish
           if-no-files-found: error
+          overwrite: true
+          retention-days: 7
 
   image:
     needs: prepare
@@ -97,7 +128,8 @@ jobs:
           test "$(docker exec kafka kcli consume cities --from-beginning --exit-at-end)" = Lima
 
   upload:
-    needs: image
+    needs: [ci, gate, image]
+    if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

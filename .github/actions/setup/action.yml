@@ -3,6 +3,12 @@ description: Installs the compilers and runtimes that .ci/run and .ci/nightly ne
 runs:
   using: composite
   steps:
+    # GitHub promises only 14 GB of disk. Builds with several profiles, and the suites' downloads, can exceed that.
+    - if: runner.environment == 'github-hosted'
+      run: |
+        sudo rm -rf /usr/local/lib/android /usr/local/.ghcup /usr/share/dotnet /usr/share/swift /opt/hostedtoolcache/CodeQL
+        df -h .
+      shell: bash
     - uses: actions/setup-java@v5
       with:
         distribution: temurin
