@@ -27,7 +27,6 @@ use crate::broker_metrics::BrokerMetricsExporter;
 use crate::broker_metrics::lag::{self, LeaderLagService};
 use crate::coordinators::group::MovedGroupsService;
 use crate::directory_moves;
-use crate::directory_moves::cordon::{self, CORDONED_KEY};
 use crate::error::BrokerError;
 use crate::executor::threads::join;
 use crate::executor::workers::run_blocking;
@@ -98,11 +97,6 @@ impl Broker {
     ) -> Result<Self, BrokerError> {
         let config = Arc::clone(&options.config);
         let (cluster_id, incarnation_id) = (options.cluster_id.clone(), options.incarnation_id);
-        let cordoned = config.properties.get(CORDONED_KEY).unwrap_or_default();
-        if let Err(error) = cordon::validate(cordoned, &config.log_dirs) {
-            // Released versions start with any value.
-            warn!(key = CORDONED_KEY, error, "ignoring invalid entries");
-        }
         let mut bound = listeners::bind_all(&config).await?;
         let remote = RemoteLogManager::open(&options)?;
         let mut broker = Self::new(BrokerState::new(options, remote));

@@ -71,6 +71,7 @@ pub use api::{ControllerApis, FORWARDED};
 pub use broker::Broker;
 pub use broker_core::BrokerOptions;
 pub use broker_metrics::ProcessMetrics;
+pub use directory_moves::cordon::check_cordoned_log_dirs;
 pub use error::BrokerError;
 pub use lifecycle::liveness::BrokerLiveness;
 pub use loggers::{LOGGER_AUDIT_TARGET, RuntimeLoggerManager};

@@ -50,7 +50,6 @@ pub struct ConfigKey {
     mode: UpdateMode,
     synonyms: &'static [&'static str],
     hidden: bool,
-    since_level: Option<i16>,
 }
 
 impl ConfigKey {
@@ -101,13 +100,6 @@ impl ConfigKey {
         self.hidden
     }
 
-    /// The level of `raudal.version` that has brought the key. Older nodes do not know it: their controllers refuse
-    /// every change to a topic or group that sets it, and their brokers ignore it.
-    #[must_use]
-    pub const fn since_level(&self) -> Option<i16> {
-        self.since_level
-    }
-
     /// Whether the value must never be shown.
     #[must_use]
     pub const fn is_sensitive(&self) -> bool {
@@ -126,7 +118,6 @@ impl ConfigKey {
             mode: UpdateMode::ReadOnly,
             synonyms: &[],
             hidden: false,
-            since_level: None,
         }
     }
 
@@ -185,11 +176,6 @@ impl ConfigKey {
 
     pub(crate) const fn hidden(mut self) -> Self {
         self.hidden = true;
-        self
-    }
-
-    pub(crate) const fn since(mut self, level: i16) -> Self {
-        self.since_level = Some(level);
         self
     }
 }

@@ -72,7 +72,7 @@ pub struct StartupWarning {
     pub key: String,
     /// The message, with a remedy if there is one.
     pub message: String,
-    /// Whether the setting is ignored because its key is unknown or its value is invalid.
+    /// Whether the setting is ignored because its key is unknown.
     pub(crate) is_invalid_setting: bool,
 }
 

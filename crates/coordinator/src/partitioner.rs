@@ -40,7 +40,7 @@ impl GroupPartitioner {
     pub fn of(image: &MetadataImage) -> Option<Self> {
         let topic = image.topic(OFFSETS_TOPIC)?;
         let partition_count = PartitionIndex::try_from(topic.partition_count()).ok()?;
-        let rule = if RaudalVersion::placed_groups_as_kafka(topic) {
+        let rule = if RaudalVersion::at_creation_of(topic).places_groups_as_kafka() {
             PartitioningRule::Kafka
         } else if RaudalVersion::of(image).places_groups_as_kafka() {
             PartitioningRule::Moved

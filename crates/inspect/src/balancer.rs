@@ -14,20 +14,17 @@ use types::ErrorCode;
 
 use crate::RAUDAL_VERSION;
 
-/// The first level of `raudal.version` that has the balancer.
-const BALANCER_LEVEL: i16 = 11;
 /// What a timeout calls a request to the balancer.
 pub const REQUEST_NAME: &str = "a request to the active controller";
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
-/// Whether the cluster has a balancer. Apache Kafka has none, nor has Raudal below level 11 of `raudal.version`.
+/// Whether the cluster has a balancer. Apache Kafka has none.
 ///
 /// # Errors
 /// No broker can be reached.
 pub async fn is_supported(admin: &Admin) -> client::Result<bool> {
     let versions = admin.api_versions(None).await?;
-    let level = versions.finalized_features.get(RAUDAL_VERSION);
-    Ok(level.is_some_and(|level| *level >= BALANCER_LEVEL))
+    Ok(versions.finalized_features.contains_key(RAUDAL_VERSION))
 }
 
 /// The load of the brokers, the ongoing moves and the planned steps.

@@ -49,11 +49,10 @@ pub struct BrokerCondition {
     /// The brokers that have recently kept this one waiting.
     #[serde(default)]
     pub(crate) stalling_peers: Vec<i32>,
-    /// The offset of the metadata that `demoted` and `fenced` were read from.
+    /// The offset of the metadata that `demoted_brokers` and `fenced` were read from.
     metadata_offset: i64,
-    /// The first demoted broker. Older servers report only this one.
-    demoted: Option<DemotedBroker>,
-    demoted_brokers: Option<Vec<DemotedBroker>>,
+    #[serde(default)]
+    demoted_brokers: Vec<DemotedBroker>,
     #[serde(default)]
     in_maintenance: Vec<BrokerMaintenance>,
     fenced: Vec<i32>,
@@ -62,9 +61,9 @@ pub struct BrokerCondition {
     /// Certificates that expire soon, and CRL files that are unusable or have expired.
     #[serde(default)]
     tls_warnings: Vec<String>,
-    /// `None` from older servers.
+    /// The producer IDs that the broker holds, and their limit.
     pub producer_ids: Option<ProducerIdUsage>,
-    /// `None` from older servers.
+    /// The stray logs on the broker's disks.
     pub stray_logs: Option<StrayLogUsage>,
 }
 
@@ -96,8 +95,8 @@ impl BrokerCondition {
         self.in_maintenance.iter().any(|entry| entry.broker == id)
     }
 
-    /// Queries a broker once, even if it is fenced. `None` if it does not respond in time, if it is Apache Kafka or an
-    /// older version, or if the user may not describe the cluster.
+    /// Queries a broker once, even if it is fenced. `None` if it does not respond in time, if it is Apache Kafka,
+    /// or if the user may not describe the cluster.
     ///
     /// # Cancel safety
     /// Cancel-safe.
@@ -162,10 +161,7 @@ pub(crate) fn fenced(snapshot: &ClusterSnapshot) -> BTreeSet<i32> {
 }
 
 fn demoted_brokers(snapshot: &ClusterSnapshot) -> &[DemotedBroker] {
-    newest(snapshot).map_or(&[], |condition| {
-        let all = condition.demoted_brokers.as_deref();
-        all.unwrap_or(condition.demoted.as_slice())
-    })
+    newest(snapshot).map_or(&[], |condition| &condition.demoted_brokers)
 }
 
 /// One reason for each demoted broker.

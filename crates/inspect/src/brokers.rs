@@ -146,7 +146,7 @@ impl Console {
     }
 }
 
-/// Asks a broker about itself. Older ones tell nothing.
+/// Asks a broker about itself.
 pub async fn about(admin: &Admin, broker: &Broker) -> BrokerSelfReport {
     let told = admin.ask::<Told>(broker.id, "about", &()).await;
     told.map_or_else(

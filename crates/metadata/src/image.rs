@@ -357,7 +357,7 @@ impl MetadataImage {
     #[must_use]
     pub fn maintenance_end_ms(&self, id: NodeId) -> Option<i64> {
         let end_ms = self.broker_config(id, BROKER_MAINTENANCE)?.parse().ok();
-        // An older controller stores any key, and older nodes must derive the same leaders.
+        // Below its level the key had no effect, and replay must derive the same leaders as then.
         end_ms.filter(|_| crate::feature::RaudalVersion::of(self).has_maintenance())
     }
 

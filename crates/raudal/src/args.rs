@@ -166,7 +166,7 @@ pub(crate) struct BackupArgs {
 /// Validates a configuration file.
 #[derive(Debug, Args)]
 pub(crate) struct CheckConfigArgs {
-    /// Also fail for unknown keys and invalid values that a node would ignore with a warning
+    /// Also fail for unknown keys, which a node would ignore with a warning
     #[arg(long)]
     pub(crate) strict: bool,
     /// The configuration file to validate

@@ -24,9 +24,6 @@ pub(crate) fn run(args: &CheckConfigArgs) -> Result<(), FatalError> {
     for warning in &config.warnings {
         say(&format!("warning: {warning}"));
     }
-    for warning in crate::renamed_principals::warnings(&config) {
-        say(&format!("warning: {warning}"));
-    }
     let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (name, why) in settings::without_effect(&config) {
         by_reason.entry(why).or_default().push(name);

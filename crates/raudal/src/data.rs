@@ -304,6 +304,16 @@ fn last_start(config: &ServerConfig, deps: &LogDeps) -> Option<LastStart> {
     found.unwrap_or_else(|_unreadable| Some(LastStart::default()))
 }
 
+/// Whether the node's last start was with this version.
+pub(crate) async fn has_run_this_version(
+    config: &Arc<ServerConfig>,
+    deps: &LogDeps,
+) -> Result<bool, FatalError> {
+    let (config, deps) = (Arc::clone(config), deps.clone());
+    let last = blocking(move || Ok(last_start(&config, &deps))).await?;
+    Ok(last.and_then(|last| last.version).as_deref() == Some(env!("CARGO_PKG_VERSION")))
+}
+
 /// A node serves without a folder that it cannot write to, as without a disk that failed. Says what to do if the folder
 /// is to blame, and not the disk.
 fn warn_of_closed_folders(log_dirs: &LogDirs) {

@@ -27,7 +27,6 @@ mod node;
 mod otel;
 mod output;
 mod quorum;
-mod renamed_principals;
 mod settings;
 mod signals;
 mod socket;

@@ -8,6 +8,7 @@
 mod boot_wait;
 mod copy_marker;
 mod crl_store;
+mod join_check;
 mod safe_shutdown;
 pub(crate) mod simulated;
 
@@ -246,6 +247,9 @@ impl Node {
         let receiver = otel::receiver(&config)?;
         let diallers = NodeDialers::new(&config).await?;
         let to_controllers = &diallers.to_controllers;
+        if !data::has_run_this_version(&config, &deps).await? {
+            join_check::check(&config, to_controllers).await?;
+        }
         let unopened = UnopenedDirectories::inspect(&config, deps.clone()).await?;
         let adopted = Arc::clone(&config);
         blocking(move || adopt::before_start(&adopted)).await?;

@@ -380,41 +380,49 @@ fn client(
     dialler: &NodeDialler,
     own: Option<PeerConnector>,
 ) -> ControllerClient {
-    let called = |endpoint: &HostAndPort| {
-        dialler.to(controller::controller_address(
-            config,
-            &endpoint.to_string(),
-        ))
-    };
-    let mut endpoints: Vec<ControllerEndpoint> = Vec::new();
-    endpoints.extend(own.map(|connector| ControllerEndpoint {
+    let own = own.map(|connector| ControllerEndpoint {
         node_id: Some(config.node_id),
         connector,
-    }));
-    match &config.quorum {
-        server::QuorumVoters::Embedded => {}
-        server::QuorumVoters::Voters(voters) => {
-            let others = voters
-                .iter()
-                .filter(|voter| voter.node_id != config.node_id);
-            endpoints.extend(others.map(|voter| ControllerEndpoint {
-                node_id: Some(voter.node_id),
-                connector: called(&voter.endpoint),
-            }));
-        }
-        server::QuorumVoters::Bootstrap(_) if config.is_sole_voter() => {}
-        server::QuorumVoters::Bootstrap(servers) => {
-            endpoints.extend(servers.iter().map(|server| ControllerEndpoint {
-                node_id: None,
-                connector: called(server),
-            }));
-        }
-    }
+    });
+    let endpoints = own.into_iter().chain(other_controllers(config, dialler));
+    client_of(config, dialler, endpoints.collect())
+}
+
+/// A client that begins with these controllers.
+pub(crate) fn client_of(
+    config: &ServerConfig,
+    dialler: &NodeDialler,
+    endpoints: Vec<ControllerEndpoint>,
+) -> ControllerClient {
     let client = ClientConfig {
         dialler: dialler.clone(),
         ..ClientConfig::for_session(config.sessions.broker_session_timeout)
     };
     ControllerClient::new(endpoints, client)
+}
+
+/// The configured controllers that this node calls over the network.
+pub(crate) fn other_controllers(
+    config: &ServerConfig,
+    dialler: &NodeDialler,
+) -> Vec<ControllerEndpoint> {
+    let endpoint = |node_id, address: &HostAndPort| ControllerEndpoint {
+        node_id,
+        connector: dialler.to(controller::controller_address(config, &address.to_string())),
+    };
+    match &config.quorum {
+        server::QuorumVoters::Embedded => Vec::new(),
+        server::QuorumVoters::Voters(voters) => voters
+            .iter()
+            .filter(|voter| voter.node_id != config.node_id)
+            .map(|voter| endpoint(Some(voter.node_id), &voter.endpoint))
+            .collect(),
+        server::QuorumVoters::Bootstrap(_) if config.is_sole_voter() => Vec::new(),
+        server::QuorumVoters::Bootstrap(servers) => servers
+            .iter()
+            .map(|server| endpoint(None, server))
+            .collect(),
+    }
 }
 
 fn failure(error: controller::Error) -> FatalError {

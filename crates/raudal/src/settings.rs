@@ -52,6 +52,7 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
     };
     let mut config = ServerConfig::new(properties, &context).map_err(wrong)?;
     jvm_options::check_server(&config, &HostEnvironment).map_err(wrong)?;
+    broker::check_cordoned_log_dirs(&config).map_err(FatalError::Config)?;
     config.warnings.extend(notes);
     config.initial_scram_users = scram_users;
     Ok(config)

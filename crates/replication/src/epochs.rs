@@ -30,7 +30,7 @@ pub struct LeaderOffsets {
     /// The leader's log start offset.
     pub log_start_offset: Offset,
     /// Producers whose writes all lie below this offset have expired on the leader. It is 0 with records, because it
-    /// seldom moves, and from versions up to 0.4.0.
+    /// seldom moves.
     pub producer_expiry_offset: Offset,
 }
 

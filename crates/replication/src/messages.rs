@@ -45,8 +45,8 @@ impl ReplicationLane {
 pub struct FollowerAck {
     /// All records below this offset are written.
     pub log_end_offset: Offset,
-    /// All records below this offset are durably deleted. `None` from older versions.
-    pub log_start_offset: Option<Offset>,
+    /// All records below this offset are durably deleted.
+    pub log_start_offset: Offset,
 }
 
 /// The records that a leader has: all from its log start offset on, except for the missing ones.
@@ -57,9 +57,6 @@ pub struct LeaderRanges {
     /// Offsets whose records the leader has lost: ascending, and few, as the follower refuses a frame with more than 64
     /// ranges.
     pub missing: Vec<Range<Offset>>,
-    /// Whether a follower of version 0.4.0 or earlier may truncate its log in order to repair it. Later leaders always
-    /// send `Some(false)`, and later followers ignore it.
-    pub is_certain: Option<bool>,
 }
 
 /// A message from the leader about one partition. `R` are whole batches, as they are in the leader's log.
@@ -75,7 +72,7 @@ pub enum MessageToFollower<R> {
         partition: PartitionIndex,
         /// The leader's epoch.
         leader_epoch: LeaderEpoch,
-        /// The records that the leader has. `None` from versions that do not detect lost records.
+        /// The records that the leader has. `None` while its log is being truncated.
         leader_ranges: Option<LeaderRanges>,
     },
     /// Makes the follower's log a prefix of the leader's. Unless it is one already, the follower
@@ -197,9 +194,6 @@ pub enum FollowerRejection {
     /// The leader's messages do not continue the follower's log.
     #[error("the frame does not continue the follower's log")]
     Diverged,
-    /// A follower of version 0.4.0 or earlier lacks records, and requests [`LeaderRanges::is_certain`].
-    #[error("the follower is missing records")]
-    Incomplete,
 }
 
 impl From<FollowerError> for FollowerRejection {

@@ -32,19 +32,6 @@ pub enum SessionPhase {
     Following,
 }
 
-/// The log start offset that a follower reported in the current session or, without one, in the
-/// last session.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum ReportedLogStart {
-    /// Nothing was acknowledged yet.
-    #[default]
-    Unknown,
-    /// The follower runs an older version, whose acknowledgements lack the log start offset.
-    NotReported,
-    /// All records below this offset are durably deleted on the follower.
-    At(Offset),
-}
-
 /// How far a follower's log is known to reach in the current leader epoch. A disconnect resets it,
 /// because only reports of the current session count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,7 +41,8 @@ pub struct FollowerProgress {
     log_end_offset: Option<Offset>,
     /// Where the follower's log ended when it last reported. This survives a disconnect, and acknowledges nothing.
     pub(crate) last_known_end: Option<Offset>,
-    log_start: ReportedLogStart,
+    /// The log start offset that it reported in the current session or, without one, in the last session.
+    log_start: Option<Offset>,
     /// The follower lacked committed records when it connected, because it lost them or is new, and
     /// has not caught up since.
     pub(crate) is_incomplete: bool,
@@ -86,7 +74,7 @@ impl FollowerProgress {
             phase: SessionPhase::Disconnected,
             log_end_offset: None,
             last_known_end: None,
-            log_start: ReportedLogStart::Unknown,
+            log_start: None,
             is_incomplete: false,
             cannot_write: false,
             has_caught_up: false,
@@ -129,7 +117,7 @@ impl FollowerProgress {
         self.session = Some(session);
         self.phase = SessionPhase::Reconciling;
         self.log_end_offset = None;
-        self.log_start = ReportedLogStart::Unknown;
+        self.log_start = None;
         self.is_incomplete = false;
     }
 
@@ -148,26 +136,15 @@ impl FollowerProgress {
         self.last_known_end = self.last_known_end.max(self.log_end_offset);
     }
 
-    pub(crate) const fn log_start(self) -> ReportedLogStart {
+    pub(crate) const fn log_start(self) -> Option<Offset> {
         self.log_start
     }
 
-    /// The replica acknowledged something, with its log start offset if its version tells it. Returns whether that
-    /// is news.
-    pub(crate) fn report_log_start(
-        &mut self,
-        log_start_offset: Option<Offset>,
-        may_fall: bool,
-    ) -> bool {
-        let told = match (self.log_start, log_start_offset) {
-            (ReportedLogStart::At(known), Some(offset)) if !may_fall => {
-                ReportedLogStart::At(known.max(offset))
-            }
-            (_, Some(offset)) => ReportedLogStart::At(offset),
-            (ReportedLogStart::Unknown, None) => ReportedLogStart::NotReported,
-            (known, None) => known,
-        };
-        std::mem::replace(&mut self.log_start, told) != told
+    /// The replica has acknowledged this log start offset. Returns whether the known one has changed.
+    pub(crate) fn report_log_start(&mut self, log_start_offset: Offset, may_fall: bool) -> bool {
+        let floor = self.log_start.filter(|_| !may_fall);
+        let reported = floor.max(Some(log_start_offset));
+        std::mem::replace(&mut self.log_start, reported) != reported
     }
 
     /// Checks the replica at a moment when the leader's log ends at `leader_end`. Returns for how long

@@ -378,7 +378,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
                     FollowerRejection::StaleEpoch { .. }
                     | FollowerRejection::NotReplica
                     | FollowerRejection::Diverged => AFTER_MISMATCH,
-                    FollowerRejection::Behind | FollowerRejection::Incomplete => AFTER_BEHIND,
+                    FollowerRejection::Behind => AFTER_BEHIND,
                     FollowerRejection::Storage => AFTER_STORAGE,
                 };
                 self.close_and_open_again(led, handle, pause, now);

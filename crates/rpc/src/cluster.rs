@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!  caller ── header `raudal-cluster-id` ──▶ controller: answers only if that is its cluster
-//!  caller ── Introduce ───────────────────▶ controller of an older version: returns its cluster
+//!  caller ── Introduce ───────────────────▶ controller: returns its cluster, for an id that no header can hold
 //! ```
 
 use std::sync::Arc;
@@ -33,10 +33,6 @@ impl TargetCluster {
         }
     }
 
-    pub(crate) fn id(&self) -> &str {
-        &self.id
-    }
-
     /// Whether the receiver can check the cluster in the header.
     pub(crate) const fn is_named(&self) -> bool {
         self.header.is_some()
@@ -63,7 +59,7 @@ impl Interceptor for ClusterIdInterceptor {
 }
 
 /// For a server: refuses calls that name another cluster than `own` returns. Calls without a cluster are accepted: they
-/// come from older versions, and from nodes that do not know their cluster yet.
+/// come from nodes that do not know their cluster yet.
 pub fn refuse_other_clusters(
     own: impl Fn() -> Option<String> + Clone,
 ) -> impl FnMut(Request<()>) -> Result<Request<()>, Status> + Clone {

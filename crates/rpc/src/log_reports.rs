@@ -53,10 +53,6 @@ fn log_to_wire(
         ReportedLog::Damaged(damage) => (&damage.position, WireDamage::Unopened),
         ReportedLog::Unknown => (&LogPosition::default(), WireDamage::Unspecified),
     };
-    let (former_epoch, former_end_offset) = match log.epochs[..] {
-        [.., (former, _), (_, end)] => (former, end),
-        _ => (LeaderEpoch::NONE, 0),
-    };
     let epoch = |&(epoch, start_offset): &(LeaderEpoch, _)| wire::found_log::Epoch {
         epoch: epoch.0,
         start_offset,
@@ -65,10 +61,7 @@ fn log_to_wire(
         topic_id: uuid_to_wire(topic_id.0),
         partition: *index,
         unreadable: report.log.intact().is_none(),
-        last_epoch: log.last_epoch().unwrap_or(LeaderEpoch::NONE).0,
         log_end_offset: log.end,
-        former_epoch: former_epoch.0,
-        former_end_offset,
         log_start_offset: log.start,
         high_watermark: log.high_watermark,
         epochs: log.epochs.iter().map(epoch).collect(),
@@ -107,17 +100,9 @@ fn log_from_wire(
 ) -> Result<((TopicId, PartitionIndex), LogReport), InvalidRequest> {
     let topic_id = <[u8; 16]>::try_from(&*log.topic_id).map_err(|_length| invalid("topic id"))?;
     let epochs = log.epochs.iter();
-    let mut epochs: Vec<_> = epochs
+    let epochs: Vec<_> = epochs
         .map(|entry| (LeaderEpoch(entry.epoch), entry.start_offset))
         .collect();
-    if epochs.is_empty() {
-        // Version 0.2.0 does not say where the former epoch begins, only that its last record is there.
-        let former = (log.former_epoch, log.former_end_offset.saturating_sub(1));
-        let both = [former, (log.last_epoch, log.former_end_offset)].into_iter();
-        let with_records =
-            both.filter(|(epoch, first)| *epoch >= 0 && (0..log.log_end_offset).contains(first));
-        epochs.extend(with_records.map(|(epoch, first)| (LeaderEpoch(epoch), first)));
-    }
     let is_ordered = epochs.is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1);
     if !(0..=log.log_end_offset).contains(&log.log_start_offset)
         || !is_ordered
@@ -194,23 +179,5 @@ mod tests {
             damage(&mut wire.logs[0]);
             assert!(request_from_wire(&wire).is_err());
         }
-    }
-
-    #[test]
-    fn a_broker_of_the_previous_release_reports_its_last_epochs_and_no_state() {
-        let mut wire = request_to_wire(NodeId(2), BrokerEpoch(4), &report());
-        wire.state = None;
-        wire.logs[0].epochs.clear();
-        let (_, _, read) = request_from_wire(&wire).expect("valid");
-        assert_eq!(read.state, RecoveryState::default());
-        let epochs = |index: usize| {
-            read.logs[index]
-                .1
-                .log
-                .intact()
-                .map(|log| log.epochs.clone())
-        };
-        let last_two = vec![(LeaderEpoch(2), 8), (LeaderEpoch(4), 9)];
-        assert_eq!((epochs(0), epochs(1)), (Some(last_two), Some(vec![])));
     }
 }

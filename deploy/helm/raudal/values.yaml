@@ -5,7 +5,7 @@
 fullnameOverride: ""
 
 # A published chart names the image of its release. For the chart in a checkout, build an image and push it to your registry:
-#   docker build -t REGISTRY/raudal:0.5.0 -f deploy/container/Containerfile .
+#   docker build -t REGISTRY/raudal:0.6.0 -f deploy/container/Containerfile .
 image:
   repository: raudal
   # The default is the chart's appVersion.

@@ -25,7 +25,7 @@ Kafka's `server.properties` and recognizes every key of Kafka 4.4. The keys that
 | Task | How |
 |---|---|
 | Validate a file without starting the node | `raudal check-config server.properties` |
-| Also fail for unknown keys and ignored invalid values | `raudal check-config --strict server.properties` |
+| Also fail for unknown keys | `raudal check-config --strict server.properties` |
 | Override a key on the command line | `raudal server.properties --override num.partitions=3` |
 | Set a key with an environment variable | `KAFKA_NUM_PARTITIONS=3 raudal server.properties` |
 | Show a broker's effective values and their sources | `kcli config describe broker/1 --all` |

@@ -15,7 +15,6 @@ mod status;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataOffset};
 use types::{DirectoryId, NodeId, PartitionEpoch};
 
@@ -128,9 +127,6 @@ impl Balancer {
     /// Notes the state of the brokers, and returns whether to call [`Self::round`]. It visits no partitions.
     pub fn is_round_due(&mut self, input: &BalancerInput<'_>) -> bool {
         self.brokers.observe(input);
-        if !RaudalVersion::of(input.image).has_balancer() {
-            return false;
-        }
         let (Some(last), basis) = (&self.last_basis, self.basis(input)) else {
             return true;
         };

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use balance::settings::{LEAVING_KEY, LEAVING_RATE_KEY};
 use config::security_keys::dynamic_listener_of;
 use metadata::ConfigResourceType;
-use metadata::feature::RaudalVersion;
 use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::encode_body;
@@ -181,10 +180,9 @@ fn handle<R: Alter>(
 where
     R::Response: Send,
 {
-    let has_balancer = RaudalVersion::of(&ctx.image()).has_balancer();
     results.extend(take_refused_resources(&mut request, |resource| {
         let (kind, name) = R::named(resource);
-        if !(has_balancer && is_for_controller::<R>(resource)) {
+        if !is_for_controller::<R>(resource) {
             check(kind, name, ctx.state.node_id())?;
         }
         check_access(ctx, kind, name)?;

@@ -1,8 +1,6 @@
 //! Requests to the controllers that are about the cluster as a whole: handed on as they are, if the client may.
 
 use bytes::Bytes;
-use metadata::MetadataImage;
-use metadata::feature::{ACCESS_NEEDS, RaudalVersion};
 use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::decode_body;
@@ -54,17 +52,8 @@ guarded! {
 /// Why the client cannot change ACLs or users. Below the level that has them, the active controller may be of a version
 /// that does not know what is asked, and would not answer.
 pub(super) fn access_refusal(ctx: &RequestContext<'_>) -> Option<(ErrorCode, Str)> {
-    if !ctx.authorize_cluster(Operation::Alter) {
-        return Some((ErrorCode::ClusterAuthorizationFailed, WHY));
-    }
-    level_refusal(&ctx.image())
-}
-
-/// Why no client can change ACLs or users at the cluster's feature level.
-pub(super) fn level_refusal(image: &MetadataImage) -> Option<(ErrorCode, Str)> {
-    let is_too_old = !RaudalVersion::of(image).has_acls_and_scram();
-    let needs = Str::from_static(ACCESS_NEEDS);
-    is_too_old.then_some((ErrorCode::UnsupportedVersion, needs))
+    let is_denied = !ctx.authorize_cluster(Operation::Alter);
+    is_denied.then_some((ErrorCode::ClusterAuthorizationFailed, WHY))
 }
 
 /// As Kafka does it, each partition is told, too.

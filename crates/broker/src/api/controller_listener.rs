@@ -36,8 +36,7 @@ use super::describe_cluster::{self, BROKERS, CONTROLLERS};
 use super::describe_configs::ConfigDescriber;
 use super::view::operations;
 use super::{
-    acls, alter_configs, api_versions, cluster_wide, describe_quorum, resource_names, sasl,
-    unregister_controller,
+    acls, alter_configs, api_versions, describe_quorum, resource_names, sasl, unregister_controller,
 };
 use crate::access;
 use crate::access::audit_log::AuditLog;
@@ -158,10 +157,7 @@ impl ControllerApis {
             let reason = "this controller has no metadata until a majority of the voters is up";
             return Some(ServiceReply::Close(reason));
         };
-        let acl_refusal = || match self.config.access {
-            None => Some(acls::NO_AUTHORIZER),
-            Some(_) => cluster_wide::level_refusal(image),
-        };
+        let acl_refusal = || self.config.access.is_none().then_some(acls::NO_AUTHORIZER);
         let reply = match header.api_key {
             ApiKey::ApiVersions => {
                 let own = (cluster_id, self.config.node_id);

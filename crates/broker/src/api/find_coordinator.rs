@@ -65,10 +65,9 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) 
     })
 }
 
-/// Share partitions are an unknown key type in older versions, and below their feature level.
+/// Share partitions are an unknown key type in older versions.
 fn is_served(ctx: &RequestContext<'_>, topic: &CoordinatorTopic) -> bool {
-    topic.key_type != share_state::KEY_TYPE
-        || (ctx.version() >= FIRST_VERSION_WITH_SHARE_KEYS && (topic.is_enabled)(&ctx.image()))
+    topic.key_type != share_state::KEY_TYPE || ctx.version() >= FIRST_VERSION_WITH_SHARE_KEYS
 }
 
 /// The operation that a client needs for a key, and the name of the resource.
@@ -90,7 +89,7 @@ fn authorize_any(ctx: &RequestContext<'_>, kind: ResourceKind, keys: &[Str]) -> 
 }
 
 fn create_topic_if_needed(ctx: &RequestContext<'_>, topic: &CoordinatorTopic) {
-    if ctx.image().topic(topic.name).is_none() && (topic.is_enabled)(&ctx.image()) {
+    if ctx.image().topic(topic.name).is_none() {
         topic.start_creation(&ctx.state.auto_create);
     }
 }
@@ -139,13 +138,7 @@ impl CoordinatorLookup {
             listener: &self.listener,
             authorizer: self.identity.guard(state, &image),
         };
-        response(
-            view,
-            self.topic,
-            &self.request,
-            self.version,
-            state.node_id(),
-        )
+        response(view, self.topic, &self.request, self.version)
     }
 }
 
@@ -154,7 +147,6 @@ fn response(
     topic: Option<CoordinatorTopic>,
     request: &FindCoordinatorRequest,
     version: i16,
-    local: NodeId,
 ) -> FindCoordinatorResponse {
     let may_see = |kind, key: &str| {
         let (operation, name) = required_access(kind, key);
@@ -172,9 +164,6 @@ fn response(
         }
         if topic.key_type == share_state::KEY_TYPE && !share_state::is_valid_key(key) {
             return Err(ErrorCode::InvalidRequest);
-        }
-        if !(topic.is_enabled)(view.image) {
-            return reachable(view, local);
         }
         let leader = topic.leader_for(view.image, key);
         reachable(view, leader.ok_or(ErrorCode::CoordinatorNotAvailable)?)
@@ -292,7 +281,7 @@ mod tests {
         let config = crate::tests::server_config(&[]);
         let mut topics = [group::topic(&config), transaction::topic(&config)].into_iter();
         let topic = topics.find(|topic| topic.key_type == key_type);
-        let response = response(view, topic, &request, version, NodeId(1));
+        let response = response(view, topic, &request, version);
         testing::encode(&response, version);
         response
     }

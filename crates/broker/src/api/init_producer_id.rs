@@ -5,16 +5,14 @@
 use std::sync::Arc;
 
 use coordinator::transaction::{TransactionRequest, TransactionResponse};
-use metadata::feature::TRANSACTIONS_NEED;
 use net::server::ServiceReply;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
-use rpc::transport::should_log;
 use security::acl::{Operation, ResourceKind};
 use tracing::warn;
 use types::{ErrorCode, ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
 use super::RequestContext;
-use super::transaction::{are_served, authorize_transactional_id, to_wire};
+use super::transaction::{authorize_transactional_id, to_wire};
 use crate::local_events;
 
 /// Since which version a producer knows `PRODUCER_FENCED`.
@@ -36,12 +34,6 @@ fn transactional(
     request: &InitProducerIdRequest,
 ) -> ServiceReply {
     if let Err(code) = authorize_transactional_id(ctx, id) {
-        if !are_served(ctx) && should_log("transactions", TRANSACTIONS_NEED) {
-            warn!(
-                reason = TRANSACTIONS_NEED,
-                "rejected a transactional producer"
-            );
-        }
         return ctx.respond(&failed(code));
     }
     let current = ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch);

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use metadata::MetadataImage;
-use metadata::feature::{QUOTAS_NEED, RaudalVersion};
 use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::decode_body;
@@ -27,19 +26,15 @@ const CLIENT_ID: &str = "client-id";
 const IP: &str = "ip";
 
 pub(crate) fn alter(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
-    let (code, text) = if !ctx.authorize_cluster(Operation::AlterConfigs) {
-        (ErrorCode::ClusterAuthorizationFailed, WHY)
-    } else if RaudalVersion::of(&ctx.image()).has_quotas() {
+    if ctx.authorize_cluster(Operation::AlterConfigs) {
         return forward::handle(ctx, body);
-    } else {
-        (ErrorCode::UnsupportedVersion, Str::from_static(QUOTAS_NEED))
-    };
+    }
     let Ok(request) = decode_body::<AlterClientQuotasRequest>(body, ctx.version()) else {
         return ServiceReply::Close("malformed request");
     };
     let entries = request.entries.into_iter().map(|entry| ResponseEntryData {
-        error_code: code.to_wire(),
-        error_message: Some(text.clone()),
+        error_code: ErrorCode::ClusterAuthorizationFailed.to_wire(),
+        error_message: Some(WHY),
         entity: entry.entity,
     });
     ctx.respond(&AlterClientQuotasResponse {

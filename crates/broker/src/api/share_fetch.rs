@@ -18,7 +18,7 @@ use delivery::{
     AcknowledgeError, AcknowledgementBatch, AcquireMode, AcquireRequest, MAX_SESSION_PARTITIONS,
     SessionPartition, ShareSessionKey,
 };
-use metadata::feature::{SHARE_AND_STREAMS_GROUPS_NEED, serves_share_groups};
+use metadata::feature::serves_share_groups;
 use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
@@ -241,7 +241,7 @@ fn admit(
     if !serves_share_groups(&ctx.image()) {
         return Err(AcknowledgeError {
             code: ErrorCode::UnsupportedVersion,
-            message: SHARE_AND_STREAMS_GROUPS_NEED,
+            message: "Share groups are disabled, because share.version is 0.",
         });
     }
     let group: &str = group.ok_or_else(|| invalid("The group ID must not be null."))?;

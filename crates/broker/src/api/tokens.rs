@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use metadata::MetadataImage;
-use metadata::feature::RaudalVersion;
 use net::server::ServiceReply;
 use protocol::frame::decode_body;
 use protocol::messages::create_delegation_token::{
@@ -86,7 +85,6 @@ fn error(ctx: &RequestContext<'_>) -> Option<ErrorCode> {
         }
         () if !has_tokens => Some(ErrorCode::DelegationTokenAuthDisabled),
         () if would_escape_restrictions(ctx) => Some(ErrorCode::DelegationTokenRequestNotAllowed),
-        () if !RaudalVersion::of(&ctx.image()).has_quotas() => Some(ErrorCode::UnsupportedVersion),
         () => None,
     }
 }

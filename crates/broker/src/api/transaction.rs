@@ -6,7 +6,6 @@ pub(super) mod add;
 pub(super) mod describe;
 pub(super) mod end;
 
-use metadata::feature::RaudalVersion;
 use security::acl::{Operation, ResourceKind};
 use types::ErrorCode;
 
@@ -18,21 +17,15 @@ const PARTITIONS_MAX: usize = 1_000_000;
 /// Transactional ids in one request. A name of a few bytes becomes an answer of a few hundred.
 const IDS_MAX: usize = 100_000;
 
-/// Whether the cluster has transactions: every broker serves them, and the operator has said so.
-pub(super) fn are_served(ctx: &RequestContext<'_>) -> bool {
-    RaudalVersion::of(&ctx.image()).has_transactions()
-}
-
 /// Whether the client may be the producer of that transactional id.
 ///
 /// # Errors
-/// The code to answer. It is also that of a cluster without transactions, because it is the one refusal that makes every
-/// client give up at once instead of trying for a minute.
+/// The code to answer.
 pub(super) fn authorize_transactional_id(
     ctx: &RequestContext<'_>,
     id: &str,
 ) -> Result<(), ErrorCode> {
-    match ctx.authorize(Operation::Write, ResourceKind::TransactionalId, id) && are_served(ctx) {
+    match ctx.authorize(Operation::Write, ResourceKind::TransactionalId, id) {
         true => Ok(()),
         false => Err(ErrorCode::TransactionalIdAuthorizationFailed),
     }

@@ -20,8 +20,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     }
 }
 
-/// At an older level the active controller may be of a version that does not know what is asked, and would not
-/// answer.
+/// Kafka's response below the level of `metadata.version` that has this request.
 pub(super) fn error(image: &MetadataImage) -> Option<UnregisterControllerResponse> {
     let text = "The current MetadataVersion is too old to support controller unregistration.";
     let is_too_old = image.feature_level(METADATA_VERSION) < FIRST_LEVEL;
@@ -40,7 +39,7 @@ mod tests {
     use crate::api::testing;
 
     #[test]
-    fn controllers_that_may_not_know_the_request_are_not_asked() {
+    fn unregister_controller_needs_its_metadata_version() {
         let at = |level| {
             let record = v1::FeatureLevel {
                 name: METADATA_VERSION.to_owned(),

@@ -4,8 +4,6 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
-
 use super::BackgroundDeps;
 use crate::executor::threads::{StopSignal, ThreadGroup};
 
@@ -48,7 +46,7 @@ fn measure(
 ) -> Option<storage::DiskProbe> {
     let image = deps.metadata_cache.newest();
     let has_peers = image.brokers().nth(1).is_some();
-    if !has_peers || !RaudalVersion::of(&image).has_demotions() {
+    if !has_peers {
         return None;
     }
     // A probe may hang, and must not keep the image in memory.

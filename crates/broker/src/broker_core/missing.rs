@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use events::EventCode;
-use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, PartitionRegistration};
 use rpc::ReplicaDamage;
 use tracing::{error, warn};
@@ -72,23 +71,14 @@ impl BrokerCore {
         let Some(known) = image.partition(topic_id, index) else {
             return false;
         };
-        // Such a controller ignores reports of damage, and deletes replicas as soon as the remaining ones are in sync.
-        let may_have_older_controller = !RaudalVersion::of(&image).guards_leases();
-        let is_shrinking = may_have_older_controller
-            && known.adding_replicas.len() < known.removing_replicas.len()
-            && !known.removing_replicas.contains(&self.node_id());
         let is_dispensable = || {
             let topic = &partition.topic_partition().topic;
             let min_isr = image.min_insync_replicas(topic, known.replication_factor());
-            if may_have_older_controller {
-                return self.other_in_sync_replicas(&image, known).count() >= min_isr.max(1);
-            }
             // A member stays, because the others that it would rely on may be about to leave for the same reason.
             !known.isr.contains(&self.node_id())
                 && self.other_healthy_in_sync_count(&image, known) >= min_isr.max(1)
         };
-        partition.may_be_repairable(is_shrinking) == Some(true)
-            && (is_shrinking || is_dispensable())
+        partition.may_be_repairable(false) == Some(true) && is_dispensable()
     }
 
     /// Whether this replica may start again with an empty log: another broker leads, and it cannot be elected. Metadata

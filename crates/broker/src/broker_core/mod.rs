@@ -133,7 +133,7 @@ impl BrokerCore {
         let threads_max = WORKER_THREADS_PER_DISK * options.log_dirs.directory_count();
         let threads_max = threads_max.min(WORKER_THREADS_MAX);
         Self {
-            cluster_clock: ClusterClock::new(&options.clock, &metadata_cache),
+            cluster_clock: ClusterClock::new(&options.clock),
             zones: ZoneState::new(options.config.rack.clone(), &metadata_cache),
             sync_queues: SyncQueues::new(&options.log_dirs, &options.clock),
             peers: InterBrokerClients::new(

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use config::ConfigValue;
+use config::server::ServerConfig;
 use metadata::MetadataImage;
-use metadata::feature::RaudalVersion;
 use types::DirectoryId;
 
 use crate::broker_core::BrokerCore;
@@ -21,12 +21,10 @@ fn is_match(entry: &str, log_dir: &Path) -> bool {
     entry == ALL || absolute(Path::new(entry)) == absolute(log_dir)
 }
 
-/// The online directories that are cordoned. As in Kafka, the key has no effect until the cluster's version has it.
+/// The online directories that are cordoned.
 pub(crate) fn cordoned_ids(state: &BrokerCore, image: &MetadataImage) -> Vec<DirectoryId> {
     let value = state.with_broker_layers(image, |layers| layers.broker_value(CORDONED_KEY));
-    let Some(ConfigValue::List(mut entries)) =
-        value.filter(|_| RaudalVersion::of(image).has_balancer())
-    else {
+    let Some(ConfigValue::List(mut entries)) = value else {
         return Vec::new();
     };
     if entries.len() > 1 {
@@ -50,6 +48,15 @@ fn entries_of(value: &str) -> impl Iterator<Item = &str> {
 /// Whether `value` only has entries of `current`, so that it is valid without a look at the broker's `log.dirs`.
 pub(crate) fn is_subset(value: &str, current: &str) -> bool {
     entries_of(value).all(|entry| entries_of(current).any(|known| known == entry))
+}
+
+/// Checks `cordoned.log.dirs` in a node's configuration.
+///
+/// # Errors
+/// The value is neither `*` nor a list of entries of `log.dirs`.
+pub fn check_cordoned_log_dirs(config: &ServerConfig) -> Result<(), String> {
+    let value = config.properties.get(CORDONED_KEY).unwrap_or_default();
+    validate(value, &config.log_dirs)
 }
 
 /// Checks that a value is `*`, or names only entries of `log.dirs`.

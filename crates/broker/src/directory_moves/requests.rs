@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
 use replication::PartitionKey;
 use storage::FutureLog;
 use types::{DirectoryId, ErrorCode, TopicPartition};
@@ -60,13 +59,7 @@ pub(crate) fn start_for_operator(
         return Err(code);
     };
     state.queue.take_preference(name);
-    if RaudalVersion::of(&image).has_balancer() {
-        replace_move(state, &partition, target)
-    } else if current == Some(target) {
-        Ok(())
-    } else {
-        Err(ErrorCode::UnsupportedVersion)
-    }
+    replace_move(state, &partition, target)
 }
 
 fn replace_move(
@@ -101,8 +94,7 @@ pub(crate) fn resume_for_operator(
     name: &TopicPartition,
     target: DirectoryId,
 ) {
-    if RaudalVersion::of(&state.image()).has_balancer()
-        && let Some(partition) = state.partitions.get_by_name(&name.topic, name.partition)
+    if let Some(partition) = state.partitions.get_by_name(&name.topic, name.partition)
         && let Err(code) = replace_move(state, &partition, target)
     {
         tracing::warn!(partition = %name, ?code, "cannot start the requested move to another log directory");
@@ -117,10 +109,9 @@ pub(crate) fn start_for_balancer(
     reason: &str,
 ) {
     let (image, dirs) = (state.image(), state.log_dirs.status());
-    if RaudalVersion::of(&image).has_balancer()
-        && image
-            .partition(topic_id, index)
-            .is_some_and(|known| !known.is_pinned)
+    if image
+        .partition(topic_id, index)
+        .is_some_and(|known| !known.is_pinned)
         && dirs
             .iter()
             .any(|dir| dir.directory_id == target && dir.offline.is_none())

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use metadata::feature::RaudalVersion;
 use rpc::BrokerHealthReport;
 use types::{BrokerEpoch, NodeId};
 
@@ -79,7 +78,7 @@ impl HealthMonitor {
     pub(super) fn report(&mut self, state: &BrokerState) -> BrokerHealthReport {
         let now = state.clock.monotonic();
         let interval = now.saturating_sub(self.sampled_at);
-        if interval >= SAMPLE_INTERVAL_MIN && RaudalVersion::of(&state.image()).has_demotions() {
+        if interval >= SAMPLE_INTERVAL_MIN {
             self.sampled_at = now;
             self.sample(state, interval);
             let peers = self.peers.iter();

@@ -3,7 +3,6 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use metadata::feature::{LOGOUTS_NEED, RaudalVersion};
 use metadata::v1::Logout;
 use rpc::proto::control::v1::RecordLogoutResponse;
 use tokio::time::{Instant, sleep};
@@ -76,9 +75,6 @@ impl BrokerLiveness {
 }
 
 async fn record(state: &BrokerState, logout: &Logout) -> Result<RecordLogoutResponse, String> {
-    if !RaudalVersion::of(&state.image()).has_logouts() {
-        return Err(LOGOUTS_NEED.to_owned());
-    }
     let response = state.controllers.record_logout(logout, TIMEOUT).await;
     response.map_err(|error| error.to_string())
 }

@@ -4,12 +4,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Once, OnceLock};
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 use types::{Clock, TimestampMs};
-
-use crate::metadata_cache::MetadataCache;
 
 /// A wall clock this close to the cluster time is used as it is, because it has none of the heartbeats' jitter.
 const TOLERANCE_MS: u64 = 10_000;
@@ -21,7 +18,6 @@ const UNKNOWN: i64 = i64::MIN;
 #[derive(Debug)]
 pub(crate) struct ClusterClock {
     local: Arc<dyn Clock>,
-    metadata_cache: Arc<MetadataCache>,
     /// The cluster time at which [`Clock::uptime`] was zero, or [`UNKNOWN`].
     origin_ms: AtomicI64,
     /// A wall clock before this time is behind: the last cluster time minus the tolerance.
@@ -34,10 +30,9 @@ pub(crate) struct ClusterClock {
 }
 
 impl ClusterClock {
-    pub(crate) fn new(local: &Arc<dyn Clock>, metadata_cache: &Arc<MetadataCache>) -> Arc<Self> {
+    pub(crate) fn new(local: &Arc<dyn Clock>) -> Arc<Self> {
         Arc::new(Self {
             local: Arc::clone(local),
-            metadata_cache: Arc::clone(metadata_cache),
             origin_ms: AtomicI64::new(UNKNOWN),
             earliest_ms: AtomicI64::new(UNKNOWN),
             warning: Once::new(),
@@ -104,12 +99,7 @@ impl ClusterClock {
 
     /// False from the start until the first cluster time, which does not come while only two clocks exist that disagree.
     pub(crate) fn is_trusted(&self) -> bool {
-        if self.origin_ms.load(Ordering::Relaxed) != UNKNOWN || self.awaited_since.get().is_none() {
-            return true;
-        }
-        // Below this level the controller may be of a version that reports no time. An empty image has no level yet.
-        let image = self.metadata_cache.coming();
-        image.offset() >= 0 && !RaudalVersion::of(&image).has_demotions()
+        self.origin_ms.load(Ordering::Relaxed) != UNKNOWN || self.awaited_since.get().is_none()
     }
 
     /// Whether the first cluster time is still to come, and heartbeats began less than `limit` ago.

@@ -192,7 +192,7 @@ impl State {
     pub(super) fn acked(&self, log_end_offset: Offset) -> FollowerAck {
         FollowerAck {
             log_end_offset,
-            log_start_offset: Some(self.kept_start.offset()),
+            log_start_offset: self.kept_start.offset(),
         }
     }
 }

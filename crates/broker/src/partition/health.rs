@@ -242,7 +242,6 @@ impl Partition {
         Some(LeaderRanges {
             log_start_offset,
             missing,
-            is_certain: Some(false),
         })
     }
 

@@ -55,7 +55,7 @@ impl Partition {
     ) -> Result<bool, AckError> {
         let acked = FollowerAck {
             log_end_offset,
-            log_start_offset: None,
+            log_start_offset: 0,
         };
         self.on_follower_acked(follower, leader_epoch, acked)
     }

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
 use metadata::{BucketClaim, BucketOwnership, MetadataImage, OwnerMarker, v1};
 use rpc::RemoteStorageChange;
 use tiering::RemoteObject;
@@ -80,7 +79,6 @@ async fn announce(state: &RemoteDeps, always: bool) -> Result<(), rpc::Error> {
     let image = Arc::clone(&state.image());
     let own = image.broker(state.node_id());
     let is_possible = image.remote_generation().is_some()
-        && RaudalVersion::of(&image).has_bucket_ownership()
         && own.is_some_and(|own| own.epoch == state.broker_epoch());
     if is_possible && (always || image.broker_bucket(state.node_id()).is_none()) {
         let url = state
@@ -112,8 +110,7 @@ impl ClaimProgress {
         let Some(generation) = image.remote_generation().map(|own| own.current) else {
             return Ok(RENEWAL_INTERVAL);
         };
-        let marks = RaudalVersion::of(&image).has_bucket_ownership()
-            && steward(&image) == Some(state.node_id());
+        let marks = steward(&image) == Some(state.node_id());
         let marked_at = self
             .marked
             .filter(|(own, _)| *own == generation)

@@ -3,7 +3,6 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, OwnerMarker};
 use parking_lot::Mutex;
 use tiering::names::backup_prefix;
@@ -250,7 +249,6 @@ impl RemoteLogManager {
             OwnershipVerdict::Sealed(_) | OwnershipVerdict::Foreign => {
                 return Some(BucketLockout::Foreign);
             }
-            _ if !RaudalVersion::of(&image).has_bucket_ownership() => return None,
             _ => {}
         }
         if image.broker_bucket(state.node_id()).is_none() {

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
 use tiering::names::restore_points_name;
 use tiering::{BrokerRestorePoints, RestorePoint};
 use tokio::time::sleep;
@@ -56,8 +55,7 @@ impl RemoteLogManager {
             }),
             partitions: current.map(|(key, _, point)| (key, point)).collect(),
         };
-        let is_due = RaudalVersion::of(&image).has_bucket_ownership()
-            && points != BrokerRestorePoints::default();
+        let is_due = points != BrokerRestorePoints::default();
         is_due.then_some((image.remote_generation()?.current, points))
     }
 }

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bucket::BucketClient;
-use metadata::feature::RaudalVersion;
 use metadata::{DeletedRemoteTopic, MetadataImage, PurgeStage, RemoteGeneration, v1};
 use rpc::RemoteStorageChange;
 use tiering::names::topic_prefix;
@@ -79,12 +78,10 @@ async fn do_due_work(
 ) -> Result<Option<Duration>, UpkeepError> {
     let image = Arc::clone(&state.image());
     let Some(generation) = image.remote_generation() else {
-        if RaudalVersion::of(&image).has_tiered_storage() {
-            let change = RemoteStorageChange::CreateGeneration;
-            state
-                .alter_remote_storage(change, v1::Cause::default())
-                .await?;
-        }
+        let change = RemoteStorageChange::CreateGeneration;
+        state
+            .alter_remote_storage(change, v1::Cause::default())
+            .await?;
         return Ok(None);
     };
     if steward(&image) != Some(state.node_id()) {

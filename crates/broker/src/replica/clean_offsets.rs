@@ -24,7 +24,6 @@ use super::ReplicationState;
 const VERSION: i16 = 6;
 /// The timestamp with which a `ListOffsets` between brokers asks for the clean offset of one partition. The request has
 /// the partition epoch in place of the leader epoch, and the response has the log's generation in place of the timestamp.
-/// Older brokers reject it.
 const CLEAN_OFFSET_TIMESTAMP: i64 = i64::MIN;
 /// How long a round of compaction waits for another replica.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -8,8 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
-use metadata::{MetadataImage, PartitionRegistration};
+use metadata::PartitionRegistration;
 use parking_lot::Mutex;
 use replication::{IsrLimits, IsrProposal, IsrProposalFailure, IsrWatch, PartitionKey};
 use rpc::Error;
@@ -137,21 +136,15 @@ fn proposals(
     let (suspects, sick) = (state.suspects.current(now), image.sick_brokers());
     let brokers = image.brokers().map(|broker| broker.id);
     let in_maintenance: Vec<_> = brokers.filter(|id| image.is_in_maintenance(*id)).collect();
-    let mut limits = IsrLimits {
+    let limits = IsrLimits {
         lag_max,
         disconnected_max: lag_max.min(DISCONNECTED_MAX),
         stall_max: config.replication.replica_stall_time_max,
-        silent_stall_min: Duration::ZERO,
         transit_max: Duration::ZERO,
         suspects: &suspects,
         sick: &sick,
         in_maintenance: &in_maintenance,
     };
-    let may_have_older_controller = !RaudalVersion::of(&image).guards_leases();
-    if may_have_older_controller {
-        // Such a controller would accept the removal of a former leader whose lease is still valid.
-        limits.silent_stall_min = config.sessions.broker_session_timeout;
-    }
     let led = partitions
         .iter()
         .filter(|partition| partition.begin_isr_check(now));
@@ -161,11 +154,7 @@ fn proposals(
             partition.defer_isr_check();
             return None;
         };
-        let is_eligible = |node, epoch| {
-            image.may_join_isr(known, node, epoch)
-                && !(may_have_older_controller
-                    && is_spare_and_demoted(&image, partition, known, node))
-        };
+        let is_eligible = |node, epoch| image.may_join_isr(known, node, epoch);
         let objects = state.objects.as_ref();
         let objects = objects.filter(|_| partition.settings().config.remote.replication_enable);
         let limits = IsrLimits {
@@ -183,18 +172,6 @@ fn proposals(
     });
     let asked = asked.collect();
     (asked, unfit)
-}
-
-/// A controller of version 0.4.0 would remove this replica from the ISR as soon as it has joined.
-fn is_spare_and_demoted(
-    image: &MetadataImage,
-    partition: &Partition,
-    known: &PartitionRegistration,
-    node: NodeId,
-) -> bool {
-    let topic = &partition.topic_partition().topic;
-    image.demotion_of(node).is_some()
-        && known.isr.len() >= image.min_insync_replicas(topic, known.replication_factor())
 }
 
 /// Names replicas that would be elected if no replica in sync were left, although they came back with less than
@@ -246,7 +223,7 @@ async fn report(state: &ReplicationState, unfit: &[PartitionUpdate], reported: &
 }
 
 /// The partitions whose [`unfit_heirs`] a controller has taken note of, each with the partition epoch in which it
-/// did. A controller of an older version takes note and changes nothing, so it is told again and again.
+/// did.
 #[derive(Debug, Default)]
 struct Reported(HashMap<PartitionKey, PartitionEpoch>);
 

@@ -9,7 +9,6 @@ use balance::load::{
     BrokerLoadReport, LoadReportHeader, LoadReportResponse, LoadTracker, ReplicaSample,
 };
 use balance::settings::BalanceSettings;
-use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataOffset};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -56,7 +55,7 @@ async fn run(state: &Arc<ReplicationState>) -> Result<(), BrokerError> {
 #[derive(PartialEq, Eq)]
 struct ReportSchedule {
     interval: Duration,
-    /// This process's epoch and whether it is fenced. `None` until it is registered and the cluster has the balancer.
+    /// This process's epoch and whether it is fenced. `None` until it is registered.
     registration: Option<(BrokerEpoch, bool)>,
     controller_epoch: Option<i32>,
 }
@@ -64,9 +63,8 @@ struct ReportSchedule {
 impl ReportSchedule {
     fn of(state: &ReplicationState) -> Self {
         let image = state.image();
-        let has_balancer = RaudalVersion::of(&image).has_balancer();
         let own = image.broker(state.node_id());
-        let own = own.filter(|broker| has_balancer && broker.epoch == state.broker_epoch());
+        let own = own.filter(|broker| broker.epoch == state.broker_epoch());
         Self {
             interval: balance_settings(state, &image).interval,
             registration: own.map(|broker| (broker.epoch, broker.fenced)),

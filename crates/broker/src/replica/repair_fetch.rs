@@ -1,4 +1,4 @@
-//! The `Fetch` between brokers with which a repair reads from another replica. Versions up to 0.4.0 reject it.
+//! The `Fetch` between brokers with which a repair reads from another replica.
 //!
 //! | Field | Meaning |
 //! |---|---|

@@ -4,12 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metadata::MetadataImage;
-use metadata::feature::{RaudalVersion, SCHEMAS_NEED};
 use registry::{RegistryRequest, TOPIC};
 use rpc::requests::{InterBrokerError, InterBrokerRequest};
-use security::Principal;
-use security::acl::Acl;
 use tokio::time::{Instant, sleep, timeout_at};
 use types::NodeId;
 
@@ -25,10 +21,6 @@ const USER_WAITS: Duration = Duration::from_secs(14);
 /// After this a leader that is not sure of its state tells what it has.
 const TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_millis(50);
-const PUBLIC_ACCOUNTS_NEED: &str = "Accounts of a public issuer need raudal.sasl.oauthbearer.allowed.users, or version 14 \
-                                    of raudal.version. Upgrade all nodes, then run: kcli cluster upgrade";
-const GROUP_ACLS_NEED: &str = "Group ACLs in the schema registry need version 13 of raudal.version. Upgrade all nodes, \
-                               then run: kcli cluster upgrade";
 
 /// The reply to a user, in JSON. The first call creates the topic.
 pub(crate) async fn for_user(
@@ -36,16 +28,7 @@ pub(crate) async fn for_user(
     identity: ClientIdentity,
     call: RegistryRequest,
 ) -> Bytes {
-    if !RaudalVersion::of(&state.image()).has_schemas() {
-        return refusal(50001, SCHEMAS_NEED);
-    }
     let (principal, host) = identity.named();
-    if may_lose_group_acls(&state.image(), principal) {
-        return refusal(50001, GROUP_ACLS_NEED);
-    }
-    if principal.is_public() && may_admit_public_accounts(state) {
-        return refusal(50001, PUBLIC_ACCOUNTS_NEED);
-    }
     let user = Some((principal.to_string(), host));
     let groups = principal.groups().cloned().collect();
     let reply = ask(
@@ -61,24 +44,6 @@ pub(crate) async fn for_user(
     .await;
     let late = format_args!("{TOPIC} has no leader that responds; a change may still take effect");
     reply.unwrap_or_else(|| refusal(50002, late))
-}
-
-/// Whether the principal has group ACLs, which a leader of an older version would ignore.
-fn may_lose_group_acls(image: &MetadataImage, principal: &Principal) -> bool {
-    principal.has_groups()
-        && !RaudalVersion::of(image).has_group_acls()
-        && image
-            .acls()
-            .iter()
-            .any(|acl| acl.principal.group_name().is_some() && acl.applies_to(principal))
-}
-
-/// Whether something is allowed to all users, among which a leader of an older version would count public accounts.
-fn may_admit_public_accounts(state: &BrokerState) -> bool {
-    let (image, policy) = (state.image(), state.config.access.as_ref());
-    !RaudalVersion::of(&image).has_public_accounts()
-        && (policy.is_some_and(|policy| policy.allows_without_acl)
-            || image.acls().iter().any(Acl::allows_all_principals))
 }
 
 /// The reply to a broker that validates records; `None` if there is none in time.

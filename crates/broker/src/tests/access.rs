@@ -1,9 +1,4 @@
 //! Access control lists and SCRAM users, as brokers tell them from the image.
-
-use protocol::messages::alter_user_scram_credentials::{
-    AlterUserScramCredentialsRequest, ScramCredentialDeletion,
-};
-use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
 use protocol::messages::describe_client_quotas::DescribeClientQuotasRequest;
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
@@ -226,25 +221,6 @@ async fn what_the_cluster_does_not_have_is_told_only_to_those_who_may_ask() {
     let rules = vec![all(4, "kafka-cluster"), all(5, "t"), all(3, "g")];
     broker.apply(rules).await;
     assert_eq!(codes().await, [0, 105, 69]);
-}
-
-#[tokio::test]
-async fn controllers_that_may_not_know_the_request_are_not_asked() {
-    let broker = TestBroker::start_with(&[AUTHORIZER, EVERYONE]).await;
-    let name = "raudal.version".to_owned();
-    broker
-        .apply(vec![v1::FeatureLevel { name, level: 3 }.into()])
-        .await;
-    let client = broker.client().await;
-    let creations = vec![AclCreation::default()];
-    let created = client.call(&CreateAclsRequest { creations }, 3).await;
-    assert_code(created.results[0].error_code, ErrorCode::UnsupportedVersion);
-    let altered = AlterUserScramCredentialsRequest {
-        deletions: vec![ScramCredentialDeletion::default()],
-        ..AlterUserScramCredentialsRequest::default()
-    };
-    let altered = client.call(&altered, 0).await;
-    assert_code(altered.results[0].error_code, ErrorCode::UnsupportedVersion);
 }
 
 #[tokio::test]

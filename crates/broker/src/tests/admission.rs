@@ -32,14 +32,6 @@ async fn speak(
     dial(&connector, &TransportConfig::bulk(), hello).await
 }
 
-fn finalize(level: i32) -> MetadataRecord {
-    v1::FeatureLevel {
-        name: "raudal.version".to_owned(),
-        level,
-    }
-    .into()
-}
-
 /// What the caller is told.
 fn error<T>(spoken: Result<T, DialError>) -> String {
     match spoken.map(|_| ()) {
@@ -51,7 +43,6 @@ fn error<T>(spoken: Result<T, DialError>) -> String {
 #[tokio::test]
 async fn a_caller_without_the_token_is_refused_and_the_log_is_untouched() {
     let mut pair = Pair::new().await;
-    pair.apply(&[finalize(2)]).await;
     pair.follower.receive();
     pair.leader.produce(&batch(&["a"]));
     pair.agrees_at(1).await;
@@ -83,7 +74,6 @@ async fn a_broker_of_a_copied_cluster_has_the_token_but_may_send_no_request() {
 #[tokio::test]
 async fn every_refusal_reads_the_same() {
     let mut pair = Pair::new().await;
-    pair.apply(&[finalize(2)]).await;
     pair.follower.receive();
     let token = Some(IncarnationToken::of(Uuid::from_bytes([2; 16])));
     let reasons = [
@@ -112,7 +102,6 @@ async fn every_refusal_reads_the_same() {
 #[tokio::test]
 async fn a_leader_that_knows_of_no_tokens_replicates_until_every_broker_does() {
     let mut pair = Pair::new().await;
-    pair.apply(&[finalize(1)]).await;
     pair.follower.receive();
     let wrong = speak(&pair, Some(IncarnationToken::of(Uuid::ONE)), |_| ()).await;
     error(wrong);
@@ -132,7 +121,6 @@ async fn a_leader_that_knows_of_no_tokens_replicates_until_every_broker_does() {
         [MessageToLeader::Position { .. }]
     ));
     // The level is raised while the stream is open: it goes on.
-    pair.apply(&[finalize(2)]).await;
     let offsets = LeaderOffsets::default();
     let reconcile = ReconcileAction::Follow { offset: 0, offsets };
     let follow = WireMessageToFollower::Reconcile {
@@ -151,7 +139,7 @@ async fn a_leader_that_knows_of_no_tokens_replicates_until_every_broker_does() {
         handle: 1,
         acked: FollowerAck {
             log_end_offset: 1,
-            log_start_offset: Some(0),
+            log_start_offset: 0,
         },
     };
     while !answers.next().await.expect("open").items.contains(&written) {}

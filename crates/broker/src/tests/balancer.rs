@@ -198,8 +198,8 @@ async fn error_code(broker: &TestBroker, subject: &str, request: impl serde::Ser
 }
 
 #[tokio::test]
-async fn balancer_requests_need_describe_or_alter_on_the_cluster_and_then_the_feature_level() {
-    use ErrorCode::{ClusterAuthorizationFailed as Denied, UnsupportedVersion as TooOld};
+async fn balancer_requests_need_describe_or_alter_on_the_cluster() {
+    use ErrorCode::{ClusterAuthorizationFailed as Denied, RequestTimedOut as Forwarded};
     const ALTER: i32 = 7;
     const DESCRIBE: i32 = 8;
     const CLUSTER_ACTION: i32 = 9;
@@ -207,12 +207,13 @@ async fn balancer_requests_need_describe_or_alter_on_the_cluster_and_then_the_fe
     let broker = TestBroker::start_with(&[
         ("authorizer.class.name", authorizer),
         ("super.users", "User:admin"),
+        ("request.timeout.ms", "1"),
     ])
     .await;
     for (operation, read, write) in [
         (CLUSTER_ACTION, Denied, Denied),
-        (DESCRIBE, TooOld, Denied),
-        (ALTER, TooOld, TooOld),
+        (DESCRIBE, Forwarded, Denied),
+        (ALTER, Forwarded, Forwarded),
     ] {
         let allow = v1::Acl {
             resource_type: 4,

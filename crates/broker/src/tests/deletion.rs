@@ -87,7 +87,7 @@ impl Leader {
     }
 
     /// A follower acknowledges all records, and its log start offset if it has the version for that.
-    fn tell(&self, follower: i32, epoch: i32, log_start_offset: Option<i64>) {
+    fn tell(&self, follower: i32, epoch: i32, log_start_offset: i64) {
         let acked = FollowerAck {
             log_end_offset: 3,
             log_start_offset,
@@ -123,13 +123,13 @@ async fn a_follower_that_says_nothing_makes_the_answer_time_out() {
     let leader = Leader::new(&[1, 2]).await;
     let answer = leader.client.call(&request(2, 40), 2).await;
     assert_eq!(result(&answer), (ErrorCode::RequestTimedOut, -1));
-    leader.tell(2, 0, Some(1));
+    leader.tell(2, 0, 1);
     let answer = leader.client.call(&request(2, 40), 2).await;
     assert_eq!(result(&answer), (ErrorCode::RequestTimedOut, 1));
     assert_eq!(leader.partition().deletion_count(), 0);
     // The records are deleted here, and trying again waits for the same.
     assert_eq!(leader.client.fetch("t", 2).await.log_start_offset, 2);
-    leader.tell(2, 0, Some(2));
+    leader.tell(2, 0, 2);
     let answer = leader.client.call(&request(2, 0), 2).await;
     assert_eq!(result(&answer), (ErrorCode::None, 2));
 }
@@ -140,21 +140,12 @@ async fn every_live_replica_has_to_delete_the_records_in_sync_or_not() {
     let sent = leader.client.connection.send(&request(-1, PATIENT_MS), 2);
     let sent = sent.expect("sent");
     leader.waits().await;
-    leader.tell(2, 0, Some(3));
+    leader.tell(2, 0, 3);
     leader.waits().await;
-    leader.tell(3, 0, Some(2));
+    leader.tell(3, 0, 2);
     leader.waits().await;
-    leader.tell(3, 0, Some(3));
+    leader.tell(3, 0, 3);
     assert_eq!(answered(sent).await, (ErrorCode::None, 3));
-}
-
-#[tokio::test]
-async fn followers_of_the_former_version_are_not_waited_for() {
-    let leader = Leader::new(&[1, 2, 3]).await;
-    leader.tell(2, 0, None);
-    leader.tell(3, 0, Some(1));
-    let answer = leader.client.call(&request(1, 0), 2).await;
-    assert_eq!(result(&answer), (ErrorCode::None, 1));
 }
 
 #[tokio::test]
@@ -182,9 +173,9 @@ async fn a_replica_that_is_added_while_a_client_waits_is_waited_for() {
         .broker
         .apply(vec![change(1, &[1, 2, 3], &[1], None)])
         .await;
-    leader.tell(2, 0, Some(3));
+    leader.tell(2, 0, 3);
     leader.waits().await;
-    leader.tell(3, 0, Some(3));
+    leader.tell(3, 0, 3);
     assert_eq!(answered(sent).await, (ErrorCode::None, 3));
 }
 
@@ -205,14 +196,14 @@ async fn another_leader_ends_the_wait() {
 #[tokio::test]
 async fn a_leader_that_leads_on_asks_its_followers_again() {
     let leader = Leader::new(&[1, 2, 3]).await;
-    leader.tell(2, 0, Some(3));
+    leader.tell(2, 0, 3);
     let sent = leader.client.connection.send(&request(3, PATIENT_MS), 2);
     let sent = sent.expect("sent");
     leader.waits().await;
     leader.broker.apply(vec![elect(leader.id, 1, 1)]).await;
-    leader.tell(3, 1, Some(3));
+    leader.tell(3, 1, 3);
     leader.waits().await;
-    leader.tell(2, 1, Some(3));
+    leader.tell(2, 1, 3);
     assert_eq!(answered(sent).await, (ErrorCode::None, 3));
 }
 

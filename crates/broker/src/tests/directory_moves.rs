@@ -36,18 +36,9 @@ fn placed(name: &str, directory: DirectoryId) -> Vec<MetadataRecord> {
     ]
 }
 
-async fn upgrade(broker: &TestBroker) {
-    let level = v1::FeatureLevel {
-        name: "raudal.version".to_owned(),
-        level: 11,
-    };
-    broker.apply(vec![level.into()]).await;
-}
-
 /// A broker with two records of `t-0` in `/a`.
 async fn started() -> (TestBroker, ReplicaMover) {
     let broker = TestBroker::start_with(&[LOG_DIRS]).await;
-    upgrade(&broker).await;
     broker.apply(placed("t", A)).await;
     broker
         .client()
@@ -266,8 +257,6 @@ async fn alter_replica_log_dirs_returns_kafkas_errors() {
 #[tokio::test]
 async fn a_cordoned_log_dir_gets_no_replicas_and_the_dynamic_value_replaces_the_files() {
     let broker = TestBroker::start_with(&[LOG_DIRS, ("cordoned.log.dirs", "/a,/b")]).await;
-    assert!(described(&broker).await.is_empty());
-    upgrade(&broker).await;
     let id = broker.create_topic("t", 1).await;
     assert_eq!(
         alter(&broker, "t", "/a").await,

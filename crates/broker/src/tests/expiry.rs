@@ -33,12 +33,7 @@ async fn housekeep(broker: &TestBroker) -> Option<i64> {
     Some(partition.log().lock().log_start_offset())
 }
 
-async fn start_heartbeats(broker: &TestBroker, level: i32) {
-    let feature = v1::FeatureLevel {
-        name: "raudal.version".to_owned(),
-        level,
-    };
-    broker.apply(vec![feature.into()]).await;
+fn start_heartbeats(broker: &TestBroker) {
     broker.state.cluster_clock.on_heartbeats_started();
 }
 
@@ -74,7 +69,7 @@ async fn after_a_start_records_expire_only_if_the_cluster_confirms_the_time() {
     for (cluster_time_ms, start_offset) in [(START_MS, 0), (START_MS + MONTH_MS, 1)] {
         let (broker, _client) = broker_with_record().await;
         broker.clock.set_wall_ms(START_MS + MONTH_MS);
-        start_heartbeats(&broker, 12).await;
+        start_heartbeats(&broker);
         assert_eq!(housekeep(&broker).await, Some(0));
         let clock = &broker.state.cluster_clock;
         clock.on_heartbeat(Some(cluster_time_ms));
@@ -84,16 +79,14 @@ async fn after_a_start_records_expire_only_if_the_cluster_confirms_the_time() {
 }
 
 #[tokio::test]
-async fn without_a_cluster_time_records_expire_only_below_level_12() {
-    for (level, wait, start_offset) in [(11, Duration::ZERO, 1), (12, MONTH, 0)] {
-        let (broker, _client) = broker_with_record().await;
-        broker.clock.advance(MONTH);
-        start_heartbeats(&broker, level).await;
-        assert!(!broker.state.cluster_clock.is_overdue());
-        broker.clock.advance(wait);
-        assert_eq!(broker.state.cluster_clock.is_overdue(), level == 12);
-        assert_eq!(housekeep(&broker).await, Some(start_offset));
-    }
+async fn without_a_cluster_time_no_record_expires() {
+    let (broker, _client) = broker_with_record().await;
+    broker.clock.advance(MONTH);
+    start_heartbeats(&broker);
+    assert!(!broker.state.cluster_clock.is_overdue());
+    broker.clock.advance(MONTH);
+    assert!(broker.state.cluster_clock.is_overdue());
+    assert_eq!(housekeep(&broker).await, Some(0));
 }
 
 #[tokio::test]

@@ -12,7 +12,6 @@ use types::{LeaderEpoch, Offset, TopicPartition};
 
 use super::offline_log::led_by_two;
 use super::pair::{Node, Pair, change};
-use super::share_state::level;
 use super::*;
 use crate::background::repairer::repair_partition;
 use crate::background::scrubber::scrub_if_due;
@@ -279,47 +278,12 @@ async fn replicas_that_are_damaged_in_different_places_repair_each_other_whichev
     }
 }
 
-/// A controller of 0.4.0 would delete replica 2 as soon as replica 1 is in sync.
-#[tokio::test]
-async fn below_level_14_a_follower_with_a_gap_stays_out_of_the_isr_while_other_replicas_are_removed()
- {
-    for (version, removing, stays_out) in [
-        (13, vec![2], true),
-        (13, vec![1], false),
-        (13, vec![], false),
-        (14, vec![2], false),
-    ] {
-        let (broker, id) = (TestBroker::start().await, topic_id("t"));
-        leave_log(&broker.disk, &[2]);
-        let record = v1::Partition {
-            topic_id: id.0.as_bytes().to_vec().into(),
-            replicas: vec![2, 1, 3],
-            removing_replicas: removing,
-            isr: vec![2],
-            leader: Some(2),
-            ..v1::Partition::default()
-        };
-        broker
-            .apply(vec![level(version), topic("t", id), record.into()])
-            .await;
-        broker
-            .set_topic_config("t", "min.insync.replicas", "2")
-            .await;
-        let partition = broker.state.partitions.get(id, 0).expect("a replica");
-        assert_eq!(
-            broker.state.must_repair_before_following(&partition),
-            stays_out
-        );
-    }
-}
-
 /// A controller of 0.4.0 could then delete the intact replica, so below level 14 the follower stays out.
 #[tokio::test]
 async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
-    for (version, demotion, stays_out) in [
-        (14, v1::Demotion::SlowDisk, false),
-        (14, v1::Demotion::WrongClock, true),
-        (13, v1::Demotion::SlowDisk, true),
+    for (demotion, stays_out) in [
+        (v1::Demotion::SlowDisk, false),
+        (v1::Demotion::WrongClock, true),
     ] {
         let (broker, id) = (TestBroker::start().await, topic_id("t"));
         leave_log(&broker.disk, &[2]);
@@ -337,7 +301,7 @@ async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
             demotion: Some(demotion.into()),
             ..v1::BrokerChange::default()
         };
-        let records = vec![level(version), topic("t", id), record.into(), change.into()];
+        let records = vec![topic("t", id), record.into(), change.into()];
         broker.apply(records).await;
         broker
             .set_topic_config("t", "min.insync.replicas", "1")
@@ -346,7 +310,7 @@ async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
         assert_eq!(
             broker.state.must_repair_before_following(&partition),
             stays_out,
-            "{demotion:?} at level {version}"
+            "{demotion:?}"
         );
     }
 }

@@ -143,7 +143,7 @@ async fn a_leader_whose_log_stays_offline_gives_up_and_follows_once_it_opens() {
 }
 
 #[tokio::test]
-async fn a_leader_that_an_older_controller_does_not_replace_serves_on_once_its_log_opens() {
+async fn a_leader_that_the_controller_does_not_replace_serves_on_once_its_log_opens() {
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2]).await;
     append(&broker, id).expect("appended");

@@ -1,7 +1,6 @@
 //! The share coordinator through the persister, on this broker and on another one, and through its APIs.
 
 use futures_util::FutureExt as _;
-use metadata::feature::RAUDAL_VERSION;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::read_share_group_state_summary as summary;
 use protocol::messages::write_share_group_state::{self as write, StateBatch};
@@ -11,11 +10,6 @@ use super::pair::Pair;
 use super::replicas::elect;
 use super::*;
 use crate::coordinators::share_state::{KEY_TYPE, persister};
-
-pub(super) fn level(level: i32) -> MetadataRecord {
-    let name = RAUDAL_VERSION.to_owned();
-    v1::FeatureLevel { name, level }.into()
-}
 
 fn key() -> SharePartitionKey {
     SharePartitionKey {
@@ -42,7 +36,7 @@ fn progress(leader_epoch: i32, start_offset: i64) -> write::PartitionData {
 }
 
 #[tokio::test]
-async fn find_coordinator_creates_the_topic_only_from_its_feature_level_on() {
+async fn find_coordinator_creates_the_topic_for_a_valid_key() {
     let broker = TestBroker::start().await;
     let client = broker.client().await;
     let request = FindCoordinatorRequest {
@@ -54,9 +48,7 @@ async fn find_coordinator_creates_the_topic_only_from_its_feature_level_on() {
         let found = client.call(&request, version).await.coordinators;
         [found[0].error_code, found[1].error_code]
     };
-    assert_eq!(codes(6).await, [42, 42]);
     assert!(!broker.state.auto_create.is_under_way(SHARE_STATE_TOPIC));
-    broker.apply(vec![level(9)]).await;
     assert_eq!(codes(6).await, [15, 42]);
     assert!(broker.state.auto_create.is_under_way(SHARE_STATE_TOPIC));
     broker.create_topic(SHARE_STATE_TOPIC, 3).await;
@@ -66,7 +58,6 @@ async fn find_coordinator_creates_the_topic_only_from_its_feature_level_on() {
 #[tokio::test]
 async fn a_local_write_completes_at_its_first_poll_and_the_api_reports_it() {
     let broker = TestBroker::start().await;
-    broker.apply(vec![level(9)]).await;
     broker.create_topic(SHARE_STATE_TOPIC, 3).await;
     broker.create_topic("t", 1).await;
     let (state, key) = (&broker.state, &key());
@@ -109,7 +100,7 @@ async fn a_new_leader_discards_remote_state_beyond_the_end_of_the_previous_epoch
     pair.follower.receive();
     let id = topic_id(SHARE_STATE_TOPIC);
     let coordinated_by_2 = partition(id, 0, &[2], &[2], 2);
-    pair.apply(&[level(9), topic(SHARE_STATE_TOPIC, id), coordinated_by_2])
+    pair.apply(&[topic(SHARE_STATE_TOPIC, id), coordinated_by_2])
         .await;
     let (state, key) = (&pair.leader.state, &key());
     assert_eq!(

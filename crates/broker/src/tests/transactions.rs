@@ -62,12 +62,7 @@ impl TestBroker {
             }
             .into()
         };
-        broker
-            .apply(vec![
-                level("raudal.version", 7),
-                level("transaction.version", 2),
-            ])
-            .await;
+        broker.apply(vec![level("transaction.version", 2)]).await;
         broker.create_topic("t", 1).await;
         broker.create_topic(OFFSETS_TOPIC, 1).await;
         match is_followed {
@@ -456,21 +451,4 @@ async fn an_operator_aborts_a_transaction_unless_a_newer_coordinator_has_spoken(
         abort("missing", 3).await,
         ErrorCode::UnknownTopicOrPartition,
     );
-}
-
-#[tokio::test]
-async fn below_their_level_transactions_are_refused_for_good() {
-    let broker = TestBroker::start().await;
-    broker.create_topic("t", 1).await;
-    let client = broker.client().await;
-    assert_code(
-        client.init().await.0,
-        ErrorCode::TransactionalIdAuthorizationFailed,
-    );
-    for protocol in [FIRST, SECOND] {
-        assert_code(
-            client.write(protocol, 0, 0).await,
-            ErrorCode::InvalidTxnState,
-        );
-    }
 }

@@ -367,7 +367,7 @@ impl Admin {
     }
 
     /// As [`Admin::alter_configs`], but through any broker, so that it works for a broker that is down. Raudal accepts
-    /// this for the configs that drain and decommission a broker, from level 11 of `raudal.version` on.
+    /// this for the configs that drain and decommission a broker.
     ///
     /// # Errors
     /// The cluster rejected the change, or the request failed.

@@ -5,7 +5,7 @@ use super::missing_quorum::{KRAFT_KEYS, quorum_lines};
 use super::{contradictions, implausible, unenforced};
 use crate::config_error::{ConfigError, nearest};
 use crate::docs::{has_effect, why_ignored_in_file};
-use crate::key::{ConfigKey, ConfigKeyScope};
+use crate::key::ConfigKeyScope;
 use crate::listener_keys;
 use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
@@ -24,7 +24,7 @@ const OF_PREFIXES: &[&str] = &[
     "rsm.config.",
 ];
 
-/// Keys of older versions that have no meaning any more.
+/// Keys of older Kafka versions that have no meaning any more.
 const GONE: &[&str] = &[
     "broker.id.generation.enable",
     "control.plane.listener.name",
@@ -43,24 +43,13 @@ const GONE: &[&str] = &[
     "reserved.broker.max.id",
 ];
 
-/// Keys of older versions, with the keys that have replaced them.
+/// Keys of older Kafka versions, with the keys that have replaced them.
 const REPLACED: &[(&str, &str)] = &[
     ("advertised.host.name", "advertised.listeners"),
     ("advertised.port", "advertised.listeners"),
     ("host.name", "listeners"),
     ("port", "listeners"),
 ];
-
-/// Whether the previous release ignored the key in a file. Invalid values of such keys are only ignored, so that a node
-/// still starts with its old file.
-fn was_ignored(name: &str) -> bool {
-    matches!(
-        name,
-        "allow.everyone.if.no.acl.found" | "max.connections.per.ip.overrides"
-    ) || table::key(ConfigKeyScope::Broker, name)
-        .and_then(ConfigKey::since_level)
-        .is_some()
-}
 
 /// The results of checking the keys.
 #[derive(Debug, Default)]
@@ -94,7 +83,7 @@ pub(super) fn check(properties: &Properties) -> KeyCheckResults {
     }
     if findings.problems.is_empty() {
         findings.warnings.extend(implausible::check(properties));
-        findings.warnings.extend(contradictions::check(properties));
+        findings.problems.extend(contradictions::check(properties));
     }
     findings
 }
@@ -148,20 +137,17 @@ impl KeyCheckResults {
             }
             Err(ConfigError::UnknownKey { .. }) if remote::is_plugin_key(properties, name) => {}
             Err(ConfigError::UnknownKey { .. }) => self.unknown(name, variable),
-            Err(ConfigError::Value { value, reason, .. })
-                if of_listener.is_some() || was_ignored(name) =>
-            {
-                let message = format!("{value}: {reason}; the invalid value is ignored");
-                self.warnings.push(StartupWarning::invalid(name, message));
-            }
             Err(ConfigError::Value { value, reason, .. }) => {
-                let remedy = remedy_for(name);
+                let remedy = remedy_for(judged);
                 self.problems
                     .push(StartupProblem::new(name, Some(&value), reason, remedy));
             }
-            Err(other) => self
-                .warnings
-                .push(StartupWarning::invalid(name, other.to_string())),
+            Err(other) => self.problems.push(StartupProblem::new(
+                name,
+                Some("[hidden]"),
+                other.to_string(),
+                remedy_for(judged),
+            )),
         }
     }
 

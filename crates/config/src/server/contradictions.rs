@@ -1,8 +1,7 @@
-//! Checks values against each other, as Kafka does when it starts. Kafka refuses to start, but here older versions have
-//! accepted such files, and a node must still start after an upgrade. So these are warnings.
+//! Checks values against each other, as Kafka does when it starts.
 
 use crate::group;
-use crate::problem::StartupWarning;
+use crate::problem::StartupProblem;
 use crate::properties::Properties;
 use crate::reader::BrokerConfigReader;
 
@@ -31,22 +30,27 @@ const REQUEST_BYTES: &str = "socket.request.max.bytes";
 const SESSION_MAX: &str = "group.max.session.timeout.ms";
 const SESSION_MIN: &str = "group.min.session.timeout.ms";
 
-/// Returns a warning for every pair that makes no sense.
-pub(super) fn check(properties: &Properties) -> Vec<StartupWarning> {
+/// Returns a problem for every pair that contradicts itself.
+pub(super) fn check(properties: &Properties) -> Vec<StartupProblem> {
     let reader = BrokerConfigReader::new(properties);
     let whole = |name: &str| reader.read::<i64>(name);
-    let mut warnings = Vec::new();
-    let mut warn = |name: &str, reason: String| {
-        let message = format!("{}: {reason}; correct one of the two", whole(name));
-        warnings.push(StartupWarning::new(name, message));
+    let mut problems = Vec::new();
+    let mut reject = |name: &str, reason: String| {
+        let value = whole(name).to_string();
+        problems.push(StartupProblem::new(
+            name,
+            Some(&value),
+            reason,
+            "correct one of the two",
+        ));
     };
     for name in WITHIN_LIMITS {
         if let Some(breach) = group::breach("it", name, whole(name), &|key| properties.get(key)) {
-            warn(name, breach);
+            reject(name, breach);
         }
     }
     if whole(SESSION_MAX) < whole(SESSION_MIN) {
-        warn(
+        reject(
             SESSION_MAX,
             format!(
                 "it is less than {SESSION_MIN}, which is {}",
@@ -55,7 +59,7 @@ pub(super) fn check(properties: &Properties) -> Vec<StartupWarning> {
         );
     }
     if (1..whole(REQUEST_BYTES)).contains(&whole(QUEUED_BYTES)) {
-        warn(
+        reject(
             QUEUED_BYTES,
             format!(
                 "it is too small for a request of {REQUEST_BYTES}, which is {}",
@@ -64,10 +68,10 @@ pub(super) fn check(properties: &Properties) -> Vec<StartupWarning> {
         );
     }
     if whole(MAX_PER_IP) == 0 && reader.text(OVERRIDES_PER_IP).is_none_or(str::is_empty) {
-        warn(
+        reject(
             MAX_PER_IP,
             format!("no client could connect without {OVERRIDES_PER_IP}"),
         );
     }
-    warnings
+    problems
 }

@@ -1,5 +1,4 @@
-//! Warns about values that make no sense, but with which older versions have started. They are not refused, because a
-//! node must still start after an upgrade.
+//! Warns about values that make no sense, but with which Kafka starts. They take effect, as they do there.
 
 use crate::key::ConfigKeyScope;
 use crate::problem::StartupWarning;

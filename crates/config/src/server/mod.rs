@@ -208,7 +208,7 @@ impl ServerConfig {
             }
     }
 
-    /// The settings that the node ignores because their key is unknown or their value is invalid.
+    /// The settings that the node ignores because their key is unknown.
     #[must_use]
     pub fn invalid_settings(&self) -> Vec<StartupWarning> {
         let unknown_listener_keys = self.properties.iter().filter_map(|(name, _)| {

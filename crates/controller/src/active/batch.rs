@@ -152,8 +152,7 @@ impl DecisionBatch {
         self.offset = self.image.offset();
         self.bytes += bytes;
         self.records.extend(records);
-        self.records
-            .extend(cause::record(&self.image, cause, self.wall_ms));
+        self.records.push(cause::record(cause, self.wall_ms));
         Ok(())
     }
 

@@ -1,9 +1,8 @@
 //! What the log tells of a decision besides its records: when it was made, for whom, and why.
 //!
-//! Brokers derive their events and history from it. Below level 6 of `raudal.version` nothing is written.
+//! Brokers derive their events and history from it.
 
-use metadata::feature::RaudalVersion;
-use metadata::{MetadataImage, MetadataRecord, v1};
+use metadata::{MetadataRecord, v1};
 use rpc::ForwardRequest;
 use types::TimestampMs;
 
@@ -38,42 +37,7 @@ pub(super) fn of_reason(reason: &str) -> v1::Cause {
     }
 }
 
-/// The record that ends a decision, if the image that results from the decision allows one.
-pub(super) fn record(
-    after: &MetadataImage,
-    cause: v1::Cause,
-    at_ms: TimestampMs,
-) -> Option<MetadataRecord> {
-    let is_kept = RaudalVersion::of(after).has_cause_records();
-    is_kept.then(|| v1::Cause { at_ms, ..cause }.into())
-}
-
-#[cfg(test)]
-mod tests {
-    use metadata::feature::RAUDAL_VERSION;
-    use metadata::{Kind, replay};
-
-    use super::super::batch::{BatchRequirement, DecisionBatch};
-    use super::*;
-
-    /// The kinds of records in an entry that sets the level.
-    fn entry(level: i32) -> Vec<MetadataRecord> {
-        let (image, _) = replay(&MetadataImage::empty(), 0, &[]).expect("empty");
-        let mut batch = DecisionBatch::new(&image, 1).expect("replays");
-        batch.set_time(77);
-        let name = RAUDAL_VERSION.to_owned();
-        let records = vec![v1::FeatureLevel { name, level }.into()];
-        batch.record_for(records, of_reason("why")).expect("fits");
-        match batch.close() {
-            BatchRequirement::Commit(records) => records,
-            other => panic!("{other:?}"),
-        }
-    }
-
-    #[test]
-    fn a_cause_is_written_only_behind_the_level_that_knows_it() {
-        assert_eq!(entry(5).len(), 1);
-        let last = entry(6).pop().and_then(|record| record.kind);
-        assert!(matches!(last, Some(Kind::Cause(it)) if it.at_ms == 77 && it.reason == "why"));
-    }
+/// The record that ends a decision.
+pub(super) fn record(cause: v1::Cause, at_ms: TimestampMs) -> MetadataRecord {
+    v1::Cause { at_ms, ..cause }.into()
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use metadata::feature::{LOGOUTS_NEED, RaudalVersion};
 use metadata::{PartitionRegistration, RegisteredListener, v1};
 use protocol::ApiKey;
 use rand::RngExt;
@@ -433,10 +432,6 @@ impl ControllerEngine {
         now: DecisionTime,
         reply: ControllerReplySender<RecordLogoutResponse>,
     ) {
-        if !RaudalVersion::of(batch.image()).has_logouts() {
-            let (code, message) = (ErrorCode::UnsupportedVersion, LOGOUTS_NEED.to_owned());
-            return batch.refuse_at_commit(reply, ControllerRequestError::Code { code, message });
-        }
         logout.purge_before_ms =
             self.trusted_time_ms(batch, now).unwrap_or(now.wall_ms) - LOGOUT_GRACE_MS;
         if !batch.image().logouts().has_room_for(&logout) {
@@ -504,14 +499,12 @@ fn first_address(listeners: &[RegisteredListener]) -> String {
 }
 
 fn record_copy(batch: &mut DecisionBatch, node: NodeId, is_broker: bool, address: &str) {
-    if RaudalVersion::of(batch.image()).has_rejected_copies() {
-        let copy = v1::RejectedCopy {
-            node_id: node.0,
-            is_broker,
-            address: cause::truncated(address),
-        };
-        record(batch, vec![copy.into()], "a copy of a live node");
-    }
+    let copy = v1::RejectedCopy {
+        node_id: node.0,
+        is_broker,
+        address: cause::truncated(address),
+    };
+    record(batch, vec![copy.into()], "a copy of a live node");
 }
 
 fn on_alter_partitions(

@@ -15,7 +15,7 @@ impl NewestProposals {
     pub(super) fn have_overtaken(&mut self, proposals: &IsrProposals) -> bool {
         let (epoch, number) = (proposals.broker_epoch, proposals.number);
         let newest = self.0.entry(proposals.broker).or_default();
-        let is_overtaken = newest.0 == epoch && number > 0 && number < newest.1;
+        let is_overtaken = newest.0 == epoch && number < newest.1;
         if !is_overtaken {
             *newest = (epoch, number);
         }
@@ -136,6 +136,5 @@ mod tests {
             [false, false, true, false, false]
         );
         assert!(!is_late(8, 1), "another process");
-        assert!(!is_late(8, 0), "an older version, which does not count");
     }
 }

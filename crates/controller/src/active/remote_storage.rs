@@ -1,6 +1,5 @@
 //! Decides a broker's request about tiered storage, and maps its errors to Kafka's codes.
 
-use metadata::feature::{RaudalVersion, TIERED_STORAGE_NEEDS};
 use metadata::{BrokerBucket, MetadataImage};
 use rpc::{
     RemoteStorageChange, RemoteStorageRequest, RemoteStorageResponse, TieredStateError,
@@ -50,12 +49,6 @@ fn evaluate(
 ) -> Evaluation {
     let (broker, epoch) = (request.broker, request.broker_epoch);
     decide::registered_as(image, broker, epoch).map_err(|error| heartbeat_refused(&error))?;
-    if !RaudalVersion::of(image).has_tiered_storage() {
-        return Err(ControllerRequestError::Code {
-            code: ErrorCode::UnsupportedVersion,
-            message: TIERED_STORAGE_NEEDS.to_owned(),
-        });
-    }
     let records = match &request.change {
         RemoteStorageChange::TieredStates(proposals) => {
             return evaluate_proposals(image, ProposingBroker { broker, epoch }, proposals);

@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use config::topic::outvoted_min_insync_replicas;
 use metadata::feature::RaudalVersion;
-use metadata::{
-    ConfigResourceType, MetadataImage, MetadataOffset, MetadataRecord, replay_more, v1,
-};
+use metadata::{ConfigResourceType, MetadataImage, MetadataOffset, MetadataRecord, v1};
 use rpc::batch;
 use types::TimestampMs;
 
@@ -94,6 +92,15 @@ impl ActiveTask {
         let quorum = Arc::clone(&self.quorum);
         self.unless_deposed(term, quorum.catch_up()).await??;
         let base = quorum.published().image();
+        if decide::needs_migration(&base) {
+            self.check_brokers_are_stopped(term, &base).await?;
+            let (from, to) = (RaudalVersion::of(&base), RaudalVersion::OLDEST);
+            tracing::info!(
+                from = from.level(),
+                to = to.level(),
+                "raising raudal.version"
+            );
+        }
         let activation = self.engine.activate(&base);
         let activation = activation.map_err(|e| End::Fatal(e.to_string()))?;
         let mut records = activation.records;
@@ -107,10 +114,7 @@ impl ActiveTask {
             records.extend(fencings.flatten().flat_map(|fencing| fencing.records));
             why = cause::of_reason("the controllers have new addresses");
         }
-        if let Ok((after, _)) = replay_more(&base, &records) {
-            let now_ms = self.clock.wall_ms();
-            records.extend(cause::record(&after, why, now_ms));
-        }
+        records.push(cause::record(why, self.clock.wall_ms()));
         let began = self.clock.monotonic();
         self.commit(term, base.offset() + 1, records).await?;
         self.activation_time = self.clock.monotonic().saturating_sub(began);
@@ -137,6 +141,43 @@ impl ActiveTask {
             self.engine.lost_at_ms.insert(node, lost_at_ms);
         }
         Ok(())
+    }
+
+    /// Waits for one session timeout, and fails if a broker sends a heartbeat. This version cannot register before the
+    /// migration, so that broker runs an older one, which the migration would stop.
+    async fn check_brokers_are_stopped(
+        &mut self,
+        term: u64,
+        image: &MetadataImage,
+    ) -> Result<(), End> {
+        if image
+            .brokers()
+            .all(|broker| broker.id == self.quorum.node_id())
+        {
+            return Ok(());
+        }
+        let mut silence = std::pin::pin!(tokio::time::sleep(self.config.engine.session_timeout));
+        while self.still_leads(term) {
+            let message = tokio::select! {
+                biased;
+                () = self.stop.cancelled() => break,
+                () = &mut silence => return Ok(()),
+                () = self.leadership.changed() => continue,
+                message = self.mailbox.recv() => message.ok_or(End::Deposed)?,
+            };
+            if let MailboxMessage::Event(ControllerEvent::Heartbeat { broker, epoch, .. }) =
+                &message
+                && decide::registered_as(image, *broker, *epoch).is_ok()
+            {
+                return Err(End::Fatal(format!(
+                    "broker {broker} still runs an older version, at level {} of raudal.version. Stop all nodes before \
+                     you start any of them with this version. The level is unchanged",
+                    RaudalVersion::of(image).level()
+                )));
+            }
+            message.refuse(ControllerRequestError::NotActive);
+        }
+        Err(End::Deposed)
     }
 
     /// Starts a check in the background.
@@ -397,11 +438,9 @@ fn record_voters(
     cause: v1::Cause,
     reply: ControllerReplySender<()>,
 ) {
-    if RaudalVersion::of(batch.image()).has_cause_records() {
-        let records = changes.into_iter().map(Into::into).collect();
-        if let Err(error) = batch.record_for(records, cause) {
-            tracing::warn!(%error, "cannot record a voter change in the event history");
-        }
+    let records = changes.into_iter().map(Into::into).collect();
+    if let Err(error) = batch.record_for(records, cause) {
+        tracing::warn!(%error, "cannot record a voter change in the event history");
     }
     batch.answer_at_commit(reply, |_commit| Ok(()));
 }

@@ -63,7 +63,6 @@ fn respond(entries: Vec<ResponseEntryData>) -> AlterClientQuotasResponse {
 
 const fn code(error: &AlterQuotasError) -> ErrorCode {
     match error {
-        AlterQuotasError::Level => ErrorCode::UnsupportedVersion,
         AlterQuotasError::TooMany => ErrorCode::PolicyViolation,
         AlterQuotasError::Twice(_)
         | AlterQuotasError::Empty

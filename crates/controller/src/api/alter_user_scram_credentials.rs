@@ -62,7 +62,6 @@ fn respond(
 
 const fn code(error: &AlterScramError) -> ErrorCode {
     match error {
-        AlterScramError::Level => ErrorCode::UnsupportedVersion,
         AlterScramError::TooMany => ErrorCode::PolicyViolation,
         AlterScramError::Twice => ErrorCode::DuplicateResource,
         AlterScramError::Mechanism => ErrorCode::UnsupportedSaslMechanism,

@@ -53,7 +53,6 @@ fn respond(results: Vec<AclCreationResult>) -> CreateAclsResponse {
 /// The code of a refusal, also for `DeleteAcls`.
 pub(super) const fn code(error: &AclChangeError) -> ErrorCode {
     match error {
-        AclChangeError::Level => ErrorCode::UnsupportedVersion,
         AclChangeError::TooMany => ErrorCode::PolicyViolation,
         AclChangeError::TooManyRemoved
         | AclChangeError::TooSlow

@@ -121,7 +121,6 @@ const fn asked<'a>(context: &AdminRequestContext<'a>) -> TokenRequestContext<'a>
 
 const fn code(error: &DelegationTokenError) -> ErrorCode {
     match error {
-        DelegationTokenError::Level => ErrorCode::UnsupportedVersion,
         DelegationTokenError::Disabled => ErrorCode::DelegationTokenAuthDisabled,
         DelegationTokenError::PrincipalType => ErrorCode::InvalidPrincipalType,
         DelegationTokenError::TooMany | DelegationTokenError::Renewers => {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use metadata::feature::{ACCESS_NEEDS, RaudalVersion};
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::Str;
 use protocol::messages::create_acls::AclCreation;
@@ -25,9 +24,6 @@ const ACL_COMPARISONS_MAX: usize = 10_000_000;
 /// Why an ACL is not created, or a deletion filter is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AclChangeError {
-    /// Some nodes may not know these records.
-    #[error("{ACCESS_NEEDS}")]
-    Level,
     /// The request would create too many ACLs.
     #[error("Cannot create more than {ACLS_MAX} ACLs in a single request. Split the request.")]
     TooMany,
@@ -86,9 +82,6 @@ pub fn create_acls(
     creations: &[AclCreation],
 ) -> ControllerResult<Vec<Result<(), AclChangeError>>> {
     let all = |error| ControllerResult::only(vec![Err(error); creations.len()]);
-    if !RaudalVersion::of(image).has_acls_and_scram() {
-        return all(AclChangeError::Level);
-    }
     if creations.len() > NAMED_MAX {
         return all(AclChangeError::TooMany);
     }
@@ -165,9 +158,6 @@ pub fn delete_acls<'a>(
     filters: &'a [DeleteAclsFilter],
 ) -> ControllerResult<Vec<Result<Vec<&'a Acl>, AclChangeError>>> {
     let all = |error| ControllerResult::only(vec![Err(error); filters.len()]);
-    if !RaudalVersion::of(image).has_acls_and_scram() {
-        return all(AclChangeError::Level);
-    }
     let (mut looks, mut found) = (0, 0);
     let mut results = Vec::with_capacity(filters.len());
     for wanted in filters {

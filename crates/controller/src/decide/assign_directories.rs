@@ -1,7 +1,6 @@
 //! `AssignDirectories`: a broker reports the log directories of its replicas (KIP-858).
 
 use metadata::derive::{self, DerivationContext};
-use metadata::feature::RaudalVersion;
 use metadata::{BrokerRegistration, MetadataImage, MetadataRecord, PartitionRegistration};
 use rpc::{AssignDirectoryError, AssignDirectoryOutcome, DirectoryAssignment};
 use types::DirectoryId;
@@ -50,7 +49,7 @@ fn assign(
         return Err(AssignDirectoryError::UnknownDirectory);
     }
     let mut next = moved(broker, partition, assignment);
-    next.is_pinned |= assignment.pins && RaudalVersion::of(image).has_balancer();
+    next.is_pinned |= assignment.pins;
     if !broker.has_online(assignment.directory) {
         // The disk failed before the controller knew that this replica is on it, so the replica goes out of service
         // now.

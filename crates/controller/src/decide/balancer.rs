@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use balance::balancer::BalanceProposal;
 use balance::steps::BalanceGoal;
-use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration};
 use types::{DirectoryId, NodeId};
 
@@ -32,7 +31,7 @@ pub enum BalanceProposalError {
     /// The step abandons a new replica that the partition already relies on.
     #[error("the step would remove a needed member of the ISR or ELR")]
     RemovesCompleteReplica,
-    /// The step changes nothing, changes the replication factor, or precedes level 11 of `raudal.version`.
+    /// The step changes nothing, or changes the replication factor.
     #[error("the step is invalid")]
     Invalid,
 }
@@ -46,9 +45,6 @@ pub fn balance_partition(
     proposal: &BalanceProposal,
     damaged: &DamagedReplicas<'_>,
 ) -> Result<MetadataRecord, BalanceProposalError> {
-    if !RaudalVersion::of(image).has_balancer() {
-        return Err(BalanceProposalError::Invalid);
-    }
     let (topic_id, index) = proposal.partition;
     let found = image
         .topic_by_id(topic_id)

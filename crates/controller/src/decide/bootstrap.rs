@@ -5,7 +5,7 @@ use metadata::{ConfigResourceType, MetadataImage, MetadataRecord, v1};
 use types::NodeId;
 
 use super::fields::new_uuid;
-use super::{ControllerResult, ControllerSettings};
+use super::{ControllerResult, ControllerSettings, migration};
 
 /// Configs that elections depend on, and that may be set in a node's file. All nodes must derive the same leaders, so
 /// the first active controller records the value of its own file for the cluster.
@@ -40,7 +40,7 @@ pub enum ActivationError {
 }
 
 /// Decides the first records of an active controller: the cluster's id, feature levels and users if the cluster is new,
-/// corrections of values that earlier versions recorded with blanks, and in any case a higher controller epoch.
+/// the migration of metadata that an earlier version has written, and in any case a higher controller epoch.
 ///
 /// `cluster_id` is the id that this node was formatted with, or that it chose.
 ///
@@ -69,6 +69,7 @@ pub fn activate(
             id
         }
     };
+    records.extend(migration::records(image));
     records.extend(without_blanks(image));
     // The first epoch is 1, as in Kafka.
     let current = image.controller().map_or(0, |active| active.epoch);

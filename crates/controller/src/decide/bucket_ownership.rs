@@ -1,6 +1,5 @@
 //! Commits the cluster's claim on its bucket, and the bucket of each broker (ADR 33).
 
-use metadata::feature::RaudalVersion;
 use metadata::{
     BrokerBucket, BucketClaim, BucketOwnership, MetadataImage, MetadataRecord, RemoteGeneration, v1,
 };
@@ -73,7 +72,6 @@ pub fn renew_generation(
 fn generation(image: &MetadataImage) -> Result<&RemoteGeneration, RemoteStorageError> {
     image
         .remote_generation()
-        .filter(|_| RaudalVersion::of(image).has_bucket_ownership())
         .ok_or(RemoteStorageError::NoOwnership)
 }
 

@@ -11,7 +11,7 @@ use types::{NodeId, SHARE_STATE_TOPIC, is_internal_topic};
 
 use super::alter_configs::{AlterConfigsError, ConfigResourceEdits};
 use super::effective::inherited_text;
-use super::{ControllerSettings, check_topic_name, new_keys, tiered_configs};
+use super::{ControllerSettings, check_topic_name, tiered_configs};
 
 /// Longest value in bytes, as in Kafka.
 const VALUE_BYTES_MAX: usize = 32_767;
@@ -83,7 +83,7 @@ impl ConfigOwner {
         kept
     }
 
-    /// The value as it is recorded. Controllers of the released version accept only -1 for "never".
+    /// The value as it is recorded. Any negative number for "never" becomes -1.
     pub(super) fn recorded(&self, name: &str, value: &str) -> String {
         let validator = config::key(self.scope, name).map(config::ConfigKey::validator);
         let is_never = matches!(
@@ -122,11 +122,6 @@ impl ConfigOwner {
             check_length(key, value).map_err(AlterConfigsError::Invalid)?;
         }
         let current = self.current(image);
-        let names = changed(&current, next).map(|(key, _)| key);
-        new_keys::check(image, self.scope, names).map_err(|invalid| match self.scope {
-            ConfigKeyScope::Broker => AlterConfigsError::InvalidOfBroker(invalid),
-            _ => AlterConfigsError::Invalid(invalid),
-        })?;
         match self.scope {
             ConfigKeyScope::Topic => {
                 let compacts = |(key, value): (&str, &str)| {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use config::topic_policy::TopicPolicyViolation;
-use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, TopicImage};
 use protocol::Str;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -167,7 +166,7 @@ fn grow(
         .partitions()
         .map(|(_, partition)| partition.leader_epoch.0);
     let leader_epoch = epochs.min().unwrap_or_default();
-    let is_pinned = request.assignments.is_some() && RaudalVersion::of(image).has_balancer();
+    let is_pinned = request.assignments.is_some();
     let min_isr = image.min_insync_replicas(&request.name, factor);
     let may_be_restored = topic
         .partitions()

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use config::ConfigError;
 use config::describe::DescribedConfig;
 use config::topic_policy::{TopicPolicy, TopicPolicyViolation};
-use config::{ConfigError, ConfigKeyScope};
 use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::Str;
@@ -17,7 +17,7 @@ use super::placement::{self, ReplicaAssignmentError};
 use super::topic_name::INTERNAL_REPLICATION_FACTOR;
 use super::{
     ControllerResult, ControllerSettings, ResultsByTopic, TopicNameError, check_topic_name,
-    new_keys, tiered_configs, topic_policy,
+    tiered_configs, topic_policy,
 };
 
 /// Kafka's own metadata log. It is no topic in the image, and a topic must not have its name.
@@ -200,11 +200,6 @@ fn create_topic(
     if tiered_configs::is_tiered_by_default(image, settings, &topic.name, &given) {
         overrides.insert(tiered_configs::STORAGE_ENABLE.into(), "true".into());
     }
-    new_keys::check(
-        image,
-        ConfigKeyScope::Topic,
-        overrides.keys().map(|key| &**key),
-    )?;
     let lookup = |key: &str| overrides.get(key).map(|value| &**value);
     super::config_owner::check_mirror_source(&topic.name, &lookup)?;
     tiered_configs::check_topic(image, settings, &topic.name, &lookup)?;
@@ -224,11 +219,11 @@ fn create_topic(
     let header = v1::Topic {
         name: topic.name.to_string(),
         topic_id: id_bytes(topic_id.0),
-        created_at_level: RaudalVersion::of(image).in_topic_record(),
+        created_at_level: RaudalVersion::of(image).level().into(),
     };
     let mut records = Vec::with_capacity(1 + assignment.len() + overrides.len());
     records.push(header.into());
-    let pinned = !topic.assignments.is_empty() && RaudalVersion::of(image).has_balancer();
+    let pinned = !topic.assignments.is_empty();
     let min_isr = placement::min_isr_of_new_topic(image, &topic.name, replication_factor, &lookup);
     for (index, replicas) in (0..).zip(&assignment) {
         let partition = placement::new_partition(image, topic_id, index, replicas, min_isr);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use metadata::feature::RaudalVersion;
 use metadata::{
     ConfigResourceType, DemotionCause, MetadataImage, MetadataRecord, PartitionRegistration, v1,
 };
@@ -18,8 +17,7 @@ const ENABLE_KEY: &str = "raudal.demotion.enable";
 pub(crate) fn is_enabled(image: &MetadataImage, settings: &ControllerSettings) -> bool {
     let value = image.config(ConfigResourceType::Broker, "", ENABLE_KEY);
     let value = value.or_else(|| settings.file.get(ENABLE_KEY));
-    RaudalVersion::of(image).has_demotions()
-        && value.is_none_or(|value| value.trim().eq_ignore_ascii_case("true"))
+    value.is_none_or(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
 /// How much a demoted broker's fault keeps it from leading.

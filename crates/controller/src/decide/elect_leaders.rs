@@ -191,7 +191,7 @@ pub(super) fn unclean(
             Err(blocker) if partition.awaits_logs() => {
                 return Err(ElectLeaderError::Blocked(blocker));
             }
-            // Brokers of version 0.1.0 never report.
+            // The operator accepts a loss, so a missing report does not prevent the election.
             Err(_) => {}
         }
     }

@@ -2,15 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use metadata::feature::{
-    FeatureDefinition, RAUDAL_VERSION, RaudalVersion, SHARE_AND_STREAMS_FEATURES, feature,
-};
+use metadata::feature::{FeatureDefinition, RAUDAL_VERSION, feature};
 use metadata::{MetadataImage, MetadataRecord, SupportedLevels, v1};
 use protocol::Str;
-use types::{NodeId, OFFSETS_TOPIC, PartitionIndex, SHARE_STATE_TOPIC};
+use types::NodeId;
 
 use super::ControllerResult;
-use super::fields::id_bytes;
 
 /// A feature and its new level.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +25,7 @@ pub struct FeatureUpdate {
 pub struct QuorumMember {
     /// The controller's id.
     pub id: NodeId,
-    /// The supported levels. Empty if the controller does not answer, or is of the first released version.
+    /// The supported levels. Empty if the controller does not answer.
     pub features: BTreeMap<String, SupportedLevels>,
 }
 
@@ -36,10 +33,8 @@ impl QuorumMember {
     /// Whether the controller certainly serves this level of the feature.
     #[must_use]
     pub fn serves(&self, feature: &FeatureDefinition, level: i16) -> bool {
-        match self.features.get(feature.name) {
-            Some(levels) => (levels.min..=levels.max).contains(&level),
-            None => self.features.is_empty() && level <= feature.first_max_level,
-        }
+        let levels = self.features.get(feature.name);
+        levels.is_some_and(|levels| (levels.min..=levels.max).contains(&level))
     }
 }
 
@@ -104,17 +99,6 @@ pub enum FeatureUpdateError {
         /// The controllers.
         controllers: Vec<NodeId>,
     },
-    /// The level moves groups to other partitions, but the groups of these partitions cannot move without a leader.
-    #[error(
-        "Partitions {} of __consumer_offsets have no leader. This version moves their groups to \
-         other partitions, and the groups would have no coordinator until then; start the \
-         brokers that host these partitions first.",
-        list(.0)
-    )]
-    GroupsOffline(Vec<PartitionIndex>),
-    /// The feature depends on a higher level of `raudal.version`.
-    #[error("This feature needs version 9 of raudal.version; run: kcli cluster upgrade")]
-    RaudalVersionTooLow,
     /// The level would decrease, which the request does not allow.
     #[error(
         "Can't downgrade the version of this feature without setting the upgrade type to either \
@@ -141,11 +125,6 @@ fn missing(brokers: &[NodeId], controllers: &[NodeId]) -> String {
     )
 }
 
-fn list(partitions: &[PartitionIndex]) -> String {
-    let indexes: Vec<String> = partitions.iter().map(ToString::to_string).collect();
-    indexes.join(", ")
-}
-
 /// Decides an `UpdateFeatures` request: all updates are made, or none. `controller` is this node, `quorum` all
 /// controllers. With `validate_only`, everything is checked and nothing is recorded.
 ///
@@ -158,14 +137,11 @@ pub fn update_features(
     updates: &[FeatureUpdate],
     validate_only: bool,
 ) -> Result<ControllerResult<()>, UpdateFeaturesError> {
-    let before = RaudalVersion::of(image);
-    let requested = updates.iter().find(|it| &*it.feature == RAUDAL_VERSION);
-    let after = requested.map_or(before, |it| RaudalVersion::at(it.level));
     let mut levels: BTreeMap<&str, i16> = BTreeMap::new();
     for update in updates {
         let is_new = levels.insert(&update.feature, update.level).is_none();
         let checked = match is_new {
-            true => check(image, controller, quorum, update, after),
+            true => check(image, controller, quorum, update),
             false => Err(FeatureUpdateError::Duplicate),
         };
         checked.map_err(|reason| UpdateFeaturesError {
@@ -177,40 +153,26 @@ pub fn update_features(
     if validate_only {
         return Ok(ControllerResult::only(()));
     }
-    let mut records = Vec::new();
-    if after.has_share_and_streams_groups() && !before.has_share_and_streams_groups() {
-        // An older kcli does not know these features, and a newer one would find nothing left to upgrade. Every node
-        // that supports this level supports them too.
-        for known in SHARE_AND_STREAMS_FEATURES.into_iter().filter_map(feature) {
-            levels.entry(known.name).or_insert(known.default_level);
-        }
-        // Such a topic was adopted from Kafka by a version without share groups, so its contents are stale.
-        if let Some(stale) = image.topic(SHARE_STATE_TOPIC) {
-            let topic_id = id_bytes(stale.id().0);
-            records.push(v1::RemoveTopic { topic_id }.into());
-        }
-    }
     let changed = levels
         .into_iter()
         .filter(|(name, level)| image.feature_level(name) != *level);
-    records.extend(changed.map(|(name, level)| {
+    let records = changed.map(|(name, level)| {
         let name = name.to_owned();
         let level = i32::from(level);
         MetadataRecord::from(v1::FeatureLevel { name, level })
-    }));
+    });
     Ok(ControllerResult {
-        records,
+        records: records.collect(),
         response: (),
     })
 }
 
-/// Checks one update. `after` is the level of `raudal.version` that results from the whole request.
+/// Checks one update.
 fn check(
     image: &MetadataImage,
     controller: NodeId,
     quorum: &[QuorumMember],
     update: &FeatureUpdate,
-    after: RaudalVersion,
 ) -> Result<(), FeatureUpdateError> {
     if let UpgradeKind::Unknown(_) = update.kind {
         return Err(FeatureUpdateError::UpgradeKind);
@@ -220,6 +182,10 @@ fn check(
         return Err(FeatureUpdateError::Negative);
     }
     let known = feature(&update.feature).ok_or(FeatureUpdateError::UnknownFeature(controller))?;
+    let current = image.feature_level(known.name);
+    if known.name == RAUDAL_VERSION && level < current {
+        return Err(FeatureUpdateError::Final(current));
+    }
     let FeatureDefinition {
         min_level: min,
         max_level: max,
@@ -231,10 +197,6 @@ fn check(
             min,
             max,
         });
-    }
-    let current = image.feature_level(known.name);
-    if known.name == RAUDAL_VERSION && level < current {
-        return Err(FeatureUpdateError::Final(current));
     }
     let brokers = image.brokers().filter(|broker| {
         let supported = broker.features.get(known.name);
@@ -251,22 +213,6 @@ fn check(
             brokers,
             controllers,
         });
-    }
-    if known.name == RAUDAL_VERSION
-        && RaudalVersion::moves_groups(current, level)
-        && let Some(topic) = image.topic(OFFSETS_TOPIC)
-    {
-        let offline = topic.partitions().filter(|(_, it)| !it.is_online());
-        let offline: Vec<_> = offline.map(|(index, _)| index).collect();
-        if !offline.is_empty() {
-            return Err(FeatureUpdateError::GroupsOffline(offline));
-        }
-    }
-    if level > 0
-        && SHARE_AND_STREAMS_FEATURES.contains(&known.name)
-        && !after.has_share_and_streams_groups()
-    {
-        return Err(FeatureUpdateError::RaudalVersionTooLow);
     }
     if level < current && update.kind == UpgradeKind::Upgrade {
         return Err(FeatureUpdateError::Downgrade);

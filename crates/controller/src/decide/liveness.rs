@@ -1,7 +1,6 @@
 //! Heartbeats, fencing and removal of brokers.
 
 use balance::settings::{LEAVING_KEY, LEAVING_RATE_KEY};
-use metadata::feature::RaudalVersion;
 use metadata::{BrokerRegistration, ConfigResourceType, MetadataImage, MetadataRecord, v1};
 use rpc::{HeartbeatResult, HeartbeatState};
 use types::{BrokerEpoch, DirectoryId, NodeId};
@@ -53,12 +52,10 @@ pub fn heartbeat(
     }
     let failed = &state.offline_log_dirs;
     next.log_dirs.retain(|dir| !failed.contains(dir));
-    if RaudalVersion::of(image).has_balancer() {
-        let online = next.log_dirs.iter().copied();
-        next.cordoned_log_dirs = online
-            .filter(|dir| state.cordoned_log_dirs.contains(dir))
-            .collect();
-    }
+    let online = next.log_dirs.iter().copied();
+    next.cordoned_log_dirs = online
+        .filter(|dir| state.cordoned_log_dirs.contains(dir))
+        .collect();
     let records = next.record_after(known);
     let answer = HeartbeatResult {
         fenced: next.fenced,

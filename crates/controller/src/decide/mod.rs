@@ -34,7 +34,7 @@ mod elect_leaders;
 mod features;
 mod fields;
 mod liveness;
-mod new_keys;
+mod migration;
 mod partition_change;
 mod placement;
 mod producer_ids;
@@ -77,6 +77,7 @@ pub use features::{
 pub(crate) use fields::new_uuid;
 pub(crate) use liveness::registered_as;
 pub use liveness::{BrokerHeartbeatError, fence, heartbeat, unregister_broker};
+pub(crate) use migration::needs_migration;
 pub use placement::ReplicaAssignmentError;
 pub use producer_ids::{BLOCK_LEN, allocate_producer_ids};
 pub use quotas::{AlterQuotasError, alter_quotas};

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use metadata::feature::{QUOTAS_NEED, RaudalVersion};
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::Str;
 use protocol::messages::alter_client_quotas::{
@@ -19,9 +18,6 @@ const LIMITS_MAX: usize = 10_000;
 /// Why the quotas of an entity are not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AlterQuotasError {
-    /// Some nodes may not know these records.
-    #[error("{QUOTAS_NEED}")]
-    Level,
     /// The request has too many quotas.
     #[error("Cannot alter more than {LIMITS_MAX} quotas in a single request. Split the request.")]
     TooMany,
@@ -68,9 +64,6 @@ pub fn alter_quotas(
 ) -> ControllerResult<Vec<Result<(), AlterQuotasError>>> {
     let entries = &request.entries;
     let all = |error: AlterQuotasError| ControllerResult::only(vec![Err(error); entries.len()]);
-    if !RaudalVersion::of(image).has_quotas() {
-        return all(AlterQuotasError::Level);
-    }
     if entries.iter().map(|entry| entry.ops.len()).sum::<usize>() > LIMITS_MAX {
         return all(AlterQuotasError::TooMany);
     }

@@ -11,7 +11,6 @@
 use std::collections::BTreeSet;
 
 use config::topic_policy::TopicPolicyViolation;
-use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, TopicImage};
 use protocol::Str;
 use protocol::messages::alter_partition_reassignments::ReassignableTopic;
@@ -156,7 +155,7 @@ fn reassign(
         with_replicas(image, partition, &original)
     };
     let mut next = completed(image, (topic, index), next, damaged);
-    next.is_pinned = RaudalVersion::of(image).has_balancer();
+    next.is_pinned = true;
     let had_any = !partition.isr.is_empty() || !partition.elr.is_empty();
     let loses_isr = next.isr.is_empty() && !partition.isr.is_empty();
     // If no replica is in sync, only those in the ELR are known to be complete.

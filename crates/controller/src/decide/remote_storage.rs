@@ -29,8 +29,8 @@ pub enum RemoteStorageError {
     /// The request was meant for another cluster with the same ID.
     #[error("The generation of this cluster is not {0}.")]
     OtherGeneration(i64),
-    /// The level of `raudal.version` is too low, or no broker has a bucket.
-    #[error("The cluster does not mark its bucket yet. Run `kcli cluster upgrade`.")]
+    /// No broker has a bucket.
+    #[error("The cluster has no bucket yet. Set raudal.remote.url on every node.")]
     NoOwnership,
     /// Another broker's claim was committed first.
     #[error("The claim on the bucket does not follow the committed one.")]
@@ -40,14 +40,13 @@ pub enum RemoteStorageError {
     Creation(#[from] CreateTopicError),
 }
 
-/// The record of the cluster's first generation; `None` if it has one, or if its level has no tiered storage.
+/// The record of the cluster's first generation; `None` if it has one.
 #[must_use]
 pub fn create_remote_generation(
     image: &MetadataImage,
     now_ms: TimestampMs,
 ) -> Option<MetadataRecord> {
-    let is_due =
-        RaudalVersion::of(image).has_tiered_storage() && image.remote_generation().is_none();
+    let is_due = image.remote_generation().is_none();
     let generation = v1::RemoteGeneration {
         current: now_ms.max(0),
         ..v1::RemoteGeneration::default()
@@ -165,7 +164,7 @@ fn empty_topic(
     let header = v1::Topic {
         name: request.name.clone(),
         topic_id: id_bytes(request.topic_id.0),
-        created_at_level: RaudalVersion::of(image).in_topic_record(),
+        created_at_level: RaudalVersion::of(image).level().into(),
     };
     let mut records = vec![header.into()];
     for (index, replicas) in (0..).zip(&assignment) {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use metadata::feature::{ACCESS_NEEDS, RaudalVersion};
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::Str;
 use protocol::messages::alter_user_scram_credentials::{
@@ -21,9 +20,6 @@ const SALT_BYTES_MAX: usize = 1024;
 /// Why a user's credentials are not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AlterScramError {
-    /// Some nodes may not know these records.
-    #[error("{ACCESS_NEEDS}")]
-    Level,
     /// The request has too many users.
     #[error("Cannot alter more than {USERS_MAX} users in a single request. Split the request.")]
     TooMany,
@@ -63,7 +59,6 @@ pub fn alter_scram(
     let upsertions = request.upsertions.iter();
     let deletions = deletions.map(|it| (&it.name, Change::Delete(it)));
     let changes = deletions.chain(upsertions.map(|it| (&it.name, Change::Upsert(it))));
-    let has_level = RaudalVersion::of(image).has_acls_and_scram();
     if request.deletions.len() + request.upsertions.len() > USERS_MAX {
         let refused = changes.map(|(user, _change)| (user.clone(), Err(AlterScramError::TooMany)));
         return ControllerResult::only(refused.collect());
@@ -71,7 +66,6 @@ pub fn alter_scram(
     let mut results: BTreeMap<Str, Result<MetadataRecord, AlterScramError>> = BTreeMap::new();
     for (user, change) in changes {
         let result = match results.get(user) {
-            _ if !has_level => Err(AlterScramError::Level),
             Some(Err(_)) => continue,
             Some(Ok(_)) => Err(AlterScramError::Twice),
             None => change.record(image),

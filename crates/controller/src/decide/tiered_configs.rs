@@ -4,7 +4,6 @@ use config::layers::ValueLookup;
 use config::remote::{REPLICATION_ENABLE, TOPIC_DEFAULT_ENABLE};
 use config::topic::{TopicConfig, effective};
 use config::{ConfigError, ConfigLayers};
-use metadata::feature::{RaudalVersion, TIERED_STORAGE_NEEDS};
 use metadata::{ConfigResourceType, MetadataImage, TieringMode, TopicImage};
 use types::{InternalTopic, NodeId, TRANSACTIONS_TOPIC};
 
@@ -129,9 +128,7 @@ fn check_enabling(
              with remote log storage. Broker {id} has no raudal.remote.url."
         )));
     }
-    let message = if !RaudalVersion::of(image).has_tiered_storage() {
-        TIERED_STORAGE_NEEDS
-    } else if !has_bucket(image, settings) {
+    let message = if !has_bucket(image, settings) {
         "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with \
          remote log storage."
     } else if name == TRANSACTIONS_TOPIC {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::server::Tokens;
-use metadata::feature::{QUOTAS_NEED, RaudalVersion};
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
 use security::Principal;
@@ -26,9 +25,6 @@ const USER: &str = "User";
 /// Why a delegation token is not created, renewed or expired.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DelegationTokenError {
-    /// Some nodes may not know these records.
-    #[error("{QUOTAS_NEED}")]
-    Level,
     /// `delegation.token.secret.key` is not set.
     #[error("delegation.token.secret.key is not set in the controller's configuration file")]
     Disabled,
@@ -67,13 +63,9 @@ pub struct TokenRequestContext<'a> {
 }
 
 impl TokenRequestContext<'_> {
-    fn secret(&self, image: &MetadataImage) -> Result<&TokenSecretKey, DelegationTokenError> {
+    fn secret(&self) -> Result<&TokenSecretKey, DelegationTokenError> {
         let secret = self.tokens.delegation_token_secret_key.as_ref();
-        let secret = secret.ok_or(DelegationTokenError::Disabled)?;
-        match RaudalVersion::of(image).has_quotas() {
-            true => Ok(secret),
-            false => Err(DelegationTokenError::Level),
-        }
+        secret.ok_or(DelegationTokenError::Disabled)
     }
 
     /// That much later, or after `longest` if the client asks for nothing or too much.
@@ -95,7 +87,7 @@ pub fn create_token(
     request: &CreateDelegationTokenRequest,
 ) -> ControllerResult<Result<(TokenInformation, Vec<u8>), DelegationTokenError>> {
     let made = (|| {
-        let secret = context.secret(image)?;
+        let secret = context.secret()?;
         let own = image
             .tokens()
             .filter(|token| token.requester == *context.by);
@@ -209,7 +201,7 @@ fn find<'a>(
     context: TokenRequestContext<'_>,
     password: &[u8],
 ) -> Result<&'a TokenInformation, DelegationTokenError> {
-    context.secret(image)?;
+    context.secret()?;
     let token = image.token_with(password);
     token
         .map(|token| &**token)

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use metadata::feature::RaudalVersion;
 use metadata::{
     ConfigResourceType, MetadataImage, MetadataRecord, PartitionRegistration, TopicImage, derive,
 };
@@ -100,11 +99,13 @@ pub fn grow_internal_topics(
     random: &mut dyn rand::Rng,
 ) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
-    let has_schemas = RaudalVersion::of(image).has_schemas();
-    let names = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC]
-        .into_iter()
-        .chain(has_schemas.then_some(SCHEMAS_TOPIC));
-    for topic in names.filter_map(|name| image.topic(name)) {
+    let names = [
+        OFFSETS_TOPIC,
+        SHARE_STATE_TOPIC,
+        TRANSACTIONS_TOPIC,
+        SCHEMAS_TOPIC,
+    ];
+    for topic in names.into_iter().filter_map(|name| image.topic(name)) {
         for (index, partition) in topic.partitions() {
             if let Some(mut next) = end_stalled_growth(image, partition) {
                 settle_elr(image, topic.name(), &mut next);
@@ -135,12 +136,11 @@ fn end_stalled_growth(
     image: &MetadataImage,
     partition: &PartitionRegistration,
 ) -> Option<PartitionRegistration> {
-    // Without pins, a growth cannot be distinguished from an operator's reassignment.
+    // An operator's reassignment is pinned.
     let is_growing = partition.is_reassigning()
         && partition.removing_replicas.is_empty()
         && partition.replicas.len() <= INTERNAL_REPLICATION_FACTOR
-        && !partition.is_pinned
-        && RaudalVersion::of(image).has_balancer();
+        && !partition.is_pinned;
     let can_catch_up = |id: &NodeId| {
         !partition.isr.contains(id)
             && image.is_replica_live(partition, *id)

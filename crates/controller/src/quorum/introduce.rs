@@ -55,7 +55,7 @@ pub(super) struct PeerIntroduction {
     pub(super) node_id: NodeId,
     pub(super) directory_id: DirectoryId,
     pub(super) incarnation: u64,
-    /// The address that it advertises; empty before version 0.5.0.
+    /// The address that it advertises.
     pub(super) address: String,
     is_founding: bool,
     /// Its own log names its disk as a member.
@@ -65,7 +65,7 @@ pub(super) struct PeerIntroduction {
     is_voter: bool,
     pub(super) is_leader: bool,
     pub(super) leader: Option<(NodeId, String)>,
-    /// What it serves; empty if it does not say.
+    /// What it serves.
     pub(super) features: BTreeMap<String, SupportedLevels>,
     /// It leads, or hears from a leader.
     pub(super) has_leader: bool,
@@ -650,15 +650,13 @@ fn is_of_other_quorum(local: &LocalQuorumNode, id: u64, peer: &PeerIntroduction)
     let is_member_here =
         (membership.get_node(&id)).is_some_and(|node| node.directory_id == peer.directory_id);
     let leader = peer.leader.as_ref().map(|(leader, _)| *leader);
-    // Versions before 0.5.0 reveal their membership only by leading.
-    let is_member_there = peer.is_recorded || leader == Some(peer.node_id);
     let may_share_log = match peer.known_as {
         None => false,
         // A former leader of this quorum may have recorded the peer, and not this node, in an entry that was never committed.
         Some(DirectoryId::ZERO) => !peer.has_leader || leader == Some(local.identity.node_id),
         Some(known) => known == local.identity.directory_id,
     };
-    !is_member_here && is_member_there && !may_share_log
+    !is_member_here && peer.is_recorded && !may_share_log
 }
 
 /// What this version serves, for others to know.

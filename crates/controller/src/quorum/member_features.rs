@@ -1,7 +1,5 @@
 //! Asks controllers which feature levels they support.
 
-use std::collections::BTreeMap;
-
 use metadata::feature::{FeatureDefinition, feature};
 use tokio::time::{Instant, sleep};
 use types::NodeId;
@@ -46,17 +44,6 @@ pub(super) async fn check_what_it_serves(
         .features()
         .filter_map(|(name, level)| Some((feature(name)?, level)))
         .collect();
-    // A controller that says nothing is of the first released version: its levels need no question.
-    let untold = QuorumMember {
-        id,
-        features: BTreeMap::new(),
-    };
-    if finalized
-        .iter()
-        .all(|(it, level)| untold.serves(it, *level))
-    {
-        return Ok(());
-    }
     let connector = local.peers.connector(raft_id(id), &node.address);
     let candidate = loop {
         if let Some(answer) = ask(local, &connector, IntroductionWish::None).await {

@@ -1,4 +1,4 @@
-//! The Raft quorum that holds the metadata log: all of openraft, and sled for the stores of the released version.
+//! The Raft quorum that holds the metadata log: all of openraft, and sled for the stores of version 0.1.0.
 //!
 //! ```text
 //!            QuorumNode ───── propose ─▶ openraft ─▶ RaftLogStore ─▶ DurableStore (disk)

@@ -192,7 +192,7 @@ pub(crate) fn directory_id_to_wire(directory_id: DirectoryId) -> Bytes {
     }
 }
 
-/// The first half of the id. That has the UUID's version, so it is never 0, which versions before 0.5.0 send.
+/// The first half of the id. That has the UUID's version, so it is never 0, which anonymous calls have.
 pub(super) fn incarnation_of(id: Uuid) -> u64 {
     (u128::from_be_bytes(*id.as_bytes()) >> 64) as u64
 }

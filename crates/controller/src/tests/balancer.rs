@@ -122,34 +122,3 @@ async fn query_balancer_forecasts_unpins_and_rejects_invalid_queries() {
     assert_eq!(unpin(&[0, 0]).await, Ok(json!([0])));
     assert_eq!(unpin(&[0]).await, Ok(json!([])));
 }
-
-#[tokio::test(start_paused = true)]
-async fn only_forecasts_work_below_level_11() {
-    let single = Single::start().await;
-    let _session = join(&single.client, 2).await;
-    let name = metadata::feature::RAUDAL_VERSION.to_owned();
-    single
-        .controller
-        .commit(metadata::v1::FeatureLevel { name, level: 10 }.into())
-        .await;
-    let unsupported = Some(ErrorCode::UnsupportedVersion);
-    for subject in [
-        BalanceStatusQuery::SUBJECT,
-        HealRequest::SUBJECT,
-        UnpinRequest::SUBJECT,
-    ] {
-        assert_eq!(query(&single, subject, json!({})).await, Err(unsupported));
-    }
-    let reported = single
-        .client
-        .report_load(&BrokerLoadReport::default(), TIMEOUT)
-        .await;
-    assert_eq!(reported.unwrap_err().code(), unsupported);
-    query(
-        &single,
-        WhatIfQuery::SUBJECT,
-        json!({ "kind": "stop", "targets": ["2"] }),
-    )
-    .await
-    .unwrap();
-}

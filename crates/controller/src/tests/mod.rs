@@ -3,6 +3,7 @@
 mod balancer;
 mod disk;
 mod harness;
+mod migration;
 mod one;
 mod other_cluster;
 mod partitions;

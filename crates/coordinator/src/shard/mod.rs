@@ -634,10 +634,8 @@ fn moving_partitioner(image: &MetadataImage) -> Option<GroupPartitioner> {
 /// Whether `__consumer_offsets` may hold share and streams records that Kafka wrote before an adoption, and that were
 /// skipped since.
 fn is_old_topic(image: &MetadataImage) -> bool {
-    let level = image
-        .topic(OFFSETS_TOPIC)
-        .and_then(|topic| i16::try_from(topic.created_at_level()).ok());
-    level.is_some_and(|level| !RaudalVersion::at(level).has_share_and_streams_groups())
+    let topic = image.topic(OFFSETS_TOPIC);
+    topic.is_some_and(|topic| !RaudalVersion::at_creation_of(topic).has_share_and_streams_groups())
 }
 
 fn passes(filter: &[protocol::Str], value: &str) -> bool {

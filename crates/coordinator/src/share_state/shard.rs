@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::feature::RaudalVersion;
 use metadata::{ChangeKind, MetadataDelta, MetadataImage};
 use protocol::data::share_snapshot::ShareSnapshotValue;
 use types::{ErrorCode, Offset, PartitionIndex, SHARE_STATE_TOPIC, SharePartitionKey};
@@ -30,8 +29,6 @@ type ShareStateStep<'a> = ShardStep<'a, ShareStateShard>;
 /// The share partitions of one partition of `__share_group_state`.
 #[derive(Debug)]
 pub struct ShareStateShard {
-    /// False below the feature level of share groups. The topic can then only be a leftover from Kafka, and is ignored.
-    is_enabled: bool,
     partitions: BTreeMap<SharePartitionKey, StoredPartition>,
     log: StateLog,
     /// The next log start offset, with the high watermark that commits the snapshots that allow it.
@@ -133,9 +130,8 @@ impl CoordinatorShard for ShareStateShard {
         Err(code)
     }
 
-    fn new(_partition: PartitionIndex, image: &MetadataImage) -> Self {
+    fn new(_partition: PartitionIndex, _image: &MetadataImage) -> Self {
         Self {
-            is_enabled: Self::is_enabled(image),
             partitions: BTreeMap::new(),
             log: StateLog::default(),
             next_start: None,
@@ -144,7 +140,7 @@ impl CoordinatorShard for ShareStateShard {
     }
 
     fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), CoordinatorRecordError> {
-        let (true, ReplayEntry::Record(key, value)) = (self.is_enabled, entry) else {
+        let ReplayEntry::Record(key, value) = entry else {
             return Ok(());
         };
         self.log.record_count += 1;
@@ -166,10 +162,6 @@ impl CoordinatorShard for ShareStateShard {
         Ok(())
     }
 
-    fn needs_reload(&self, image: &MetadataImage) -> bool {
-        self.is_enabled != Self::is_enabled(image)
-    }
-
     fn on_active(&mut self, step: &mut ShareStateStep<'_>) {
         if self.log.record_count > 0 {
             self.log.schedule_round(step);
@@ -177,16 +169,13 @@ impl CoordinatorShard for ShareStateShard {
     }
 
     fn validate(
-        active: Option<&Self>,
+        _active: Option<&Self>,
         writer: &mut dyn PartitionWriter<Self>,
         cx: &ShardContext<'_, ShareStateSettings>,
         (key, request): &Self::Request<'_>,
     ) -> Result<(), ErrorCode> {
         if key.group.is_empty() || key.group.len() > NAME_BYTES_MAX || key.partition < 0 {
             return Err(ErrorCode::InvalidRequest);
-        }
-        if active.is_some_and(|shard| !shard.is_enabled) {
-            return Err(ErrorCode::CoordinatorNotAvailable);
         }
         let exists = cx.image.partition(key.topic_id, key.partition).is_some();
         match request {
@@ -291,12 +280,6 @@ impl CoordinatorShard for ShareStateShard {
 }
 
 impl ShareStateShard {
-    /// Whether the cluster's feature level allows the share coordinator.
-    #[must_use]
-    pub fn is_enabled(image: &MetadataImage) -> bool {
-        RaudalVersion::of(image).has_share_and_streams_groups()
-    }
-
     /// The state of a share partition, including changes that are not committed yet.
     #[must_use]
     pub fn state(&self, key: &SharePartitionKey) -> Option<&ShareSnapshotValue> {

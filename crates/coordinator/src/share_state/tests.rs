@@ -6,7 +6,6 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use metadata::feature::RAUDAL_VERSION;
 use metadata::{MetadataImage, replay, v1};
 use protocol::messages::write_share_group_state::StateBatch;
 use types::{SharePartitionKey, TopicId, Uuid};
@@ -38,10 +37,8 @@ struct Scene {
     now: Duration,
 }
 
-fn image(level: i32) -> MetadataImage {
-    let name = RAUDAL_VERSION.to_owned();
+fn image() -> MetadataImage {
     let records = [
-        v1::FeatureLevel { name, level }.into(),
         topic_record("t", &TOPIC_ID),
         partition_record(&TOPIC_ID, 0, Some(0)),
     ];
@@ -100,7 +97,7 @@ impl Scene {
         let mut scene = Self {
             owner: TestRuntime::new(),
             log_start: Rc::default(),
-            image: image(9),
+            image: image(),
             now: Duration::from_secs(1),
         };
         let log_start = Rc::clone(&scene.log_start);
@@ -375,23 +372,6 @@ fn the_state_of_a_deleted_topic_is_deleted_even_if_no_shard_saw_the_deletion() {
         let unknown = Some(ErrorCode::UnknownTopicOrPartition);
         assert_eq!(scene.error(&initialize(9, 0)), unknown);
     }
-}
-
-#[test]
-fn below_its_feature_level_the_log_is_neither_loaded_nor_written() {
-    let mut scene = Scene::new();
-    scene.image = image(8);
-    scene.fail_over();
-    assert_eq!(
-        scene.error(&Delete),
-        Some(ErrorCode::CoordinatorNotAvailable)
-    );
-    let shard = scene.owner.runtime.active_shard().expect("active");
-    assert_eq!(
-        (shard.state(&key("g")), shard.next_deadline()),
-        (None, None)
-    );
-    assert!(shard.needs_reload(&image(9)));
 }
 
 #[test]

@@ -40,7 +40,6 @@ pub async fn claims_of_brokers(admin: &Admin) -> BTreeMap<i32, Option<ListenerGr
         let claims = match timeout(ANSWER_WITHIN, request).await {
             Ok(Ok(about)) => about.groups_claims,
             Ok(Err(AskError::NotRaudal { .. })) => return None,
-            Ok(Err(AskError::TooOld { .. })) => AboutGroups::default().groups_claims,
             Ok(Err(_)) | Err(_) => None,
         };
         Some((id, claims))
@@ -56,23 +55,14 @@ pub fn why_ignored(broker_id: i32, claims: &ListenerGroupsClaims) -> Option<Acce
         let (listener, _) = claims.iter().find(|(_, claim)| claim.is_none())?;
         message = format!("{message} on listener {listener}");
     }
-    let hint = format!("set {GROUPS_CLAIM} on every broker (version 0.4.0 or later)");
+    let hint = format!("set {GROUPS_CLAIM} on every broker");
     Some(AccessInputError::new(message, hint))
 }
 
 #[derive(Deserialize)]
-#[serde(default, rename_all = "camelCase")]
+#[serde(rename_all = "camelCase")]
 struct AboutGroups {
     groups_claims: Option<ListenerGroupsClaims>,
-}
-
-/// Versions that omit the field read no groups.
-impl Default for AboutGroups {
-    fn default() -> Self {
-        Self {
-            groups_claims: Some(BTreeMap::new()),
-        }
-    }
 }
 
 #[cfg(test)]
@@ -80,9 +70,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn why_ignored_reports_older_brokers_and_listeners_without_a_claim() {
+    fn why_ignored_reports_listeners_without_a_claim() {
         for (response, is_reported) in [
-            ("{}", true),
             (r#"{"groupsClaims": {"A": null}}"#, true),
             (r#"{"groupsClaims": {"A": "g", "B": null}}"#, true),
             (r#"{"groupsClaims": {"A": "g", "B": "roles"}}"#, false),

@@ -27,7 +27,7 @@ impl BlockedShareGroup {
         errors.deadletterqueue.topic.name; delivery then resumes";
 
     /// Queries every broker. Returns one entry for each group and cause, and the brokers whose partitions are missing.
-    /// Apache Kafka and older versions report no groups.
+    /// Apache Kafka reports no groups.
     ///
     /// # Errors
     /// No broker responded.

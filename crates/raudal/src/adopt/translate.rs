@@ -59,7 +59,7 @@ pub(super) fn image(
             name: topic.name.to_string(),
             topic_id: id_bytes(*id),
             // The group coordinator loads Kafka's share groups and streams groups only because of this level.
-            created_at_level: RaudalVersion::NEWEST.in_topic_record(),
+            created_at_level: RaudalVersion::NEWEST.level().into(),
         };
         records.push(header.into());
         records.extend(topic.partitions.values().map(|it| partition(it).into()));

@@ -148,25 +148,13 @@ fn check_config_fails_for_ignored_settings_only_with_strict() {
 }
 
 #[test]
-fn check_config_reports_renamed_principals_and_rejects_restrictive_jvm_options() {
+fn check_config_rejects_restrictive_jvm_options() {
     let dir = TempDir::new().expect("a folder");
     let file = write(
         dir.path(),
-        "authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n\
-         super.users=User:2.5.4.3=#1403615f62;User:2.5.4.3=#140163;User:CN=c\n\
-         ssl.principal.mapping.rules=RULE:^2[.]5[.]4[.]3=#14(.*)$/$1/\n",
+        "authorizer.class.name=kafka.security.authorizer.AclAuthorizer
+",
     );
-    let output = run(dir.path(), &["check-config", file]);
-    let report = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        report.contains("add User:CN=a_b") && !report.contains("User:CN=c"),
-        "{output:?}"
-    );
-    assert!(
-        report.contains("warning: ssl.principal.mapping.rules"),
-        "{report}"
-    );
-
     let mut command = raudal(dir.path(), &["check-config", file]);
     let output = command
         .env("KAFKA_OPTS", "-Djava.security.manager")

@@ -4,16 +4,15 @@
 use types::{NodeId, Offset};
 
 use super::LeaderState;
-use crate::progress::{ReportedLogStart, SessionId};
+use crate::progress::SessionId;
 
 impl LeaderState {
-    /// The follower has acknowledged something on that session, with its log start offset if its version tells it.
-    /// Returns whether that is news.
+    /// The follower has acknowledged this log start offset in that session. Returns whether the known one has changed.
     pub fn on_log_start(
         &mut self,
         follower: NodeId,
         session: SessionId,
-        log_start_offset: Option<Offset>,
+        log_start_offset: Offset,
     ) -> bool {
         let progress = self.followers.get_mut(&follower);
         let progress = progress.filter(|it| it.session.is_some_and(|now| now.id == session));
@@ -32,15 +31,11 @@ impl LeaderState {
     pub fn follower_log_starts(&self) -> impl Iterator<Item = (NodeId, Option<Offset>)> {
         self.followers
             .iter()
-            .map(|(node, progress)| match progress.log_start() {
-                ReportedLogStart::At(offset) => (*node, progress.session.and(Some(offset))),
-                ReportedLogStart::Unknown | ReportedLogStart::NotReported => (*node, None),
-            })
+            .map(|(node, progress)| (*node, progress.session.and(progress.log_start())))
     }
 
     /// The least log start offset of all replicas whose brokers are alive, in sync or not; the leader's own is
-    /// `log_start_offset`. `None` while one of them has not told its own. Replicas of the former
-    /// version never tell it, and are left out.
+    /// `log_start_offset`. `None` while one of them has not told its own.
     pub fn low_watermark(
         &self,
         log_start_offset: Offset,
@@ -48,14 +43,9 @@ impl LeaderState {
     ) -> Option<Offset> {
         let mut low_watermark = log_start_offset;
         for (node, progress) in &self.followers {
-            match progress.log_start() {
-                ReportedLogStart::At(offset) => {
-                    if offset < low_watermark && is_alive(*node) {
-                        low_watermark = offset;
-                    }
-                }
-                ReportedLogStart::Unknown if is_alive(*node) => return None,
-                ReportedLogStart::Unknown | ReportedLogStart::NotReported => {}
+            let log_start = progress.log_start();
+            if log_start < Some(low_watermark) && is_alive(*node) {
+                low_watermark = log_start?;
             }
         }
         Some(low_watermark)
@@ -77,40 +67,30 @@ mod tests {
         follow(&mut leader, 2, 1, 10);
         follow(&mut leader, 3, 2, 4);
         assert_eq!(leader.low_watermark(7, ALL), None, "positions do not count");
-        assert!(leader.on_log_start(NodeId(2), SessionId(1), Some(5)));
-        assert!(!leader.on_log_start(NodeId(2), SessionId(1), Some(5)));
+        assert!(leader.on_log_start(NodeId(2), SessionId(1), 5));
+        assert!(!leader.on_log_start(NodeId(2), SessionId(1), 5));
         assert_eq!(leader.low_watermark(7, ALL), None);
         assert_eq!(leader.low_watermark(7, NOT_3), Some(5));
-        assert!(leader.on_log_start(NodeId(3), SessionId(2), Some(0)));
+        assert!(leader.on_log_start(NodeId(3), SessionId(2), 0));
         assert_eq!(
             leader.low_watermark(7, ALL),
             Some(0),
             "not in sync, but alive"
         );
-        assert!(leader.on_log_start(NodeId(2), SessionId(1), Some(9)));
+        assert!(leader.on_log_start(NodeId(2), SessionId(1), 9));
         assert_eq!(leader.low_watermark(7, NOT_3), Some(7));
-    }
-
-    #[test]
-    fn a_replica_of_the_former_version_is_not_waited_for() {
-        let mut leader = leader(&[1, 2], 1, 10, 10);
-        follow(&mut leader, 2, 1, 10);
-        follow(&mut leader, 3, 2, 10);
-        assert!(leader.on_log_start(NodeId(2), SessionId(1), None));
-        assert!(leader.on_log_start(NodeId(3), SessionId(2), Some(8)));
-        assert_eq!(leader.low_watermark(9, ALL), Some(8));
     }
 
     #[test]
     fn what_was_told_counts_until_another_session_is_open() {
         let mut leader = leader(&[1, 2], 1, 10, 10);
         follow(&mut leader, 2, 1, 10);
-        leader.on_log_start(NodeId(2), SessionId(1), Some(5));
+        leader.on_log_start(NodeId(2), SessionId(1), 5);
         assert_eq!(leader.low_watermark(5, NOT_3), Some(5));
         leader.on_disconnect(NodeId(2), SessionId(1));
         assert_eq!(leader.low_watermark(5, NOT_3), Some(5));
         follow(&mut leader, 2, 2, 10);
-        assert!(!leader.on_log_start(NodeId(2), SessionId(1), Some(5)));
+        assert!(!leader.on_log_start(NodeId(2), SessionId(1), 5));
         assert_eq!(leader.low_watermark(5, NOT_3), None);
     }
 
@@ -118,10 +98,10 @@ mod tests {
     fn a_lower_log_start_counts_only_during_a_backfill() {
         let mut leader = leader(&[1, 2], 1, 10, 10);
         follow(&mut leader, 2, 1, 10);
-        leader.on_log_start(NodeId(2), SessionId(1), Some(5));
-        assert!(!leader.on_log_start(NodeId(2), SessionId(1), Some(0)));
+        leader.on_log_start(NodeId(2), SessionId(1), 5);
+        assert!(!leader.on_log_start(NodeId(2), SessionId(1), 0));
         leader.set_log_starts_may_fall(true);
-        assert!(leader.on_log_start(NodeId(2), SessionId(1), Some(0)));
+        assert!(leader.on_log_start(NodeId(2), SessionId(1), 0));
         assert_eq!(leader.low_watermark(5, NOT_3), Some(0));
     }
 
@@ -129,7 +109,7 @@ mod tests {
     fn a_replica_that_was_removed_is_not_waited_for() {
         let mut leader = leader(&[1, 2], 1, 10, 10);
         follow(&mut leader, 2, 1, 10);
-        leader.on_log_start(NodeId(2), SessionId(1), Some(5));
+        leader.on_log_start(NodeId(2), SessionId(1), 5);
         let mut without_3 = registration(1, &[1, 2], 1);
         without_3.replicas.retain(|node| *node != NodeId(3));
         leader.on_registration(without_3);

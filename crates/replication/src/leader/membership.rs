@@ -6,7 +6,6 @@ use std::time::Duration;
 use types::{BrokerEpoch, NodeId, Offset};
 
 use super::LeaderState;
-use crate::FollowerProgress;
 
 /// The part of `stall_max` that applies to a broker against which there is other evidence.
 const SUSPECT_STALL_DIVISOR: u32 = 6;
@@ -21,8 +20,6 @@ pub struct IsrLimits<'a> {
     pub disconnected_max: Duration,
     /// The longest wait for records that `min.insync.replicas` others, and at least one other follower, have acknowledged.
     pub stall_max: Duration,
-    /// The minimum of the last two limits for a follower that has not followed in this leader epoch.
-    pub silent_stall_min: Duration,
     /// How long the bucket may delay records. It is added to `lag_max`, and to the limit of a stall except for `sick`
     /// brokers, which get their records directly.
     pub transit_max: Duration,
@@ -42,18 +39,10 @@ impl IsrLimits<'_> {
             lag_max,
             disconnected_max,
             stall_max: Duration::MAX,
-            silent_stall_min: Duration::ZERO,
             transit_max: Duration::ZERO,
             suspects: &[],
             sick: &[],
             in_maintenance: &[],
-        }
-    }
-
-    fn at_least_silent_min(&self, limit: Duration, follower: &FollowerProgress) -> Duration {
-        match follower.last_known_end {
-            Some(_) => limit,
-            None => limit.max(self.silent_stall_min),
         }
     }
 }
@@ -129,9 +118,7 @@ impl LeaderState {
             } else {
                 self.may_join(progress) && is_eligible(node, self.broker_epoch_of(node))
             };
-            let standing = if lag.disconnected_for
-                > limits.at_least_silent_min(limits.disconnected_max, &progress)
-            {
+            let standing = if lag.disconnected_for > limits.disconnected_max {
                 CandidateStanding::Stalled
             } else if limits.in_maintenance.contains(&node) {
                 CandidateStanding::InMaintenance
@@ -185,7 +172,7 @@ impl LeaderState {
             } else {
                 stall.saturating_sub(limits.transit_max)
             };
-            if stall > limits.at_least_silent_min(limits.stall_max / divisor, progress) {
+            if stall > limits.stall_max / divisor {
                 one.standing = CandidateStanding::Stalled;
             }
         }

@@ -14,10 +14,9 @@ use std::time::Duration;
 
 use balance::load::{BrokerLoadReport, LoadReportResponse};
 use bytes::Bytes;
-use metadata::feature::BALANCER_NEEDS;
-use metadata::v1::{Cause, Logout};
-use tonic::{Code, Request, Status};
-use types::{BrokerEpoch, ErrorCode, NodeId, Offset, ProducerId};
+use metadata::v1::{Cause, Logout, SupportedFeature};
+use tonic::{Request, Status};
+use types::{BrokerEpoch, NodeId, Offset, ProducerId};
 
 use crate::Error;
 use crate::alter_partitions::{self, AlterPartitionOutcome, PartitionUpdate};
@@ -27,7 +26,6 @@ use crate::log_reports::{self, BrokerLogReport};
 use crate::proto::control::v1 as wire;
 use crate::remote_storage::{RemoteStorageRequest, RemoteStorageResponse};
 use crate::shutdown_permits::{SHUTDOWN_TRY_TIMEOUT, ShutdownRequest, ShutdownVerdict};
-use crate::status::refused;
 use attempts::ControllerAttempts;
 use pool::{ControllerCallKind, ControllerPool, ControllerStub};
 
@@ -173,7 +171,7 @@ impl ControllerClient {
     /// Commits a logout from the console, and returns how far the brokers have applied the metadata log.
     ///
     /// # Errors
-    /// The cluster is below level 14 of `raudal.version`, or [`Error::NoController`] after `timeout`.
+    /// [`Error::NoController`] after `timeout`.
     ///
     /// # Cancel safety
     /// A dropped call may have committed the logout. Repeating it is harmless.
@@ -301,7 +299,7 @@ impl ControllerClient {
     /// Sends one request of a load report. Reports are not stored, so the next active controller requests a full one.
     ///
     /// # Errors
-    /// `UnsupportedVersion` below level 11 of `raudal.version`, or [`Error::NoController`] after `timeout`.
+    /// [`Error::NoController`] after `timeout`.
     ///
     /// # Cancel safety
     /// If a request is lost or repeated, the controller requests a full report.
@@ -321,8 +319,7 @@ impl ControllerClient {
     /// returns the response as JSON.
     ///
     /// # Errors
-    /// [`Error::Rejected`], or [`Error::NoController`] after `timeout`. A controller of a version without the balancer
-    /// causes `UnsupportedVersion`.
+    /// [`Error::Rejected`], or [`Error::NoController`] after `timeout`.
     ///
     /// # Cancel safety
     /// A dropped call may have been carried out; repeating it is harmless.
@@ -342,16 +339,7 @@ impl ControllerClient {
         let attempts = ControllerAttempts::within(&self.pool, timeout).with_try_timeout(timeout);
         let response = self.call_with(attempts, |mut stub, bound| {
             let request = bounded(request.clone(), bound);
-            async move {
-                stub.query_balancer(request)
-                    .await
-                    .map_err(|error| match error.code() {
-                        Code::Unimplemented => {
-                            refused(ErrorCode::UnsupportedVersion, BALANCER_NEEDS)
-                        }
-                        _ => error,
-                    })
-            }
+            async move { stub.query_balancer(request).await }
         });
         Ok(response.await?.json)
     }
@@ -359,8 +347,7 @@ impl ControllerClient {
     /// Requests the permit to stop a node. A node that gets it must stop at once, because permits are not stored.
     ///
     /// # Errors
-    /// `StaleBrokerEpoch`, `BrokerIdNotRegistered`, or [`Error::NoController`] after `timeout`, also if the active
-    /// controller is of a version without permits.
+    /// `StaleBrokerEpoch`, `BrokerIdNotRegistered`, or [`Error::NoController`] after `timeout`.
     ///
     /// # Cancel safety
     /// A dropped call may have been carried out; repeating it is harmless.
@@ -373,16 +360,19 @@ impl ControllerClient {
             ControllerAttempts::within(&self.pool, timeout).with_try_timeout(SHUTDOWN_TRY_TIMEOUT);
         let response = self.call_with(attempts, |mut stub, bound| async move {
             let request = bounded(wire::PermitShutdownRequest::from(request), bound);
-            let response = stub.permit_shutdown(request).await;
-            response.map_err(|error| match error.code() {
-                // An older controller responds this way even as a follower, so the others have to be tried.
-                Code::Unimplemented => {
-                    Status::unavailable("controllers before version 0.3.0 grant no permits")
-                }
-                _ => error,
-            })
+            stub.permit_shutdown(request).await
         });
         Ok(response.await?.into())
+    }
+
+    /// The feature levels that one controller supports, active or not. It is called once, without a time limit.
+    ///
+    /// # Errors
+    /// The controller cannot be reached.
+    pub async fn supported_features(&self) -> Result<Vec<SupportedFeature>, Status> {
+        let controller = self.pool.active();
+        let introduction = controller.introduce(ControllerCallKind::Requests, &self.pool);
+        Ok(introduction.await?.features)
     }
 
     /// The voters and observers of the quorum, with their offsets.

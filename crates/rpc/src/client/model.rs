@@ -58,7 +58,7 @@ pub struct HeartbeatState {
     pub cordoned_log_dirs: Vec<DirectoryId>,
     /// A hash of its metadata image; sent from time to time.
     pub image_hash: Option<ImageHash>,
-    /// Absent from brokers before version 0.4.0.
+    /// The broker's health, if it has measured it.
     pub health: Option<crate::BrokerHealthReport>,
 }
 

@@ -1,6 +1,6 @@
 //! The known controllers, and which of them is believed to be active.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::RwLock;
@@ -12,8 +12,8 @@ use types::{NodeId, Offset};
 use super::config::{ClientConfig, ControllerEndpoint};
 use crate::cluster::{ClusterIdInterceptor, TargetCluster};
 use crate::proto::control::v1::control_client::ControlClient;
-use crate::proto::quorum::v1::IntroduceRequest;
 use crate::proto::quorum::v1::quorum_client::QuorumClient;
+use crate::proto::quorum::v1::{IntroduceRequest, IntroduceResponse};
 use crate::status::LeaderHint;
 use crate::transport::{PeerChannel, PeerConnector};
 
@@ -59,8 +59,6 @@ pub(super) struct ControllerPeer {
     node_id: Option<NodeId>,
     connector: PeerConnector,
     lanes: [OnceLock<PeerChannel>; 3],
-    /// Whether the controller refuses calls for other clusters by itself.
-    refuses_other_clusters: AtomicBool,
 }
 
 impl ControllerPool {
@@ -170,7 +168,6 @@ impl ControllerPeer {
             node_id,
             connector,
             lanes: Default::default(),
-            refuses_other_clusters: AtomicBool::new(false),
         }
     }
 
@@ -193,12 +190,13 @@ impl ControllerPeer {
         call_kind: ControllerCallKind,
         pool: &ControllerPool,
     ) -> Result<ControllerStub, Status> {
-        let config = &pool.config.transport;
-        let channel = self.lanes[call_kind as usize]
-            .get_or_init(|| PeerChannel::new(&self.connector, config));
+        let (config, channel) = (&pool.config.transport, self.channel(call_kind, pool));
         let cluster = pool.cluster.get();
-        if let Some(cluster) = cluster {
-            self.check_cluster(channel, cluster).await?;
+        if let Some(cluster) = cluster.filter(|cluster| !cluster.is_named()) {
+            let introduction = self.introduce(call_kind, pool).await?;
+            cluster
+                .check(&introduction.cluster_id)
+                .inspect_err(|_| channel.reconnect())?;
         }
         let name_cluster = ClusterIdInterceptor(cluster.cloned());
         Ok(
@@ -208,28 +206,22 @@ impl ControllerPeer {
         )
     }
 
-    /// Asks the controller for its cluster, unless it checks the cluster id in each call.
-    async fn check_cluster(
+    /// Asks the controller who it is, without naming the caller.
+    pub(super) async fn introduce(
         &self,
-        channel: &PeerChannel,
-        cluster: &TargetCluster,
-    ) -> Result<(), Status> {
-        if cluster.is_named() && self.refuses_other_clusters.load(Ordering::Relaxed) {
-            return Ok(());
-        }
-        let request = IntroduceRequest {
-            cluster_id: cluster.id().to_owned(),
-            ..IntroduceRequest::default()
-        };
-        let answer = QuorumClient::new(channel.clone()).introduce(request).await;
-        let answer = answer?.into_inner();
-        cluster
-            .check(&answer.cluster_id)
-            .inspect_err(|_| channel.reconnect())?;
-        let refuses_other_clusters = answer.refuses_other_clusters;
-        self.refuses_other_clusters
-            .store(refuses_other_clusters, Ordering::Relaxed);
-        Ok(())
+        call_kind: ControllerCallKind,
+        pool: &ControllerPool,
+    ) -> Result<IntroduceResponse, Status> {
+        let mut client = QuorumClient::new(self.channel(call_kind, pool).clone());
+        Ok(client
+            .introduce(IntroduceRequest::default())
+            .await?
+            .into_inner())
+    }
+
+    fn channel(&self, call_kind: ControllerCallKind, pool: &ControllerPool) -> &PeerChannel {
+        self.lanes[call_kind as usize]
+            .get_or_init(|| PeerChannel::new(&self.connector, &pool.config.transport))
     }
 }
 

@@ -296,7 +296,7 @@ pub mod audit_client {
                 .insert(GrpcMethod::new("raudal.audit.v1.Audit", "Positions"));
             self.inner.unary(req, path, codec).await
         }
-        /// Records that this broker's replicas should have and have lost. Former versions do not answer it.
+        /// Records that this broker's replicas should have and have lost.
         pub async fn missing(
             &mut self,
             request: impl tonic::IntoRequest<super::MissingRequest>,
@@ -395,7 +395,7 @@ pub mod audit_server {
             tonic::Response<super::PositionsResponse>,
             tonic::Status,
         >;
-        /// Records that this broker's replicas should have and have lost. Former versions do not answer it.
+        /// Records that this broker's replicas should have and have lost.
         async fn missing(
             &self,
             request: tonic::Request<super::MissingRequest>,

@@ -58,10 +58,9 @@ pub struct Heartbeat {
     /// Sent now and then, so that metadata that have come apart are noticed.
     #[prost(message, optional, tag = "8")]
     pub image_hash: ::core::option::Option<ImageHash>,
-    /// Log directories that take no new replicas (KIP-1066). Since level 11 of `raudal.version`.
+    /// Log directories that take no new replicas (KIP-1066).
     #[prost(bytes = "bytes", repeated, tag = "9")]
     pub cordoned_log_dirs: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// Absent from brokers before version 0.4.0.
     #[prost(message, optional, tag = "10")]
     pub health: ::core::option::Option<HealthReport>,
 }
@@ -230,7 +229,7 @@ pub struct AlterPartitionsRequest {
     #[prost(message, repeated, tag = "3")]
     pub updates: ::prost::alloc::vec::Vec<PartitionUpdate>,
     /// Grows with every request of one process of the broker, repeated ones included. What comes after a later one is
-    /// not looked at: its sender may have been told already that its proposal was not applied. 0 from older brokers.
+    /// not looked at: its sender may have been told already that its proposal was not applied.
     #[prost(uint64, tag = "4")]
     pub number: u64,
 }
@@ -256,11 +255,10 @@ pub struct PartitionUpdate {
     #[prost(int32, repeated, tag = "6")]
     pub incomplete: ::prost::alloc::vec::Vec<i32>,
     /// The sender that gives the partition up has all committed records, so it joins the ELR if the ISR is too small.
-    /// Controllers before version 0.5.0 ignore this.
     #[prost(bool, tag = "7")]
     pub stays_eligible: bool,
     /// Members that leave the ISR without having followed in this leader epoch. The proposal is rejected while one of them
-    /// may still act as the leader. Controllers before version 0.5.0 ignore this.
+    /// may still act as the leader.
     #[prost(int32, repeated, tag = "8")]
     pub silent: ::prost::alloc::vec::Vec<i32>,
 }
@@ -398,7 +396,7 @@ pub struct DirectoryAssignment {
     pub partition: i32,
     #[prost(bytes = "bytes", tag = "3")]
     pub directory_id: ::prost::bytes::Bytes,
-    /// An operator chose the directory, which pins the partition. Since level 11 of `raudal.version`.
+    /// An operator chose the directory, which pins the partition.
     #[prost(bool, tag = "4")]
     pub pins: bool,
 }
@@ -429,7 +427,7 @@ pub mod assign_directories_response {
         UnknownPartition = 3,
         /// The sender is no replica of the partition.
         NotReplica = 4,
-        /// No directory is named. Older controllers also answer so for one that has failed meanwhile.
+        /// No directory is named.
         UnknownDirectory = 5,
     }
     impl Result {
@@ -469,7 +467,6 @@ pub struct TellLogsRequest {
     pub broker_epoch: i64,
     #[prost(message, repeated, tag = "3")]
     pub logs: ::prost::alloc::vec::Vec<FoundLog>,
-    /// Absent from brokers before version 0.3.0.
     #[prost(message, optional, tag = "4")]
     pub state: ::core::option::Option<RecoveryState>,
 }
@@ -538,18 +535,9 @@ pub struct FoundLog {
     /// There may be a log that cannot be read. `damage` says which offsets and epochs are set then.
     #[prost(bool, tag = "3")]
     pub unreadable: bool,
-    /// The leader epoch of the last record, or -1. With the two fields about the former epoch, this is how version 0.2.0
-    /// describes `epochs`.
-    #[prost(int32, tag = "4")]
-    pub last_epoch: i32,
     /// Exclusive; 0 without a log.
     #[prost(int64, tag = "5")]
     pub log_end_offset: i64,
-    /// The epoch before last_epoch, and where its records end (exclusive). -1 and 0 if there is none.
-    #[prost(int32, tag = "6")]
-    pub former_epoch: i32,
-    #[prost(int64, tag = "7")]
-    pub former_end_offset: i64,
     #[prost(int64, tag = "8")]
     pub log_start_offset: i64,
     /// From the checkpoint, so it may be outdated.
@@ -725,7 +713,6 @@ pub mod alter_remote_storage_request {
         /// The generation that takes over its ancestors.
         #[prost(int64, tag = "8")]
         TakeOver(i64),
-        /// Since level 13 of `raudal.version`:
         #[prost(message, tag = "9")]
         Announce(Announce),
         #[prost(message, tag = "10")]
@@ -1186,7 +1173,7 @@ pub mod control_client {
                 .insert(GrpcMethod::new("raudal.control.v1.Control", "TellLogs"));
             self.inner.unary(req, path, codec).await
         }
-        /// Changes the metadata of tiered storage. Answered after the commit. Since level 10 of `raudal.version`.
+        /// Changes the metadata of tiered storage. Answered after the commit.
         pub async fn alter_remote_storage(
             &mut self,
             request: impl tonic::IntoRequest<super::AlterRemoteStorageRequest>,
@@ -1213,7 +1200,7 @@ pub mod control_client {
                 );
             self.inner.unary(req, path, codec).await
         }
-        /// The sizes and traffic of a broker's replicas, which are not stored. Since level 11 of `raudal.version`.
+        /// The sizes and traffic of a broker's replicas, which are not stored.
         pub async fn report_load(
             &mut self,
             request: impl tonic::IntoRequest<super::ReportLoadRequest>,
@@ -1238,7 +1225,7 @@ pub mod control_client {
                 .insert(GrpcMethod::new("raudal.control.v1.Control", "ReportLoad"));
             self.inner.unary(req, path, codec).await
         }
-        /// A client's request to the balancer, or for a forecast. Controllers before version 0.3.0 do not implement it.
+        /// A client's request to the balancer, or for a forecast.
         pub async fn query_balancer(
             &mut self,
             request: impl tonic::IntoRequest<super::QueryBalancerRequest>,
@@ -1264,7 +1251,6 @@ pub mod control_client {
             self.inner.unary(req, path, codec).await
         }
         /// Whether a node can stop without harm to partitions or the quorum. A node that gets the permit must stop at once.
-        /// Controllers before version 0.3.0 do not implement it.
         pub async fn permit_shutdown(
             &mut self,
             request: impl tonic::IntoRequest<super::PermitShutdownRequest>,
@@ -1289,7 +1275,7 @@ pub mod control_client {
                 .insert(GrpcMethod::new("raudal.control.v1.Control", "PermitShutdown"));
             self.inner.unary(req, path, codec).await
         }
-        /// Records a logout from the console. Idempotent. Since level 14 of `raudal.version`.
+        /// Records a logout from the console. Idempotent.
         pub async fn record_logout(
             &mut self,
             request: impl tonic::IntoRequest<super::RecordLogoutRequest>,
@@ -1424,7 +1410,7 @@ pub mod control_server {
             tonic::Response<super::TellLogsResponse>,
             tonic::Status,
         >;
-        /// Changes the metadata of tiered storage. Answered after the commit. Since level 10 of `raudal.version`.
+        /// Changes the metadata of tiered storage. Answered after the commit.
         async fn alter_remote_storage(
             &self,
             request: tonic::Request<super::AlterRemoteStorageRequest>,
@@ -1432,7 +1418,7 @@ pub mod control_server {
             tonic::Response<super::AlterRemoteStorageResponse>,
             tonic::Status,
         >;
-        /// The sizes and traffic of a broker's replicas, which are not stored. Since level 11 of `raudal.version`.
+        /// The sizes and traffic of a broker's replicas, which are not stored.
         async fn report_load(
             &self,
             request: tonic::Request<super::ReportLoadRequest>,
@@ -1440,7 +1426,7 @@ pub mod control_server {
             tonic::Response<super::ReportLoadResponse>,
             tonic::Status,
         >;
-        /// A client's request to the balancer, or for a forecast. Controllers before version 0.3.0 do not implement it.
+        /// A client's request to the balancer, or for a forecast.
         async fn query_balancer(
             &self,
             request: tonic::Request<super::QueryBalancerRequest>,
@@ -1449,7 +1435,6 @@ pub mod control_server {
             tonic::Status,
         >;
         /// Whether a node can stop without harm to partitions or the quorum. A node that gets the permit must stop at once.
-        /// Controllers before version 0.3.0 do not implement it.
         async fn permit_shutdown(
             &self,
             request: tonic::Request<super::PermitShutdownRequest>,
@@ -1457,7 +1442,7 @@ pub mod control_server {
             tonic::Response<super::PermitShutdownResponse>,
             tonic::Status,
         >;
-        /// Records a logout from the console. Idempotent. Since level 14 of `raudal.version`.
+        /// Records a logout from the console. Idempotent.
         async fn record_logout(
             &self,
             request: tonic::Request<super::RecordLogoutRequest>,

@@ -14,10 +14,10 @@ pub struct Envelope {
     /// Sixteen bytes; empty if the sender does not know it.
     #[prost(bytes = "bytes", tag = "4")]
     pub to_directory_id: ::prost::bytes::Bytes,
-    /// Sixteen bytes; empty from version 0.2.0 and earlier.
+    /// Sixteen bytes.
     #[prost(bytes = "bytes", tag = "5")]
     pub from_directory_id: ::prost::bytes::Bytes,
-    /// Random, and new at each start of the sender: it distinguishes a member from its copy. 0 before version 0.5.0.
+    /// Random, and new at each start of the sender: it distinguishes a member from its copy.
     #[prost(fixed64, tag = "6")]
     pub from_incarnation: u64,
 }
@@ -314,11 +314,11 @@ pub struct IntroduceResponse {
     pub leader_id: i32,
     #[prost(string, tag = "9")]
     pub leader_address: ::prost::alloc::string::String,
-    /// The receiver refuses control calls that name another cluster. One that does not is asked for its
-    /// cluster before each call.
+    /// The receiver refuses control calls that name another cluster. Always set: version 0.5.0 would
+    /// otherwise ask for the cluster before each call.
     #[prost(bool, tag = "10")]
     pub refuses_other_clusters: bool,
-    /// What the receiver serves. None from the first released version.
+    /// What the receiver serves. None from version 0.1.0.
     #[prost(message, repeated, tag = "11")]
     pub features: ::prost::alloc::vec::Vec<::metadata::v1::SupportedFeature>,
     /// The receiver leads, or hears from a leader.
@@ -332,10 +332,10 @@ pub struct IntroduceResponse {
     /// replaces voters automatically.
     #[prost(string, tag = "14")]
     pub replacement_status: ::prost::alloc::string::String,
-    /// The receiver's own log names its directory as a member. Never set before version 0.5.0.
+    /// The receiver's own log names its directory as a member.
     #[prost(bool, tag = "15")]
     pub is_recorded: bool,
-    /// The receiver's incarnation, and the address of its controller listener. Neither is set before version 0.5.0.
+    /// The receiver's incarnation, and the address of its controller listener.
     #[prost(fixed64, tag = "16")]
     pub incarnation: u64,
     #[prost(string, tag = "17")]

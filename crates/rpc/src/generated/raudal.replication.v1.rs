@@ -46,7 +46,7 @@ pub struct Hello {
     #[prost(enumeration = "Lane", tag = "6")]
     pub lane: i32,
     /// The incarnation in the follower's registration (raudal.metadata.v1.RegisterBroker), which stands in the metadata
-    /// log alone. Never logged. Absent from older brokers; required from `raudal.version` 2 on.
+    /// log alone. Never logged.
     #[prost(bytes = "bytes", tag = "7")]
     pub token: ::prost::bytes::Bytes,
 }
@@ -118,8 +118,7 @@ pub struct Open {
     /// The epoch that the sender leads in.
     #[prost(int32, tag = "4")]
     pub leader_epoch: i32,
-    /// Whether the sender knows which records it has lost, so that the next two fields say something. Former versions
-    /// do not.
+    /// Whether the sender knows which records it has lost, so that the next two fields say something.
     #[prost(bool, tag = "5")]
     pub knows_missing: bool,
     /// Offsets whose records the sender should have and has not: first and end (exclusive) of each range, ascending.
@@ -128,10 +127,6 @@ pub struct Open {
     /// Where the sender's log begins.
     #[prost(int64, tag = "7")]
     pub log_start_offset: i64,
-    /// Once REASON_INCOMPLETE has asked for it: whether the sender's files were all there a moment ago, and the follower
-    /// counts neither as in sync nor in a proposal under way. Only then the follower may give up records.
-    #[prost(bool, optional, tag = "8")]
-    pub is_certain: ::core::option::Option<bool>,
 }
 /// Cut to the end of this epoch in the follower's own log, or to end_offset if that is less.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -152,7 +147,7 @@ pub struct StartAt {
     #[prost(int64, tag = "2")]
     pub offset: i64,
 }
-/// StartAt for a tiered partition, so it is sent only from `raudal.version` 10 on. The leader's producer snapshot at the
+/// StartAt for a tiered partition. The leader's producer snapshot at the
 /// offset comes in pieces, and the follower acts on the last one. A stream carries one snapshot at a time.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StartWithProducers {
@@ -177,7 +172,7 @@ pub struct Follow {
     pub high_watermark: i64,
     #[prost(int64, tag = "4")]
     pub log_start_offset: i64,
-    /// Producers whose writes all lie below this offset have expired on the leader. Older brokers ignore it.
+    /// Producers whose writes all lie below this offset have expired on the leader.
     #[prost(int64, tag = "5")]
     pub producer_expiry_offset: i64,
 }
@@ -261,8 +256,7 @@ pub struct Ack {
     pub handle: u32,
     #[prost(int64, tag = "2")]
     pub log_end_offset: i64,
-    /// Everything below is deleted, and stays so if the follower starts again. Absent from older brokers: a leader does
-    /// not wait for theirs before it answers DeleteRecords.
+    /// Everything below is deleted, and stays so if the follower starts again. Required, also if it is 0.
     #[prost(int64, optional, tag = "3")]
     pub log_start_offset: ::core::option::Option<i64>,
 }
@@ -303,9 +297,6 @@ pub mod refused {
         Storage = 4,
         /// What came does not continue the follower's log.
         Diverged = 5,
-        /// The follower lacks records that the leader seems to have, and asks whether that is certain. Only for leaders
-        /// with knows_missing.
-        Incomplete = 6,
     }
     impl Reason {
         /// String value of the enum field names used in the ProtoBuf definition.
@@ -320,7 +311,6 @@ pub mod refused {
                 Self::NotReplica => "REASON_NOT_REPLICA",
                 Self::Storage => "REASON_STORAGE",
                 Self::Diverged => "REASON_DIVERGED",
-                Self::Incomplete => "REASON_INCOMPLETE",
             }
         }
         /// Creates an enum from field names used in the ProtoBuf definition.
@@ -332,7 +322,6 @@ pub mod refused {
                 "REASON_NOT_REPLICA" => Some(Self::NotReplica),
                 "REASON_STORAGE" => Some(Self::Storage),
                 "REASON_DIVERGED" => Some(Self::Diverged),
-                "REASON_INCOMPLETE" => Some(Self::Incomplete),
                 _ => None,
             }
         }

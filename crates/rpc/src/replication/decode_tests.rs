@@ -36,7 +36,6 @@ fn item() -> impl Strategy<Value = Option<Item>> {
             knows_missing: true,
             missing: vec![4, 90],
             log_start_offset: 3,
-            is_certain: Some(true),
         })
     });
     let close = any::<u32>().prop_map(|handle| Item::Close(wire::Close { handle }));

@@ -118,7 +118,6 @@ mod tests {
             knows_missing: true,
             missing: vec![4, 90],
             log_start_offset: 3,
-            is_certain: Some(true),
         });
         let close = Item::Close(Close { handle: 0 });
         vec![

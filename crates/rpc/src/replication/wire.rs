@@ -170,7 +170,6 @@ fn to_follower(item: WireMessageToFollower) -> LeaderItem {
                 knows_missing,
                 missing: missing.flat_map(|it| [it.start, it.end]).collect(),
                 log_start_offset: ranges.log_start_offset,
-                is_certain: ranges.is_certain,
             })
         }
         WireMessageToFollower::Reconcile { handle, reconcile } => match reconcile {
@@ -313,7 +312,6 @@ fn from_open(open: &wire::Open) -> Result<WireMessageToFollower, MalformedFrameE
             true => Some(LeaderRanges {
                 log_start_offset: offset(open.log_start_offset, "log start offset")?,
                 missing: ranges(&open.missing)?,
-                is_certain: open.is_certain,
             }),
             false => None,
         },
@@ -368,7 +366,7 @@ fn to_leader(item: MessageToLeader) -> FollowerItem {
         MessageToLeader::Ack { handle, acked } => FollowerItem::Ack(wire::Ack {
             handle,
             log_end_offset: acked.log_end_offset,
-            log_start_offset: acked.log_start_offset,
+            log_start_offset: Some(acked.log_start_offset),
         }),
         MessageToLeader::Refused { handle, reason } => {
             FollowerItem::Refused(refused(handle, reason))
@@ -383,7 +381,6 @@ fn refused(handle: u32, reason: FollowerRejection) -> wire::Refused {
         FollowerRejection::NotReplica => (Reason::NotReplica, LeaderEpoch::NONE),
         FollowerRejection::Storage => (Reason::Storage, LeaderEpoch::NONE),
         FollowerRejection::Diverged => (Reason::Diverged, LeaderEpoch::NONE),
-        FollowerRejection::Incomplete => (Reason::Incomplete, LeaderEpoch::NONE),
     };
     wire::Refused {
         handle,
@@ -413,10 +410,7 @@ fn from_follower(item: FollowerItem) -> Result<MessageToLeader, MalformedFrameEr
             handle: ack.handle,
             acked: FollowerAck {
                 log_end_offset: offset(ack.log_end_offset, "log end offset")?,
-                log_start_offset: ack
-                    .log_start_offset
-                    .map(|start| offset(start, "log start offset"))
-                    .transpose()?,
+                log_start_offset: offset(ack.log_start_offset.unwrap_or(-1), "log start offset")?,
             },
         },
         FollowerItem::Refused(refused) => MessageToLeader::Refused {
@@ -456,7 +450,6 @@ fn reason(refused: &wire::Refused) -> Result<FollowerRejection, MalformedFrameEr
         Reason::NotReplica => FollowerRejection::NotReplica,
         Reason::Storage => FollowerRejection::Storage,
         Reason::Diverged => FollowerRejection::Diverged,
-        Reason::Incomplete => FollowerRejection::Incomplete,
         Reason::Unspecified => return Err(MalformedFrameError::Field("rejection reason")),
     })
 }

@@ -29,7 +29,6 @@ fn every_leader_item() -> Vec<WireMessageToFollower> {
             leader_ranges: Some(LeaderRanges {
                 log_start_offset: 3,
                 missing: vec![5..7, 9..i64::MAX],
-                is_certain: Some(false),
             }),
         },
         WireMessageToFollower::Reconcile {
@@ -91,7 +90,6 @@ fn every_follower_item() -> Vec<MessageToLeader> {
         FollowerRejection::NotReplica,
         FollowerRejection::Storage,
         FollowerRejection::Diverged,
-        FollowerRejection::Incomplete,
     ];
     let refusals = reasons.map(|reason| MessageToLeader::Refused { handle: 3, reason });
     let position = MessageToLeader::Position {
@@ -102,7 +100,7 @@ fn every_follower_item() -> Vec<MessageToLeader> {
             last_epoch: LeaderEpoch::NONE,
         },
     };
-    let acks = [None, Some(0), Some(12)].map(|log_start_offset| MessageToLeader::Ack {
+    let acks = [0, 12].map(|log_start_offset| MessageToLeader::Ack {
         handle: 3,
         acked: FollowerAck {
             log_end_offset: 12,
@@ -138,15 +136,11 @@ fn every_follower_message_survives_the_wire() {
 
 /// A leader waits while a follower reports 0 as its log start, but not if an older version reports none.
 #[test]
-fn a_missing_log_start_of_an_older_version_is_not_zero() {
-    // Encoded as by the older version: handle 3, log end offset 12, nothing else.
-    let former = wire::Ack::decode(&[0x08, 3, 0x10, 12][..]).expect("an acknowledgement");
+fn an_acknowledgement_needs_its_log_start_offset() {
+    let without = wire::Ack::decode(&[0x08, 3, 0x10, 12][..]).expect("an acknowledgement");
     let zero = wire::Ack::decode(&[0x08, 3, 0x10, 12, 0x18, 0][..]).expect("an acknowledgement");
-    let told = [former, zero].map(|ack| match from_follower(FollowerItem::Ack(ack)) {
-        Ok(MessageToLeader::Ack { acked, .. }) => acked.log_start_offset,
-        other => panic!("{other:?}"),
-    });
-    assert_eq!(told, [None, Some(0)]);
+    let is_valid = [without, zero].map(|ack| from_follower(FollowerItem::Ack(ack)).is_ok());
+    assert_eq!(is_valid, [false, true]);
     assert_eq!(
         wire::Ack::encode_to_vec(&zero),
         [0x08, 3, 0x10, 12, 0x18, 0]

@@ -86,7 +86,7 @@ impl OutgoingStream {
     }
 
     async fn welcome(&self) -> Result<(), Status> {
-        // An older broker leaves the call to tonic, whose status is compressed and so looks like a normal end.
+        // A node without this service leaves the call to tonic, whose status is compressed and so looks like a normal end.
         let first = poll_fn(|cx| self.link.poll_next(cx, UndecodedMessage::take)).await?;
         let first = first
             .ok_or_else(|| Status::unimplemented("it does not serve inter-broker requests"))?;

@@ -74,10 +74,7 @@ impl Control for Script {
         &self,
         request: Request<wire::QueryBalancerRequest>,
     ) -> Result<Response<wire::QueryBalancerResponse>, Status> {
-        let wire::QueryBalancerRequest { subject, json, .. } = request.into_inner();
-        if subject != "slow" {
-            return Err(Status::unimplemented("not in the script"));
-        }
+        let json = request.into_inner().json;
         tokio::time::sleep(ClientConfig::default().try_timeout * 2).await;
         Ok(Response::new(wire::QueryBalancerResponse { json }))
     }
@@ -487,17 +484,15 @@ async fn controllers_of_another_cluster_are_reported_although_one_does_not_answe
 }
 
 #[tokio::test(start_paused = true)]
-async fn query_balancer_outlasts_the_timeout_of_one_attempt_and_recognizes_an_older_controller() {
+async fn query_balancer_outlasts_the_timeout_of_one_attempt() {
     let client = client(&[(1, play(&Script::default()))]);
     let query =
         |subject| client.query_balancer(subject, "{}".into(), v1::Cause::default(), TIMEOUT * 2);
     assert_eq!(query("slow").await.unwrap(), "{}");
-    let error = query("unimplemented").await.unwrap_err();
-    assert_eq!(error.code(), Some(ErrorCode::UnsupportedVersion));
 }
 
 #[tokio::test(start_paused = true)]
-async fn permit_shutdown_skips_a_hanging_controller_and_an_older_follower() {
+async fn permit_shutdown_skips_a_hanging_controller() {
     let denied = ShutdownVerdict::Denied("a reason".to_owned());
     for verdict in [
         ShutdownVerdict::Granted,
@@ -509,11 +504,7 @@ async fn permit_shutdown_skips_a_hanging_controller_and_an_older_follower() {
             verdict: Some(verdict.clone()),
             ..Script::default()
         };
-        let client = client(&[
-            (1, hanging),
-            (2, play(&Script::default())),
-            (3, play(&active)),
-        ]);
+        let client = client(&[(1, hanging), (3, play(&active))]);
         let request = ShutdownRequest {
             node_id: NodeId(4),
             broker_epoch: None,

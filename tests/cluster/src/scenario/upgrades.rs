@@ -15,7 +15,7 @@ use lab::cluster::ServerInstallation;
 use testlab::cluster::find_released_server;
 use testlab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
-use types::{ErrorCode, Offset};
+use types::Offset;
 
 use super::groups::{begin, until_committed};
 use super::kills::kill_and_restart;
@@ -30,15 +30,9 @@ use crate::run::{RESUMES_WITHIN, Run};
 const RAUDAL_VERSION: &str = "raudal.version";
 /// The features that `kcli cluster upgrade` raises to their highest level.
 const RAISED_FEATURES: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
-/// The level of version 0.2.0, the first one to which a rollback is promised.
-const ROLLBACK_SINCE: i16 = 8;
-/// The level that has transactions.
-const TRANSACTIONS_SINCE: i16 = 7;
-/// The level that has share groups.
-const SHARE_GROUPS_SINCE: i16 = 9;
 /// The topic that is written in a transaction after the upgrade, and then read by a share group.
 const TRANSACTED: &str = "transacted";
-/// The topic of the share group that is carried through all stages, if the former version has share groups.
+/// The topic of the share group that is carried through all stages.
 const QUEUED: &str = "queued";
 const WITHIN: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -49,7 +43,6 @@ type FeatureLevels = BTreeMap<String, i16>;
 /// While versions are mixed, each version is the active controller once. To get there, the only node with a different
 /// version than the others is killed, so that it is not the active controller.
 ///
-/// What the former version can do is read from its `raudal.version`, so the scenario fits every released version.
 /// The new version may have the same level or a higher one.
 pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     run: &mut Option<Run>,
@@ -60,13 +53,10 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     let run = begin(run, &former, [Program::Own; 2], &protocols).await?;
     let admin = run.admin().await?;
     let levels = admin.api_versions(None).await?.finalized_features;
-    let former_level = *levels.get(RAUDAL_VERSION).context(RAUDAL_VERSION)?;
     commit_idle_groups(run, 0).await?;
     add_light_load(run, "steady").await?;
-    if former_level >= TRANSACTIONS_SINCE {
-        run.add_transactions(Protocol::Consumer).await?;
-    }
-    let mut queue = SharedQueue::create(run, former_level).await?;
+    run.add_transactions(Protocol::Consumer).await?;
+    let mut queue = SharedQueue::create(run).await?;
     queue.advance(run).await?;
     // With frequent snapshots, each version has to load metadata snapshots that the other one wrote.
     run.cluster
@@ -85,29 +75,11 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     check_idle_groups(run, 0).await?;
     commit_idle_groups(run, 100).await?;
     queue.advance(run).await?;
-    if former_level >= ROLLBACK_SINCE {
-        roll_back(run, &former).await?;
-        check_idle_groups(run, 100).await?;
-        queue.advance(run).await?;
-        for id in run.cluster.brokers() {
-            install(run, id, target).await?;
-        }
-    }
-    if former_level < TRANSACTIONS_SINCE {
-        let refusal = transactional_producer(run).await.err();
-        ensure!(
-            refusal.as_ref().and_then(client::Error::code)
-                == Some(ErrorCode::TransactionalIdAuthorizationFailed),
-            "below the level that has transactions, a transactional producer got {refusal:?}"
-        );
-    }
-    if former_level < SHARE_GROUPS_SINCE {
-        let mut consumer = share_consumer(run, TRANSACTED).await?;
-        let refusal = consumer.poll(WITHIN).await.err();
-        ensure!(
-            refusal.as_ref().and_then(client::Error::code) == Some(ErrorCode::UnsupportedVersion),
-            "below the level that has share groups, a member got {refusal:?}"
-        );
+    roll_back(run, &former).await?;
+    check_idle_groups(run, 100).await?;
+    queue.advance(run).await?;
+    for id in run.cluster.brokers() {
+        install(run, id, target).await?;
     }
     raise_levels(run, &levels).await?;
     restart_on_new_levels(run).await?;
@@ -119,30 +91,23 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
 
 /// A share group whose state each version has to take over from the other one.
 struct SharedQueue {
-    /// The end offset of [`QUEUED`], or `None` if the former version has no share groups.
-    end_offset: Option<Offset>,
+    /// The end offset of [`QUEUED`].
+    end_offset: Offset,
 }
 
 impl SharedQueue {
-    async fn create(run: &Run, former_level: i16) -> Result<Self> {
-        if former_level < SHARE_GROUPS_SINCE {
-            return Ok(Self { end_offset: None });
-        }
+    async fn create(run: &Run) -> Result<Self> {
         start_at_earliest(run, QUEUED).await?;
         create_topic(&run.admin().await?, QUEUED, 1).await?;
-        Ok(Self {
-            end_offset: Some(0),
-        })
+        Ok(Self { end_offset: 0 })
     }
 
     /// Appends two records, releases the first and accepts the second. The group must get these two and the record that
     /// the previous call has released, but none that it has accepted.
     async fn advance(&mut self, run: &Run) -> Result<()> {
-        let Some(first) = self.end_offset else {
-            return Ok(());
-        };
+        let first = self.end_offset;
         enqueue(run, 2).await?;
-        self.end_offset = Some(first + 2);
+        self.end_offset = first + 2;
         let mut expected = vec![first - 2, first, first + 1];
         expected.retain(|offset| *offset >= 0);
         consume_in_share_group(run, QUEUED, &expected, Some(first)).await
@@ -260,7 +225,7 @@ async fn transact(run: &Run) -> Result<()> {
 }
 
 /// Groups without members, each with its own offset from `base` on. Their ids are spread over all partitions of
-/// `__consumer_offsets`, and half of them move to another one in an upgrade from 0.1.0.
+/// `__consumer_offsets`.
 fn idle_groups(base: i64) -> impl Iterator<Item = (String, i64)> {
     (0..24).map(move |number| (format!("{number}-at-rest"), base + number + 1))
 }
@@ -303,7 +268,7 @@ async fn raise_levels(run: &Run, former_levels: &FeatureLevels) -> Result<()> {
     Ok(())
 }
 
-/// Kills two brokers while any new levels take effect, which may move groups, and the third one afterwards.
+/// Kills two brokers while any new levels take effect, and the third one afterwards.
 async fn restart_on_new_levels(run: &mut Run) -> Result<()> {
     for id in [2, 3] {
         kill_and_restart(run, id).await?;

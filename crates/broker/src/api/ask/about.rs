@@ -55,7 +55,6 @@ fn condition(asking: &Asking) -> Value {
         "isDiskFull": state.disk_space.is_full(),
         "fullLogDirs": full,
         "metadataOffset": image.offset(),
-        "demoted": demoted.first(),
         "demotedBrokers": demoted,
         "inMaintenance": in_maintenance,
         "fenced": fenced,

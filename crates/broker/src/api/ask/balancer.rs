@@ -2,7 +2,6 @@
 
 use balance::queries::{BalanceStatusQuery, HealRequest, UnpinRequest};
 use balance::whatif::WhatIfQuery;
-use metadata::feature::{BALANCER_NEEDS, RaudalVersion};
 use protocol::ApiKey;
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde::Serialize;
@@ -58,10 +57,6 @@ async fn forward(
     request: impl Serialize,
 ) -> Result<Value, Refused> {
     let state = &asking.state;
-    // Below this level, the active controller may run a version without the call.
-    if !RaudalVersion::of(&state.image()).has_balancer() {
-        return Err(Refused::new(ErrorCode::UnsupportedVersion, BALANCER_NEEDS));
-    }
     let invalid_json =
         |error: serde_json::Error| Refused::new(ErrorCode::UnknownServerError, error.to_string());
     let json = serde_json::to_vec(&request).map_err(invalid_json)?;

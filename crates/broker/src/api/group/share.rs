@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use coordinator::{GroupRequest, GroupResponse};
-use metadata::MetadataImage;
-use metadata::feature::{RaudalVersion, SHARE_AND_STREAMS_GROUPS_NEED, serves_share_groups};
+use metadata::feature::serves_share_groups;
 use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::share_group_describe::{
@@ -21,12 +20,6 @@ use crate::access::ClientIdentity;
 use crate::api::RequestContext;
 use crate::api::view::operations;
 
-/// The message of `UNSUPPORTED_VERSION`. Like Kafka, a cluster whose operator has disabled `share.version` gives none.
-pub(super) fn unsupported_message(image: &MetadataImage) -> Option<Str> {
-    let needs_upgrade = !RaudalVersion::of(image).has_share_and_streams_groups();
-    needs_upgrade.then(|| Str::from_static(SHARE_AND_STREAMS_GROUPS_NEED))
-}
-
 pub(crate) fn heartbeat(
     ctx: &RequestContext<'_>,
     request: ShareGroupHeartbeatRequest,
@@ -40,7 +33,7 @@ pub(crate) fn heartbeat(
     };
     let image = ctx.image();
     if !serves_share_groups(&image) {
-        return refuse(ErrorCode::UnsupportedVersion, unsupported_message(&image));
+        return refuse(ErrorCode::UnsupportedVersion, None);
     }
     if !ctx.authorize(Operation::Read, ResourceKind::Group, &request.group_id) {
         return refuse(ErrorCode::GroupAuthorizationFailed, None);
@@ -66,7 +59,8 @@ pub(crate) fn describe(
     let (image, ids) = (ctx.image(), request.group_ids.into_iter());
     if !serves_share_groups(&image) {
         return ctx.respond(&response(
-            ids.map(|id| not_served(ctx, &image, id)).collect(),
+            ids.map(|id| failed(id, ErrorCode::UnsupportedVersion, None))
+                .collect(),
         ));
     }
     let includes_operations = request.include_authorized_operations;
@@ -104,20 +98,6 @@ pub(crate) fn describe(
             response(groups.collect())
         },
     )
-}
-
-/// Dashboards try every type of group on a cluster that has not been upgraded, and expect `GROUP_ID_NOT_FOUND`.
-fn not_served(ctx: &RequestContext<'_>, image: &MetadataImage, id: Str) -> DescribedGroup {
-    if RaudalVersion::of(image).has_share_and_streams_groups() {
-        return failed(id, ErrorCode::UnsupportedVersion, None);
-    }
-    let code = if ctx.authorize(Operation::Describe, ResourceKind::Group, &id) {
-        ErrorCode::GroupIdNotFound
-    } else {
-        ErrorCode::GroupAuthorizationFailed
-    };
-    let message = format!("Group {id} is not a share group.");
-    failed(id, code, Some(message.into()))
 }
 
 /// Whether the description names a topic that the client may not describe.

@@ -19,7 +19,6 @@ use security::acl::{Operation, ResourceKind};
 use types::ErrorCode;
 
 pub(crate) use self::describe::describe;
-use super::share::unsupported_message;
 use super::{audit_offsets, respond};
 use crate::api::RequestContext;
 
@@ -34,7 +33,7 @@ fn admit(
 ) -> Result<(), (ErrorCode, Option<Str>)> {
     let image = ctx.image();
     if !serves_share_groups(&image) {
-        return Err((ErrorCode::UnsupportedVersion, unsupported_message(&image)));
+        return Err((ErrorCode::UnsupportedVersion, None));
     }
     if !ctx.authorize(operation, ResourceKind::Group, group_id) {
         let message = Str::from_static("Group authorization failed.");

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use coordinator::{GroupRequest, GroupResponse, StreamsHeartbeatResult};
-use metadata::feature::{RaudalVersion, SHARE_AND_STREAMS_GROUPS_NEED, serves_streams_groups};
+use metadata::feature::serves_streams_groups;
 use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::streams_group_describe::{
@@ -42,10 +42,6 @@ fn is_enabled(ctx: &RequestContext<'_>) -> bool {
     serves_streams_groups(&ctx.image()) && protocols.iter().any(|name| name == "streams")
 }
 
-fn predates_streams_groups(ctx: &RequestContext<'_>) -> bool {
-    !RaudalVersion::of(&ctx.image()).has_share_and_streams_groups()
-}
-
 pub(crate) fn heartbeat(
     ctx: &RequestContext<'_>,
     request: StreamsGroupHeartbeatRequest,
@@ -66,9 +62,7 @@ fn check_heartbeat(
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<(), (ErrorCode, Option<String>)> {
     if !is_enabled(ctx) {
-        let message =
-            predates_streams_groups(ctx).then(|| SHARE_AND_STREAMS_GROUPS_NEED.to_owned());
-        return Err((ErrorCode::UnsupportedVersion, message));
+        return Err((ErrorCode::UnsupportedVersion, None));
     }
     let Some(topology) = &request.topology else {
         return Ok(());
@@ -170,7 +164,9 @@ pub(crate) fn describe(
 ) -> ServiceReply {
     let ids = request.group_ids.into_iter();
     if !is_enabled(ctx) {
-        return ctx.respond(&describe_response(ids.map(|id| describe_disabled(ctx, id))));
+        return ctx.respond(&describe_response(
+            ids.map(|id| refused(id, ErrorCode::UnsupportedVersion, None)),
+        ));
     }
     let (with_operations, with_description) = (
         request.include_authorized_operations,
@@ -201,19 +197,6 @@ pub(crate) fn describe(
         }))
         },
     )
-}
-
-/// A cluster that predates streams groups answers as its earlier releases did, so that tools try the next group type.
-fn describe_disabled(ctx: &RequestContext<'_>, group_id: Str) -> DescribedGroup {
-    if !predates_streams_groups(ctx) {
-        return refused(group_id, ErrorCode::UnsupportedVersion, None);
-    }
-    let code = match ctx.authorize(Operation::Describe, ResourceKind::Group, &group_id) {
-        true => ErrorCode::GroupIdNotFound,
-        false => ErrorCode::GroupAuthorizationFailed,
-    };
-    let message = format!("Group {group_id:.1000} is not a streams group.");
-    refused(group_id, code, Some(message.into()))
 }
 
 /// Whether the topology names topics that the client may not describe.

@@ -10,7 +10,6 @@ use types::ProducerIdAndEpoch;
 
 use super::{ResolvedBatches, StageOutcome};
 use crate::api::RequestContext;
-use crate::api::transaction::are_served;
 use crate::coordinators::transaction::PendingVerification;
 use crate::partition::VerificationGuard;
 
@@ -33,7 +32,7 @@ pub(super) fn verify_transaction(
     let Some(producer) = producers.next() else {
         return StageOutcome::Ready(batches);
     };
-    let is_verifiable = are_served(ctx) && producers.all(|other| other == producer);
+    let is_verifiable = producers.all(|other| other == producer);
     let protocol = match ctx.version() {
         FIRST_VERSION_WITH_TRANSACTIONS_V2.. => TransactionVersion::V2,
         _ => TransactionVersion::V1,

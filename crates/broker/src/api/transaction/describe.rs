@@ -18,7 +18,7 @@ use protocol::messages::list_transactions::{
 use security::acl::{Authorizer, Operation, ResourceKind};
 use types::ErrorCode;
 
-use super::{IDS_MAX, are_served};
+use super::IDS_MAX;
 use crate::access::ClientIdentity;
 use crate::api::RequestContext;
 
@@ -38,7 +38,6 @@ pub(crate) fn describe(
             }
             // The answer may be a million times as large as the name.
             _ if id.is_empty() || !named.insert(id) => ErrorCode::InvalidRequest,
-            _ if !are_served(ctx) => ErrorCode::TransactionalIdNotFound,
             _ => {
                 return Either::Left(
                     ctx.state

@@ -12,7 +12,7 @@ use security::acl::{CLUSTER, Operation, ResourceKind};
 use tracing::info;
 use types::{ErrorCode, ProducerIdAndEpoch};
 
-use super::{PARTITIONS_MAX, are_served, authorize_transactional_id, to_wire};
+use super::{PARTITIONS_MAX, authorize_transactional_id, to_wire};
 use crate::api::RequestContext;
 use crate::coordinators::transaction::{markers_response, write_requested};
 use crate::local_events;
@@ -73,7 +73,6 @@ pub(crate) fn write_markers(
             .authorize(Operation::Alter, ResourceKind::Cluster, CLUSTER);
     let error = match may_alter || ctx.authorize_cluster(Operation::ClusterAction) {
         false => ErrorCode::ClusterAuthorizationFailed,
-        true if !are_served(ctx) => ErrorCode::UnsupportedVersion,
         true => {
             let principal = ctx.principal().as_str();
             info!(

@@ -29,7 +29,7 @@ pub(super) async fn fetch(
     fetch_at(state, partitions, LATEST).await
 }
 
-/// The log start offset, if the leader responds with it. Version 0.3.0 does not.
+/// The log start offset, if the leader responds with it.
 pub(super) async fn fetch_start(
     state: &BrokerCoordinators,
     partition: (TopicId, PartitionIndex),

@@ -62,8 +62,6 @@ pub(crate) struct CoordinatorTopic {
     pub(crate) key_type: i8,
     /// The kind of resource on which a client needs `Describe` for a key. On the cluster it needs `ClusterAction` instead.
     pub(crate) resource_kind: ResourceKind,
-    /// Whether the cluster's feature level allows this coordinator.
-    pub(crate) is_enabled: fn(&MetadataImage) -> bool,
     pub(crate) partition_for: fn(&MetadataImage, &str) -> Option<PartitionIndex>,
     pub(crate) partition_count: i32,
     pub(crate) replication_factor_key: &'static str,
@@ -85,7 +83,6 @@ impl CoordinatorTopic {
             name: S::TOPIC,
             key_type,
             resource_kind,
-            is_enabled: |_image| true,
             partition_for: S::partition_for,
             partition_count: config.offsets.offsets_topic_num_partitions,
             replication_factor_key: "offsets.topic.replication.factor",

@@ -28,7 +28,6 @@ pub(crate) const KEY_TYPE: i8 = 2;
 pub(crate) const fn topic(config: &ServerConfig) -> CoordinatorTopic {
     let keys = &config.share_coordinator;
     CoordinatorTopic {
-        is_enabled: ShareStateShard::is_enabled,
         partition_count: keys.share_coordinator_state_topic_num_partitions,
         replication_factor_key: "share.coordinator.state.topic.replication.factor",
         segment_bytes: keys.share_coordinator_state_topic_segment_bytes,

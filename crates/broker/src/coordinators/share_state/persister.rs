@@ -197,14 +197,11 @@ async fn call(
 
 fn coordinator_of(state: &BrokerCoordinators, name: &str) -> Option<NodeId> {
     let (topic, image) = (state.share_state.runtime.topic(), state.image());
-    (topic.leader_for(&image, name)).filter(|_| (topic.is_enabled)(&image))
+    topic.leader_for(&image, name)
 }
 
 fn create_topic_if_missing(state: &Arc<BrokerCoordinators>) -> Result<(), ErrorCode> {
     let (topic, image) = (state.share_state.runtime.topic(), state.image());
-    if !(topic.is_enabled)(&image) {
-        return Err(ErrorCode::UnsupportedVersion);
-    }
     if image.topic(SHARE_STATE_TOPIC).is_none() {
         topic.start_creation(&state.auto_create);
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use coordinator::share_state::{ShareStateRequest, ShareStateShard, ShareStateTruncation};
+use coordinator::share_state::{ShareStateRequest, ShareStateTruncation};
 use protocol::data::share_snapshot::ShareSnapshotValue;
 use protocol::messages::{
     delete_share_group_state as delete, initialize_share_group_state as initialize,
@@ -42,7 +42,6 @@ macro_rules! share_state_api {
                 state: &BrokerCoordinators,
                 access: Result<(), ErrorCode>,
             ) -> impl Future<Output = $api::$response> + Send + use<> {
-                let access = access.and_then(|()| check_enabled(state));
                 let group = Arc::<str>::from(&*self.group_id);
                 let mut started = Vec::with_capacity(self.topics.len());
                 for topic in self.topics {
@@ -121,12 +120,6 @@ share_state_api!(
     |_| ShareStateRequest::ReadSummary,
     summary_result
 );
-
-/// The error is retriable, because the caller may have seen a new feature level before this broker.
-fn check_enabled(state: &BrokerCoordinators) -> Result<(), ErrorCode> {
-    let is_enabled = ShareStateShard::is_enabled(&state.image());
-    (is_enabled.then_some(())).ok_or(ErrorCode::CoordinatorNotAvailable)
-}
 
 /// Encodes a truncation as a write with one marked batch, whose offsets are the end offset and the previous leader epoch.
 pub(super) fn truncation_as_write(

@@ -1,6 +1,4 @@
 //! `WriteTxnMarkers` between brokers: Kafka's body, followed by an `int32` leader epoch for each partition.
-//!
-//! Brokers up to version 0.3.0 send no epochs, and ignore the bytes after the body.
 
 use protocol::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::wire::{Reader, Writer};
@@ -53,14 +51,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marker_requests_with_and_without_leader_epochs_are_compatible() {
+    fn a_marker_request_keeps_its_leader_epochs() {
         let mut request = InterBrokerMarkersRequest::default();
         request.body.markers.push(WritableTxnMarker::default());
-        let plain = encode_body(&request.body, 2).expect("encoded");
-        assert_eq!(decode_body(plain, 2), Ok(request.clone()));
         request.leader_epochs = vec![LeaderEpoch(3), LeaderEpoch(7)];
         let extended = encode_body(&request, 2).expect("encoded");
-        assert_eq!(decode_body(extended.clone(), 2), Ok(request.clone()));
-        assert_eq!(decode_body(extended, 2), Ok(request.body));
+        assert_eq!(decode_body(extended, 2), Ok(request.clone()));
     }
 }

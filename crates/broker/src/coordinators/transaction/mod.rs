@@ -28,7 +28,6 @@ use coordinator::transaction::{
     TransactionMetadata, TransactionRequest, TransactionResponse, TransactionSettings,
     TransactionShard,
 };
-use metadata::feature::RaudalVersion;
 use security::acl::ResourceKind;
 use types::ErrorCode;
 
@@ -44,7 +43,6 @@ pub(crate) const KEY_TYPE: i8 = 1;
 pub(crate) const fn topic(config: &ServerConfig) -> CoordinatorTopic {
     let keys = &config.transactions;
     CoordinatorTopic {
-        is_enabled: |image| RaudalVersion::of(image).has_transactions(),
         partition_count: keys.transaction_state_log_num_partitions,
         replication_factor_key: "transaction.state.log.replication.factor",
         segment_bytes: keys.transaction_state_log_segment_bytes,

@@ -5,7 +5,6 @@
 //! ```
 
 use metadata::MetadataImage;
-use metadata::feature::RaudalVersion;
 use replication::LeaderStatus;
 use rpc::replication::{IncarnationToken, StreamHello};
 use types::{BrokerEpoch, NodeId};
@@ -66,12 +65,7 @@ pub(super) fn check(
             hello.follower_broker_epoch,
         ));
     };
-    let has_token = match hello.token {
-        Some(token) => token == IncarnationToken::of(own.incarnation),
-        // Leaders of the former version have none.
-        None => !RaudalVersion::of(&image).has_tokens(),
-    };
-    if !has_token {
+    if hello.token != Some(IncarnationToken::of(own.incarnation)) {
         return Err(StreamAdmissionError::Token);
     }
     if standing(&image, hello.leader, hello.leader_broker_epoch) == LeaderStatus::Replaced {

@@ -117,7 +117,6 @@ impl FollowedPartitions for StreamFollowerPartitions {
         (offset, offsets): (Offset, LeaderOffsets),
         leader: Option<&LeaderRanges>,
     ) -> Result<Option<FollowerAck>, FollowerRejection> {
-        // A leader of a former version may have what the one before it lacked.
         let missing = leader.map(|leader_ranges| &leader_ranges.missing[..]);
         partition.on_missing_at_leader(missing.unwrap_or_default());
         let followed = partition.follow(session, offset, offsets);

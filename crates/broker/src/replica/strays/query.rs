@@ -1,4 +1,4 @@
-//! The `ListOffsets` with which a broker asks others about its stray logs. Versions up to 0.4.0 reject it.
+//! The `ListOffsets` with which a broker asks others about its stray logs.
 //!
 //! | Field | Meaning |
 //! |---|---|

@@ -17,10 +17,9 @@ use balance::balancer::{Balancer, BalancerInput};
 use balance::load::{BrokerLoadReport, LoadReportResponse, LoadTable};
 use balance::settings::BalanceSettings;
 use metadata::MetadataImage;
-use metadata::feature::{BALANCER_NEEDS, RaudalVersion};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore};
-use types::{Clock, ErrorCode};
+use types::Clock;
 
 use super::{ControllerMailbox, ControllerRequestError};
 use crate::controller_metrics::ControllerMetrics;
@@ -89,7 +88,6 @@ impl BalancerRuntime {
         report: BrokerLoadReport,
     ) -> Result<LoadReportResponse, ControllerRequestError> {
         let (term, image) = (self.current_term()?, self.quorum.published().image());
-        require_balancer(&image)?;
         let (is_last, now) = (report.is_last, self.clock.monotonic());
         let response = term.loads.lock().on_report(&image, report, now);
         if is_last {
@@ -119,14 +117,4 @@ impl BalancerRuntime {
             now: self.clock.monotonic(),
         })
     }
-}
-
-fn require_balancer(image: &MetadataImage) -> Result<(), ControllerRequestError> {
-    if RaudalVersion::of(image).has_balancer() {
-        return Ok(());
-    }
-    Err(ControllerRequestError::Code {
-        code: ErrorCode::UnsupportedVersion,
-        message: BALANCER_NEEDS.to_owned(),
-    })
 }

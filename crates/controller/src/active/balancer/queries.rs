@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use tokio::task::spawn_blocking;
 use types::{ErrorCode, NodeId};
 
-use super::{BalancerRuntime, BalancerTerm, require_balancer};
+use super::{BalancerRuntime, BalancerTerm};
 use crate::active::{ControllerEvent, ControllerRequestError, MailboxMessage, cause};
 
 /// The maximum size of a query's JSON.
@@ -31,9 +31,7 @@ impl BalancerRuntime {
         self.mailbox
             .ask(|reply| MailboxMessage::DescribeQuorum { reply })
             .await?;
-        if subject != WhatIfQuery::SUBJECT {
-            require_balancer(&self.quorum.published().image())?;
-        }
+        if subject != WhatIfQuery::SUBJECT {}
         let cause = cause::of_client(&client.principal, &client.client_host, &client.client_id);
         match subject {
             WhatIfQuery::SUBJECT => {

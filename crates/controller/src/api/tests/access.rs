@@ -1,7 +1,5 @@
 //! Access control lists and SCRAM users.
 
-use metadata::feature::RAUDAL_VERSION;
-use metadata::v1;
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
@@ -257,25 +255,4 @@ fn users_get_and_lose_passwords() {
         [(text("alice"), OK)]
     );
     assert_eq!(cluster.image.scram_credentials().count(), 1);
-}
-
-#[test]
-fn a_cluster_with_nodes_of_the_former_version_is_raised_first() {
-    let mut cluster = Cluster::of(1);
-    let name = RAUDAL_VERSION.to_owned();
-    cluster.commit(&[v1::FeatureLevel { name, level: 3 }.into()]);
-    let answers = [
-        cluster.create_acls(vec![reads("t")]).remove(0),
-        cluster.delete_acls(vec![all()]).remove(0).0,
-        cluster.alter_scram(&[], &[("alice", 1, 4096)]).remove(0).1,
-    ];
-    for (code, text) in answers {
-        assert_eq!(code, ErrorCode::UnsupportedVersion.to_wire());
-        assert!(
-            text.expect("a reason")
-                .ends_with("run: kcli cluster upgrade")
-        );
-    }
-    assert!(cluster.image.acls().is_empty());
-    assert_eq!(cluster.image.scram_credentials().count(), 0);
 }

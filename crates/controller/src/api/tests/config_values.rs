@@ -1,7 +1,5 @@
 //! Normalisation of config values, and the size limit of a request.
 
-use metadata::feature::RAUDAL_VERSION;
-use metadata::v1;
 use protocol::Str;
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
@@ -9,9 +7,7 @@ use protocol::messages::create_topics::{
 use types::{ErrorCode, SHARE_STATE_TOPIC};
 
 use super::OK;
-use super::configs::{
-    BROKER, Edit, GROUP, Resource, SET, TOPIC, cluster, incremental, legacy, tell,
-};
+use super::configs::{Edit, GROUP, Resource, SET, TOPIC, cluster, incremental, legacy, tell};
 use crate::decide::testing::Cluster;
 
 #[test]
@@ -59,54 +55,6 @@ fn blanks_around_a_value_are_not_kept() {
     }];
     cluster.tell(7, &request);
     assert_eq!(min_isr(&cluster, "new"), 3);
-}
-
-#[test]
-fn keys_that_nodes_of_the_former_version_do_not_know_wait_for_the_upgrade() {
-    let mut cluster = cluster();
-    let at = |level| v1::FeatureLevel {
-        name: RAUDAL_VERSION.to_owned(),
-        level,
-    };
-    cluster.commit(&[at(1).into()]);
-    let key = "max.decompressed.message.bytes";
-    let edit: Edit<'_> = (key, SET, Some("1000"));
-    let dead_letters: Edit<'_> = ("errors.deadletterqueue.topic.name", SET, Some("dlq"));
-    let resources: [Resource<'_>; 4] = [
-        (TOPIC, "t", &[edit]),
-        (BROKER, "", &[edit]),
-        (GROUP, "g", &[dead_letters]),
-        (TOPIC, "t", &[("retention.ms", SET, Some("1000"))]),
-    ];
-    for (index, resource) in resources.iter().enumerate() {
-        let (code, text) = tell(&mut cluster, &[*resource]).pop().expect("one answer");
-        let is_refused = code != 0;
-        assert_eq!(is_refused, index < 3, "{resource:?}: {text:?}");
-        let text = text.unwrap_or_default();
-        assert_eq!(text.contains("kcli cluster upgrade"), is_refused, "{text}");
-    }
-    let config = CreatableTopicConfig {
-        name: Str::from(key),
-        value: Some(Str::from("1000")),
-    };
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: Str::from("u"),
-            num_partitions: 1,
-            replication_factor: 1,
-            configs: vec![config],
-            ..CreatableTopic::default()
-        }],
-        ..CreateTopicsRequest::default()
-    };
-    let mut create = || cluster.tell(7, &request).topics[0].error_code;
-    assert_eq!(create(), ErrorCode::InvalidConfig.to_wire());
-    cluster.commit(&[at(2).into()]);
-    let mut create = || cluster.tell(7, &request).topics[0].error_code;
-    assert_eq!(create(), 0);
-    for resource in resources {
-        assert_eq!(tell(&mut cluster, &[resource]), [OK]);
-    }
 }
 
 #[test]

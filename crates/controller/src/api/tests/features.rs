@@ -1,13 +1,12 @@
-use bytes::Bytes;
-use metadata::feature::{self, RAUDAL_VERSION, SHARE_VERSION, STREAMS_VERSION};
-use metadata::{SupportedLevels, v1};
+use metadata::SupportedLevels;
+use metadata::feature::{self, RAUDAL_VERSION, SHARE_VERSION};
 use protocol::Str;
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::update_features::{
     FeatureUpdateKey, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 use rpc::RegistrationParams;
-use types::{ErrorCode, NodeId, SHARE_STATE_TOPIC, Uuid};
+use types::{ErrorCode, NodeId, Uuid};
 
 use super::{Answer, OK, answer, error};
 use crate::decide::testing::{Cluster, registration};
@@ -137,28 +136,7 @@ fn levels_that_a_broker_does_not_serve_are_refused() {
     );
 }
 
-/// A cluster whose nodes serve the new level, while the finalized level is the former one.
-fn upgraded(members: &[(i32, bool)]) -> Cluster {
-    let mut cluster = Cluster::empty();
-    let former = v1::FeatureLevel {
-        name: RAUDAL_VERSION.to_owned(),
-        level: 1,
-    };
-    let disabled = [SHARE_VERSION, STREAMS_VERSION].map(|name| v1::FeatureLevel {
-        name: name.to_owned(),
-        level: 0,
-    });
-    cluster.commit(&disabled.map(Into::into));
-    cluster.commit(&[former.into()]);
-    (1..=3).for_each(|id| cluster.join(&registration(id)));
-    cluster.quorum = members
-        .iter()
-        .map(|(id, says)| member(*id, *says))
-        .collect();
-    cluster
-}
-
-/// A controller of this version, or one that does not announce the levels that it serves.
+/// A controller of this version, or one that does not respond.
 fn member(id: i32, says: bool) -> QuorumMember {
     let levels = |it: &feature::FeatureDefinition| SupportedLevels {
         min: it.min_level,
@@ -174,41 +152,37 @@ fn member(id: i32, says: bool) -> QuorumMember {
 }
 
 #[test]
-fn the_next_level_of_our_own_begins_when_every_broker_and_every_controller_serves_it() {
-    let mut cluster = upgraded(&[(1, true), (2, false), (7, false)]);
-    let mut former = registration(3);
-    let level_1 = SupportedLevels { min: 1, max: 1 };
-    former.features.insert(RAUDAL_VERSION.into(), level_1);
-    cluster.join(&RegistrationParams {
-        incarnation_id: Uuid::from_bytes([9; 16]),
-        ..former
-    });
-    let switch = (RAUDAL_VERSION, 2, UPGRADE);
+fn a_level_is_raised_when_every_broker_and_every_controller_serves_it() {
+    let mut cluster = Cluster::of(2);
+    cluster.tell(2, &request(&[(SHARE_VERSION, 0, SAFE_DOWNGRADE)]));
+    let mut without = registration(3);
+    without.features.remove(SHARE_VERSION);
+    cluster.join(&without);
+    cluster.quorum = vec![member(1, true), member(2, false), member(7, false)];
+    let switch = (SHARE_VERSION, 2, UPGRADE);
     refused(
         &cluster,
         switch,
         "Not all nodes have reported support for this version; upgrade and start these first: broker 3, \
          controller 2, controller 7.",
     );
-    // The first released version serves this level, too, so controllers that announce nothing do not prevent it.
-    let elr = feature::ELIGIBLE_LEADER_REPLICAS;
-    cluster.tell(2, &request(&[(elr, 0, SAFE_DOWNGRADE)]));
-    assert_eq!(words(&cluster.tell(2, &request(&[(elr, 1, UPGRADE)]))), OK);
-
-    let mut cluster = upgraded(&[(1, true), (2, true), (7, true)]);
+    cluster.quorum = vec![member(1, true), member(2, true), member(7, true)];
+    cluster.join(&RegistrationParams {
+        incarnation_id: Uuid::from_bytes([9; 16]),
+        ..registration(3)
+    });
     assert_eq!(words(&cluster.tell(2, &request(&[switch]))), OK);
-    assert_eq!(cluster.image.feature_level(RAUDAL_VERSION), 2);
+    assert_eq!(cluster.image.feature_level(SHARE_VERSION), 2);
 }
 
 #[test]
 fn a_level_of_our_own_never_goes_down_and_keeps_former_brokers_out() {
-    let mut cluster = upgraded(&[]);
-    cluster.tell(2, &request(&[(RAUDAL_VERSION, 2, UPGRADE)]));
+    let cluster = Cluster::of(1);
     for kind in [UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE] {
         refused(
             &cluster,
-            (RAUDAL_VERSION, 1, kind),
-            "The cluster is at version 2 of this feature, which cannot be downgraded.",
+            (RAUDAL_VERSION, 13, kind),
+            "The cluster is at version 14 of this feature, which cannot be downgraded.",
         );
     }
     let mut former = registration(4);
@@ -217,7 +191,7 @@ fn a_level_of_our_own_never_goes_down_and_keeps_former_brokers_out() {
     let error = register_broker(&cluster.image, &former, false).expect_err("too old");
     assert_eq!(
         error.to_string(),
-        "Unable to register because the broker does not support finalized version 2 of raudal.version. \
+        "Unable to register because the broker does not support finalized version 14 of raudal.version. \
          The broker wants a version between 1 and 1, inclusive."
     );
 }
@@ -250,103 +224,4 @@ fn a_broker_is_forgotten_and_an_unknown_one_is_not() {
     }
     assert_eq!(cluster.tell(0, &unregister(2)).error_code, 0);
     assert!(cluster.image.broker(NodeId(2)).is_none());
-}
-
-#[test]
-fn groups_do_not_move_while_some_of_their_partitions_have_no_leader() {
-    let mut cluster = upgraded(&[]);
-    let topic_id = Bytes::from_static(&[5; 16]);
-    let topic = v1::Topic {
-        name: "__consumer_offsets".to_owned(),
-        topic_id: topic_id.clone(),
-        ..v1::Topic::default()
-    };
-    let partition = |index, leader| v1::Partition {
-        topic_id: topic_id.clone(),
-        index,
-        replicas: vec![1],
-        isr: vec![1],
-        leader,
-        ..v1::Partition::default()
-    };
-    cluster.commit(&[
-        topic.into(),
-        partition(0, None).into(),
-        partition(1, Some(1)).into(),
-        partition(2, None).into(),
-    ]);
-    assert_eq!(
-        words(&cluster.tell(2, &request(&[(RAUDAL_VERSION, 2, UPGRADE)]))),
-        OK
-    );
-    refused(
-        &cluster,
-        (RAUDAL_VERSION, 3, UPGRADE),
-        "Partitions 0, 2 of __consumer_offsets have no leader. This version moves their groups to other \
-         partitions, and the groups would have no coordinator until then; start the brokers that \
-         host these partitions first.",
-    );
-}
-
-fn group_features(cluster: &Cluster) -> [i16; 2] {
-    [SHARE_VERSION, STREAMS_VERSION].map(|name| cluster.image.feature_level(name))
-}
-
-#[test]
-fn share_and_streams_groups_begin_with_level_9_unless_the_request_says_otherwise() {
-    assert_eq!(group_features(&Cluster::of(1)), [2, 1]);
-
-    let mut cluster = upgraded(&[(1, true)]);
-    cluster.tell(2, &request(&[(RAUDAL_VERSION, 8, UPGRADE)]));
-    assert_eq!(group_features(&cluster), [0, 0]);
-    for name in [SHARE_VERSION, STREAMS_VERSION] {
-        refused(
-            &cluster,
-            (name, 1, UPGRADE),
-            "This feature needs version 9 of raudal.version; run: kcli cluster upgrade",
-        );
-    }
-    let both = [(SHARE_VERSION, 1, UPGRADE), (RAUDAL_VERSION, 9, UPGRADE)];
-    assert_eq!(words(&cluster.tell(2, &request(&both))), OK);
-    assert_eq!(group_features(&cluster), [1, 1]);
-
-    cluster.tell(2, &request(&[(STREAMS_VERSION, 0, SAFE_DOWNGRADE)]));
-    cluster.tell(2, &request(&[(RAUDAL_VERSION, 9, UPGRADE)]));
-    assert_eq!(group_features(&cluster), [1, 0]);
-}
-
-#[test]
-fn share_groups_wait_for_a_broker_of_the_former_version() {
-    let mut cluster = upgraded(&[]);
-    let mut former = registration(4);
-    let level_8 = SupportedLevels { min: 1, max: 8 };
-    former.features.insert(RAUDAL_VERSION.into(), level_8);
-    former.features.remove(SHARE_VERSION);
-    cluster.join(&former);
-    for (name, level) in [(SHARE_VERSION, 2), (RAUDAL_VERSION, 9)] {
-        refused(
-            &cluster,
-            (name, level, UPGRADE),
-            "Broker 4 does not support this version; upgrade it first.",
-        );
-    }
-}
-
-#[test]
-fn only_the_step_to_level_9_deletes_the_share_state_topic() {
-    let mut cluster = upgraded(&[]);
-    let survives = |cluster: &mut Cluster, level, validate_only| {
-        let request = UpdateFeaturesRequest {
-            validate_only,
-            ..request(&[(RAUDAL_VERSION, level, UPGRADE)])
-        };
-        assert_eq!(words(&cluster.tell(2, &request)), OK);
-        cluster.image.topic(SHARE_STATE_TOPIC).is_some()
-    };
-    cluster.create(SHARE_STATE_TOPIC, &[&[1]]);
-    assert!(survives(&mut cluster, 8, false));
-    assert!(survives(&mut cluster, 9, true));
-    assert!(!survives(&mut cluster, 9, false));
-    cluster.create(SHARE_STATE_TOPIC, &[&[1]]);
-    assert!(survives(&mut cluster, 9, false));
 }

@@ -1,6 +1,5 @@
 use config::MIRROR_SOURCE_CONFIG;
-use metadata::feature::RAUDAL_VERSION;
-use metadata::{ConfigResourceType, v1};
+use metadata::ConfigResourceType;
 use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC};
 
 use super::OK;
@@ -32,18 +31,11 @@ fn only_a_request_that_names_the_key_changes_it() {
 }
 
 #[test]
-fn the_key_needs_level_14_and_a_topic_that_is_not_internal() {
+fn the_key_needs_a_topic_that_is_not_internal() {
     let mut cluster = cluster();
     assert_eq!(create(&mut cluster, "copy", &[SOURCE]), OK);
     assert_eq!(create(&mut cluster, SCHEMAS_TOPIC, &[SOURCE]), OK);
     assert_eq!(create(&mut cluster, OFFSETS_TOPIC, &[]), OK);
     let altered = tell_one(&mut cluster, TOPIC, OFFSETS_TOPIC, SOURCE);
     assert_refused(altered, "internal");
-    let level = v1::FeatureLevel {
-        name: RAUDAL_VERSION.to_owned(),
-        level: 13,
-    };
-    cluster.commit(&[level.into()]);
-    assert_refused(alter(&mut cluster, &[SOURCE]), "version 14");
-    assert_refused(create(&mut cluster, "early", &[SOURCE]), "version 14");
 }

@@ -1,4 +1,3 @@
-use metadata::feature::RAUDAL_VERSION;
 use metadata::{RemoteGeneration, TieredState, TieringMode, v1};
 use protocol::Str;
 use protocol::messages::create_topics::{
@@ -114,7 +113,7 @@ pub(super) fn assert_refused((_, message): Answer, reason: &str) {
 }
 
 #[test]
-fn enabling_needs_a_bucket_and_the_feature_level() {
+fn enabling_needs_a_bucket() {
     let mut cluster = cluster();
     assert_refused(
         create(&mut cluster, "a", &[ENABLE]),
@@ -131,9 +130,6 @@ fn enabling_needs_a_bucket_and_the_feature_level() {
         create(&mut cluster, "b", &[ENABLE, unlimited]),
         "must not be -1",
     );
-    let name = RAUDAL_VERSION.to_owned();
-    cluster.commit(&[v1::FeatureLevel { name, level: 9 }.into()]);
-    assert_refused(alter(&mut cluster, &[ENABLE]), "kcli cluster upgrade");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-use metadata::{ConfigResourceType, v1};
+use metadata::ConfigResourceType;
 use protocol::Str;
 use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
@@ -107,13 +107,6 @@ fn a_policy_rule_that_would_not_act_is_refused() {
         let error = cluster.configure_broker(broker, key, value).unwrap_err();
         assert!(error.to_string().contains(reason), "{error}");
     }
-    let name = metadata::feature::RAUDAL_VERSION.to_owned();
-    cluster.commit(&[v1::FeatureLevel { name, level: 12 }.into()]);
-    let error = cluster.configure_broker("", POLICY[2].0, "3").unwrap_err();
-    assert!(
-        error.to_string().contains("kcli cluster upgrade"),
-        "{error}"
-    );
 }
 
 #[test]

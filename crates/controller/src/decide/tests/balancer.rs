@@ -261,21 +261,6 @@ fn assign_directories_pins_on_request_and_never_unpins() {
 }
 
 #[test]
-fn nothing_is_pinned_cordoned_or_balanced_below_level_11() {
-    let mut cluster = Cluster::of(3);
-    let name = metadata::feature::RAUDAL_VERSION.to_owned();
-    cluster.commit(&[metadata::v1::FeatureLevel { name, level: 10 }.into()]);
-    cluster.cordon(1, &registration(1).log_dirs);
-    cluster.create("t", &[&[1, 2]]);
-    cluster.add_partition("t", Some(&[1, 2])).unwrap();
-    assert!(unpin_all(&mut cluster, true).is_empty());
-    cluster.reassign("t", Some(&[2, 1])).unwrap();
-    assign_directory(&mut cluster, true);
-    assert!(unpin_all(&mut cluster, true).is_empty());
-    assert_eq!(propose(&mut cluster, Some(&[1, 3])), Err(Dropped::Invalid));
-}
-
-#[test]
 fn the_balancer_cannot_be_configured_for_a_single_broker() {
     let (mut cluster, key) = (cluster(), balance::settings::MODE_KEY);
     let error = cluster.configure_broker("1", key, "auto").unwrap_err();

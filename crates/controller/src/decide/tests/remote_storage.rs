@@ -1,6 +1,5 @@
 //! Pointers, generations and deleted topics. Each commit is also checked against a snapshot and a comparison of images.
 
-use metadata::feature::RAUDAL_VERSION;
 use metadata::{
     MetadataDelta, MetadataImage, MetadataRecord, PurgeStage, RemoteObjectId, TieredState,
     TieringMode, content_hash, replay, snapshot, v1,
@@ -149,12 +148,8 @@ fn purge(
 }
 
 #[test]
-fn the_generation_is_created_once_and_only_at_level_10() {
+fn the_generation_is_created_once() {
     assert_eq!(create_remote_generation(&tiered().0.image, 2000), None);
-    let mut former = Cluster::empty();
-    let name = RAUDAL_VERSION.to_owned();
-    former.commit(&[v1::FeatureLevel { name, level: 9 }.into()]);
-    assert_eq!(create_remote_generation(&former.image, 2000), None);
 }
 
 #[test]

@@ -172,7 +172,7 @@ impl<'a> RedriveSource<'a> {
         ))
     }
 
-    /// Asks the partition's leader. Apache Kafka and older versions cannot tell.
+    /// Asks the partition's leader. Apache Kafka cannot tell.
     async fn bypasses_deny(&mut self, dead_letter_topic: &str) -> Result<bool> {
         if let Some(known) = self.bypasses_deny {
             return Ok(known);

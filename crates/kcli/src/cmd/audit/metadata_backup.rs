@@ -1,11 +1,9 @@
 //! The part of `kcli audit --remote` that verifies the metadata backup.
 
 use client::Admin;
-use client::admin::AskError;
 use inspect::remote::ClusterRemoteStatus;
 use serde::Serialize;
 use tiering::restore_queries::MetadataBackupAudit;
-use types::ErrorCode;
 
 use crate::context::CommandContext;
 use crate::failure::CommandFailure;
@@ -19,7 +17,6 @@ pub(super) struct BackupAuditResult {
     pub(super) error: Option<String>,
 }
 
-/// A broker of an earlier version cannot verify the backup, which only causes a warning.
 pub(super) async fn run(
     admin: &Admin,
     remote: &ClusterRemoteStatus,
@@ -32,11 +29,6 @@ pub(super) async fn run(
     };
     match admin.ask(id, MetadataBackupAudit::SUBJECT, &()).await {
         Ok(audit) => result.audit = audit,
-        Err(AskError::Failed(error)) if error.code() == Some(ErrorCode::UnsupportedVersion) => {
-            context.remark(&format!(
-                "warning: broker {id} runs an older version, which cannot verify the metadata backup"
-            ));
-        }
         Err(error) => result.error = Some(CommandFailure::from(error).message),
     }
     if let Some(taken_ms) = result.audit.backup_at {

@@ -38,14 +38,8 @@ pub(crate) async fn require(admin: &Admin) -> Result {
     if inspect::balancer::is_supported(admin).await? {
         return Ok(());
     }
-    let features = admin.api_versions(None).await?.supported_features;
-    let failure = if features.contains_key(inspect::RAUDAL_VERSION) {
-        CommandFailure::failed("this command needs level 11 of raudal.version")
-            .hint("upgrade all nodes, then run `kcli cluster upgrade`")
-    } else {
-        CommandFailure::failed(
-            "this command needs Raudal's balancer, and the cluster does not run Raudal",
-        )
-    };
+    let failure = CommandFailure::failed(
+        "this command needs Raudal's balancer, and the cluster does not run Raudal",
+    );
     Err(failure.hint("`kcli balance plan` and `kcli partition rebalance` work with any cluster"))
 }

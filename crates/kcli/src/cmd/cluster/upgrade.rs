@@ -25,17 +25,6 @@ Run this last, when every node runs the new version. A downgrade is not possible
 
 /// The features that belong to the version of the servers. Other features are the operator's choice and stay.
 const LEVELS: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
-/// The level of `raudal.version` that brings transactions.
-pub(crate) const TRANSACTIONS_SINCE: i16 = 7;
-/// The level of `raudal.version` that brings share groups and streams groups.
-const SHARE_AND_STREAMS_GROUPS_SINCE: i16 = 9;
-/// The features that a level of `raudal.version` brings, with the level that they have in new clusters. They are
-/// raised together with it. From then on their levels are the operator's choice.
-const NEW_FEATURES: [(i16, &str, i16); 3] = [
-    (TRANSACTIONS_SINCE, "transaction.version", 2),
-    (SHARE_AND_STREAMS_GROUPS_SINCE, "share.version", 2),
-    (SHARE_AND_STREAMS_GROUPS_SINCE, "streams.version", 1),
-];
 /// Kafka's upgrade type that never lowers a level.
 const UPGRADE: i8 = 1;
 /// How long one broker may take to say what it supports.
@@ -138,17 +127,7 @@ fn steps_to(
         let (from, to) = (*in_force.get(feature)?, *highest.get(feature)?);
         (to > from).then_some(FeatureUpgradeStep { feature, from, to })
     });
-    let mut steps: Vec<_> = steps.collect();
-    for (since, feature, to) in NEW_FEATURES {
-        let is_brought = steps.iter().any(|step| {
-            step.feature == RAUDAL_VERSION && (step.from + 1..=step.to).contains(&since)
-        });
-        let from = in_force.get(feature).copied().unwrap_or(0);
-        if is_brought && from < to {
-            steps.push(FeatureUpgradeStep { feature, from, to });
-        }
-    }
-    steps
+    steps.collect()
 }
 
 /// Asks the controller to check that all nodes are ready, and to raise the levels unless only a check was asked for.
@@ -247,33 +226,5 @@ mod tests {
         };
         assert_eq!(steps_to(&in_force, &highest.into()), [step]);
         assert_eq!(steps_to(&BTreeMap::new(), &highest.into()), []);
-    }
-
-    #[test]
-    fn the_protocol_of_transactions_is_raised_only_in_the_step_that_brings_them() {
-        let raised = |from, to| {
-            let in_force = [(RAUDAL_VERSION.to_owned(), from)].into();
-            let steps = steps_to(&in_force, &[(RAUDAL_VERSION, to)].into());
-            let step = steps.iter().find(|it| it.feature == "transaction.version");
-            step.map(|it| (it.from, it.to))
-        };
-        assert_eq!([raised(6, 7), raised(2, 9)], [Some((0, 2)); 2]);
-        assert_eq!([raised(5, 6), raised(7, 7), raised(7, 8)], [None; 3]);
-    }
-
-    #[test]
-    fn share_and_streams_groups_are_enabled_in_the_step_to_level_9() {
-        let raised = |from| {
-            let in_force = [(RAUDAL_VERSION.to_owned(), from)].into();
-            let steps = steps_to(&in_force, &[(RAUDAL_VERSION, 9)].into());
-            Vec::from_iter(steps.iter().map(|it| (it.feature, it.to)))
-        };
-        let all = [
-            (RAUDAL_VERSION, 9),
-            ("share.version", 2),
-            ("streams.version", 1),
-        ];
-        assert_eq!(raised(8), all);
-        assert_eq!(raised(9), []);
     }
 }

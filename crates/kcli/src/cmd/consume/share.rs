@@ -17,21 +17,10 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::{check_reader, note};
 use crate::topics;
 
-/// The level of `raudal.version` that brings share groups.
-const RAUDAL_LEVEL: i16 = 9;
-
 /// Fails unless the cluster serves share groups, and says how to enable them.
 pub(crate) async fn require_share_groups(admin: &Admin) -> Result {
     let features = admin.api_versions(None).await?.finalized_features;
-    let level = |name: &str| features.get(name).copied();
-    if let Some(level) = level("raudal.version").filter(|level| *level < RAUDAL_LEVEL) {
-        let message = format!(
-            "share groups need raudal.version {RAUDAL_LEVEL}, and this cluster has {level}"
-        );
-        return Err(CommandFailure::failed(message)
-            .hint("upgrade all nodes, then run `kcli cluster upgrade`"));
-    }
-    if level("share.version").unwrap_or(0) < 1 {
+    if features.get("share.version") < Some(&1) {
         let message =
             "share groups are not enabled: the feature share.version is 0 in this cluster";
         return Err(CommandFailure::failed(message)

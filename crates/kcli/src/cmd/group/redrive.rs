@@ -36,7 +36,7 @@ A record of an aborted transaction is not produced. A record that fails is kept 
 still produced, and the exit code is not 0.
 
 The progress is stored as the committed offsets of the group GROUP.redrive. If they are deleted, the next run \
-produces all dead letters again. Apache Kafka and Raudal 0.3.0 delete them after offsets.retention.minutes without \
+produces all dead letters again. Apache Kafka deletes them after offsets.retention.minutes without \
 a run. The next run continues after one that was killed, without repeating records. A new run stops one that is \
 still active, if you may write to the transactional ID GROUP.redrive.";
 

@@ -75,7 +75,6 @@ pub(crate) async fn run(mut produce: ProduceArgs, context: &CommandContext) -> R
     // A dry run must not take the transactional id, which fences its producer.
     let transaction = events.produce.transaction.config();
     if let Some(transaction) = transaction.filter(|_| !context.is_dry_run) {
-        transaction::check_level(&client).await?;
         let producer = TransactionalProducer::init(client, config, transaction.clone()).await?;
         context.defer_interrupts()?;
         if is_prompting {

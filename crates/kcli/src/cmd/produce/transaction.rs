@@ -7,8 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Admin, Client, TransactionConfig, TransactionError, TransactionalProducer};
-use inspect::RAUDAL_VERSION;
+use client::{TransactionConfig, TransactionError, TransactionalProducer};
 use lab::load::SendPacer;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -19,7 +18,6 @@ use super::input::InputChunk;
 use super::record_builder::{LineRecordBuilder, too_large};
 use super::source_lines::SourceLine;
 use super::transaction_args::CommitInterval;
-use crate::cmd::cluster::upgrade::TRANSACTIONS_SINCE;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
@@ -29,19 +27,6 @@ use crate::quantity;
 /// Ctrl-C also ends the program that writes into a pipe, and the end of the input may be noticed before the signal. Half
 /// an input must not be committed, so the signal is waited for.
 const INTERRUPT_WITHIN: Duration = Duration::from_millis(50);
-
-/// Brokers from before transactions refuse every transactional id as if a rule were missing.
-pub(super) async fn check_level(client: &Client) -> Result {
-    let versions = Admin::new(client.clone()).api_versions(None).await?;
-    match versions.finalized_features.get(RAUDAL_VERSION) {
-        Some(level) if *level < TRANSACTIONS_SINCE => Err(CommandFailure::failed(format!(
-            "transactions require {RAUDAL_VERSION} {TRANSACTIONS_SINCE}, but the cluster has \
-             {level}"
-        ))
-        .hint("upgrade all nodes, then: kcli cluster upgrade")),
-        _ => Ok(()),
-    }
-}
 
 /// Writes records in transactions.
 pub(super) struct TransactionalWriter<'a> {

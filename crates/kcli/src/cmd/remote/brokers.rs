@@ -33,9 +33,6 @@ pub(crate) async fn with_bucket(admin: &Admin) -> Result<(ClusterRemoteStatus, V
             Some(AskError::NotRaudal { node_id, .. }) => CommandFailure::failed(format!(
                 "this command requires Raudal, and broker {node_id} is not a Raudal broker"
             )),
-            Some(AskError::TooOld { node_id, .. }) => CommandFailure::failed(format!(
-                "broker {node_id} runs an older version of Raudal, which has no tiered storage"
-            )),
             Some(error) => error.into(),
         },
     )

@@ -141,9 +141,7 @@ fn summary(remote: &ClusterRemoteStatus, partitions: &[RemotePartitionStatus]) -
     let statuses = || remote.statuses().map(|(_, status)| status);
     let generation = match statuses().find_map(|status| status.generation) {
         Some(generation) => fact(generation),
-        None => fact(())
-            .shown("none; after an upgrade, tiered storage requires `kcli cluster upgrade`")
-            .toned(ColorTone::Warn),
+        None => fact(()).shown("none yet").toned(ColorTone::Warn),
     };
     let take_over = if statuses().any(|status| status.is_take_over_pending) {
         fact(true)

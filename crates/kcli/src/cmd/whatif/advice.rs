@@ -11,7 +11,7 @@ use crate::context::CommandContext;
 
 const FORECAST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The forecast, or `None` for Apache Kafka, for an older Raudal, and after a failure, which is printed as a note.
+/// The forecast, or `None` for Apache Kafka, and after a failure, which is printed as a note.
 pub(crate) async fn request(
     admin: &Admin,
     query: &WhatIfQuery,

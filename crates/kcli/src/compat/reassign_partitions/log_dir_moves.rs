@@ -65,7 +65,6 @@ pub(super) async fn required(admin: &Admin, plan: &ReassignmentPlan) -> Result<L
             None => "the broker has no such log directory",
             Some(dir) if dir.error.is_some() => "the directory is offline",
             Some(dir) if dir.is_cordoned && !is_there => "the directory is cordoned",
-            Some(_) if !is_supported(admin).await? => "this needs level 11 of raudal.version",
             Some(_) => {
                 targets.insert((*id, partition.clone()), wanted.clone());
                 continue;
@@ -77,12 +76,6 @@ pub(super) async fn required(admin: &Admin, plan: &ReassignmentPlan) -> Result<L
         .hint(r#"specify "any" for this replica, or remove log_dirs from the file"#));
     }
     Ok(targets)
-}
-
-async fn is_supported(admin: &Admin) -> Result<bool> {
-    let features = admin.api_versions(None).await?.supported_features;
-    Ok(!features.contains_key(inspect::RAUDAL_VERSION)
-        || inspect::balancer::is_supported(admin).await?)
 }
 
 /// The targets that cancel the plan's ongoing moves: the current directories of their replicas.

@@ -313,32 +313,3 @@ async fn a_logout_without_single_sign_on_reports_the_cookie_of_another_node_once
         }
     }
 }
-
-#[tokio::test]
-async fn a_logout_is_not_recorded_while_a_node_can_return_to_version_0_4_0() {
-    let (provider, released) = (
-        MockProvider::start().await,
-        crate::released::unpack("0.4.0"),
-    );
-    let (http, server, dir) = provider.node_with(&format!(
-        "log.dirs={0}/data\nraudal.remote.url=file://{0}/bucket",
-        released.path().display()
-    ));
-    let mut browser =
-        Browser::logged_in(&provider, &http, &Provider::new().token("ana", "kafka")).await;
-    let answer = browser
-        .clone()
-        .send(&http, "DELETE", "/api/v1/session")
-        .await;
-    assert!(
-        answer.status == 202 && answer.text().contains("version 14"),
-        "{answer:?}"
-    );
-    assert_eq!(browser.get(&http, "/metrics").await.status, 401);
-    server.stop();
-    let server = Server::start(dir.path(), &["server.properties"]);
-    assert_eq!(
-        browser.get(&Http::of(&server), "/metrics").await.status,
-        200
-    );
-}

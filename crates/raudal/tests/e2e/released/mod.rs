@@ -4,6 +4,7 @@
 
 mod bucket_ownership;
 mod mirroring;
+mod standby;
 
 use std::collections::BTreeSet;
 use std::io::{Read as _, Write as _};
@@ -18,6 +19,7 @@ use client::{
     ShareConsumer,
 };
 use metadata::DemotionCause;
+use metadata::feature::{FEATURES, RAUDAL_VERSION};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::timeout;
@@ -34,7 +36,7 @@ const TOPICS_SINCE_0_4_0: &[&str] = &[
     "mm2-offsets.A.internal",
 ];
 
-pub(crate) fn unpack(version: &str) -> TempDir {
+fn unpack(version: &str) -> TempDir {
     let dir = TempDir::new().expect("a folder");
     let archive = format!("tests/e2e/released/{version}.tar.gz");
     let mut tar = Command::new("tar");
@@ -67,10 +69,24 @@ fn restore(version: &str) -> TempDir {
 }
 
 async fn start(dir: &Path) -> (Server, Admin) {
-    let server = Server::start(dir, &["server.properties"]);
+    start_with(dir, &[]).await
+}
+
+/// Starts a node, and checks that the migration has raised its feature levels.
+async fn start_with(dir: &Path, overrides: &[&str]) -> (Server, Admin) {
+    let overrides = overrides.iter().flat_map(|text| ["--override", text]);
+    let arguments = Vec::from_iter(["server.properties"].into_iter().chain(overrides));
+    let server = Server::start(dir, &arguments);
     let config = Config::new(vec![Address::new("127.0.0.1", server.port())]);
     let client = client::Client::connect(config).await.expect("connects");
-    (server, Admin::new(client))
+    let admin = Admin::new(client);
+    let versions = admin.api_versions(None).await.expect("a response");
+    let expected = FEATURES.iter().map(|feature| match feature.name {
+        RAUDAL_VERSION => (feature.name.to_owned(), feature.min_level),
+        name => (name.to_owned(), feature.default_level),
+    });
+    assert_eq!(versions.finalized_features, expected.collect());
+    (server, admin)
 }
 
 async fn offset_of(admin: &Admin, partition: &TopicPartition, spec: OffsetSpec) -> Offset {
@@ -278,7 +294,16 @@ async fn a_node_is_restored_from_the_bucket_of_version_0_3_0() {
 
 #[tokio::test]
 async fn the_data_of_version_0_4_0_is_served() {
-    let dir = unpack("0.4.0");
+    check_data_since_0_4_0("0.4.0").await;
+}
+
+#[tokio::test]
+async fn the_data_of_version_0_5_0_is_served() {
+    check_data_since_0_4_0("0.5.0").await;
+}
+
+async fn check_data_since_0_4_0(version: &str) {
+    let dir = unpack(version);
     configure_bucket(&dir);
     let (server, admin) = start(dir.path()).await;
     let topics = [TOPICS_SINCE_0_2_0, TOPICS_SINCE_0_3_0, TOPICS_SINCE_0_4_0];
@@ -291,7 +316,16 @@ async fn the_data_of_version_0_4_0_is_served() {
 
 #[tokio::test]
 async fn a_node_is_restored_from_the_bucket_of_version_0_4_0() {
-    let dir = restore("0.4.0");
+    check_bucket_since_0_4_0("0.4.0").await;
+}
+
+#[tokio::test]
+async fn a_node_is_restored_from_the_bucket_of_version_0_5_0() {
+    check_bucket_since_0_4_0("0.5.0").await;
+}
+
+async fn check_bucket_since_0_4_0(version: &str) {
+    let dir = restore(version);
     let (server, admin) = start(dir.path()).await;
     check_restorable_data(&server, &admin).await;
     check_topic_policy(&admin).await;
@@ -304,7 +338,7 @@ async fn a_broker_that_version_0_4_0_demoted_stays_demoted() {
     let dir = unpack("0.4.0");
     let (server, admin) = start(&dir.path().join("source")).await;
     let about: Value = admin.ask(1, "about", &()).await.expect("a response");
-    let expected = json!({ "broker": 2, "reason": DemotionCause::Flapping.to_string() });
-    assert_eq!(about["condition"]["demoted"], expected);
+    let expected = json!([{ "broker": 2, "reason": DemotionCause::Flapping.to_string() }]);
+    assert_eq!(about["condition"]["demotedBrokers"], expected);
     assert_eq!(server.stop(), 0);
 }

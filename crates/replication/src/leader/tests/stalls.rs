@@ -131,17 +131,6 @@ fn a_proposal_names_a_removed_follower_that_may_not_know_the_leader() {
     }
 }
 
-#[test]
-fn only_a_follower_that_may_not_know_the_leader_gets_the_longer_limit() {
-    for (first, check_count) in [(&[2][..], 16), (&[2, 3], 6)] {
-        let mut busy = BusyLeader::new(2);
-        busy.limits.disconnected_max = Duration::from_millis(1500);
-        busy.limits.silent_stall_min = Duration::from_secs(3);
-        busy.check(first);
-        assert_eq!(busy.next_isr(&[2]), Some((check_count, vec![1, 2])));
-    }
-}
-
 proptest! {
     #[test]
     fn no_stall_takes_the_isr_below_its_minimum_and_enough_responsive_followers_commit(

@@ -226,7 +226,7 @@ impl FollowedPartitions for Logs {
         replica.written += Offset::try_from(bytes).unwrap();
         Ok(Some(FollowerAck {
             log_end_offset: replica.written,
-            log_start_offset: None,
+            log_start_offset: 0,
         }))
     }
 

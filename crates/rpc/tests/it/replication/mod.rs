@@ -155,7 +155,7 @@ async fn exchange(pair: &mut Pair, frame_count: i64, bytes: usize) {
                 handle: 3,
                 acked: FollowerAck {
                     log_end_offset: offset + 1,
-                    log_start_offset: Some(0),
+                    log_start_offset: 0,
                 },
             }];
             let frame = FollowerFrame {

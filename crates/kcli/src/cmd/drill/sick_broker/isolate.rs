@@ -35,10 +35,8 @@ pub(super) async fn run(
     let mut isolations = Vec::new();
     for node in progress.nodes {
         let isolation = NodeIsolation::begin(node).await.map_err(|error| {
-            CommandFailure::failed(format!("cannot isolate node {}: {error}", node.id)).hint(
-                "another drill may be running; or, if the cluster was started by an older version, \
-             run `kcli dev stop` and `kcli dev start`",
-            )
+            CommandFailure::failed(format!("cannot isolate node {}: {error}", node.id))
+                .hint("another drill may be running")
         })?;
         isolations.push(isolation);
         progress.on_injected(node.id, "isolated");
