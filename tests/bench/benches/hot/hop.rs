@@ -68,7 +68,7 @@ impl Pair {
             handle: item.handle(),
             acked: FollowerAck {
                 log_end_offset: 16,
-                log_start_offset: Some(0),
+                log_start_offset: 0,
             },
         });
         let answer = FollowerFrame {
