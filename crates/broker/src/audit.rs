@@ -29,11 +29,11 @@ impl ReplicaAuditService {
     }
 
     fn state_of_missing(&self, id: PartitionId) -> ReplicaState {
-        let image = self.state.image();
+        let image = self.state.core.image();
         let topic = image.topic_by_id(id.topic_id);
         let registration = topic.and_then(|topic| topic.partition(id.partition));
         match registration {
-            Some(it) if it.replicas.contains(&self.state.node_id()) => ReplicaState::Offline,
+            Some(it) if it.replicas.contains(&self.state.core.node_id()) => ReplicaState::Offline,
             _ => ReplicaState::Absent,
         }
     }
@@ -48,7 +48,7 @@ impl AuditSource for ReplicaAuditService {
             high_watermark: -1,
             log_end_offset: -1,
         };
-        let Some(partition) = self.state.partitions.get(id.topic_id, id.partition) else {
+        let Some(partition) = self.state.core.partitions.get(id.topic_id, id.partition) else {
             return without_offsets(self.state_of_missing(id));
         };
         match partition.inspect() {
@@ -77,10 +77,11 @@ impl AuditSource for ReplicaAuditService {
 
     fn read(&self, range: AuditRange) -> AuditPortionFuture {
         let id = range.partition;
-        let found = self.state.partitions.get(id.topic_id, id.partition);
+        let found = self.state.core.partitions.get(id.topic_id, id.partition);
         let reading = found.ok_or(AuditError::Absent).and_then(|partition| {
             let job = move || read(&partition, range);
             self.state
+                .core
                 .client_workers
                 .run(job)
                 .map_err(|_busy| AuditError::Busy)
@@ -103,10 +104,10 @@ fn data_loss(state: &BrokerState) -> DataLossReport {
         from_offset: offsets.start,
         end_offset: offsets.end,
     };
-    let mut partitions = state.partitions.all();
-    partitions.retain(|partition| !state.is_on_failed_disk(partition));
-    let damaged = state.failed_partitions.damaged().into_keys();
-    let unopened = damaged.filter(|key| state.partitions.get(key.0, key.1).is_none());
+    let mut partitions = state.core.partitions.all();
+    partitions.retain(|partition| !state.core.is_on_failed_disk(partition));
+    let damaged = state.core.failed_partitions.damaged().into_keys();
+    let unopened = damaged.filter(|key| state.core.partitions.get(key.0, key.1).is_none());
     let out_of_service = partitions
         .iter()
         .filter(|partition| partition.is_out_of_service());
@@ -115,7 +116,7 @@ fn data_loss(state: &BrokerState) -> DataLossReport {
         let ranges = partition.missing().into_iter();
         ranges.map(move |offsets| records(partition.key(), offsets))
     });
-    let notes = state.log_dirs.discarded();
+    let notes = state.core.log_dirs.discarded();
     let notes = notes.inspect_err(|error| tracing::warn!(%error, "cannot list discarded records"));
     let notes = notes.unwrap_or_default();
     let discarded = notes.into_iter().map(|note| {

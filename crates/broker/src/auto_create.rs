@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tracing::{info, warn};
 use types::ErrorCode;
 
-use crate::broker_core::{BrokerCore, deref_to_core};
+use crate::broker_core::BrokerCore;
 
 /// The most topics being created at once. Further names are skipped, and their clients retry.
 const TOPICS_MAX: usize = 1_000;
@@ -27,7 +27,7 @@ const REFUSAL_LIFETIME: Duration = Duration::from_secs(10);
 /// The topics whose creation is in flight. Dropping this stops waiting for the controller, but cancels no creation.
 #[derive(Debug)]
 pub(crate) struct AutoTopicCreationManager {
-    core: Arc<BrokerCore>,
+    pub(crate) core: Arc<BrokerCore>,
     under_way: Mutex<UnderWay>,
     /// By topic: the reason for a recent refusal, and the monotonic time at which it is forgotten.
     refusals: Mutex<BTreeMap<Str, (Str, Duration)>>,
@@ -38,8 +38,6 @@ struct UnderWay {
     names: BTreeSet<Str>,
     tasks: JoinSet<()>,
 }
-
-deref_to_core!(AutoTopicCreationManager);
 
 impl AutoTopicCreationManager {
     pub(crate) fn new(core: &Arc<BrokerCore>) -> Self {
@@ -120,7 +118,7 @@ pub(crate) fn begin(
     if names.is_empty() {
         return;
     }
-    let timeout = state.config.sockets.request_timeout.as_millis();
+    let timeout = state.core.config.sockets.request_timeout.as_millis();
     let request = CreateTopicsRequest {
         topics: names.iter().map(creatable).collect(),
         timeout_ms: i32::try_from(timeout).unwrap_or(i32::MAX),
@@ -151,15 +149,15 @@ pub(crate) fn as_broker(body: Bytes) -> ForwardRequest {
 }
 
 async fn create(state: &AutoTopicCreationManager, request: ForwardRequest) {
-    let timeout = state.config.sockets.request_timeout;
-    let body = match state.controllers.forward(request, timeout).await {
+    let timeout = state.core.config.sockets.request_timeout;
+    let body = match state.core.controllers.forward(request, timeout).await {
         Ok(forwarded) => forwarded.body,
         Err(error) => return warn!(%error, "cannot auto-create topics"),
     };
     match frame::decode_body::<CreateTopicsResponse>(body, VERSION) {
         Ok(response) => {
             log_results(&response);
-            let now = state.clock.monotonic();
+            let now = state.core.clock.monotonic();
             state.remember_refusals(&response, now);
         }
         Err(error) => warn!(%error, "cannot auto-create topics"),

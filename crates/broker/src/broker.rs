@@ -115,25 +115,26 @@ impl Broker {
             &config,
             cluster_id,
             incarnation_id,
-            &state.log_dirs,
+            &state.core.log_dirs,
             &bound,
         );
         let deadline = config.sessions.initial_broker_registration_timeout;
-        let registered = registration::register(&state.controllers, &registration, deadline).await;
+        let registered =
+            registration::register(&state.core.controllers, &registration, deadline).await;
         let epoch = registered.map_err(BrokerError::Register)?.broker_epoch;
-        state.set_broker_epoch(epoch);
-        info!(node_id = %state.node_id(), broker_epoch = %epoch, "registered");
-        let log_dirs = Arc::clone(&state.log_dirs);
+        state.core.set_broker_epoch(epoch);
+        info!(node_id = %state.core.node_id(), broker_epoch = %epoch, "registered");
+        let log_dirs = Arc::clone(&state.core.log_dirs);
         run_blocking(move || log_dirs.on_registered()).await?;
         broker.start_heartbeat();
-        state.start_events();
+        state.core.start_events();
 
         broker.stage.send_replace(BrokerStage::ReadingMetadata);
         let mut observer =
             BrokerMetadataObserver::new(Arc::clone(&state), Arc::clone(&broker.lifecycle_state));
         observer.catch_up(epoch).await?;
         // Without the cluster time, the logs would load the producers that have expired meanwhile.
-        let cluster_time = state.cluster_clock.wait_for_first_response();
+        let cluster_time = state.core.cluster_clock.wait_for_first_response();
         let _is_late = timeout(CLUSTER_TIME_WAIT_MAX, cluster_time).await;
         broker.open_logs(&observer).await?;
         // The image, which has these configs, is published only when the logs are open.
@@ -179,15 +180,15 @@ impl Broker {
 
     /// Opens the logs, and tells how far that is.
     async fn open_logs(&self, observer: &BrokerMetadataObserver) -> Result<(), BrokerError> {
-        let begun = self.state.clock.monotonic();
+        let begun = self.state.core.clock.monotonic();
         let opening = observer.load();
         tokio::pin!(opening);
         loop {
-            let (done, found) = self.state.log_dirs.opening();
+            let (done, found) = self.state.core.log_dirs.opening();
             self.stage
                 .send_replace(BrokerStage::OpeningLogs { done, found });
             if let Ok(opened) = timeout(PROGRESS_INTERVAL, &mut opening).await {
-                let took = self.state.clock.monotonic().saturating_sub(begun);
+                let took = self.state.core.clock.monotonic().saturating_sub(begun);
                 self.state.metrics.recovery.get_or_init(|| took);
                 return opened;
             }
@@ -195,14 +196,15 @@ impl Broker {
     }
 
     fn start_heartbeat(&mut self) {
-        self.state.cluster_clock.on_heartbeats_started();
+        self.state.core.cluster_clock.on_heartbeats_started();
         let session = self
             .state
+            .core
             .controllers
-            .session(self.state.node_id(), self.state.broker_epoch());
+            .session(self.state.core.node_id(), self.state.core.broker_epoch());
         let state = Arc::clone(&self.state);
         // The controller may take that for the end of this process, and let others lead at once.
-        let session = session.on_end(move || state.lease.end());
+        let session = session.on_end(move || state.core.lease.end());
         let (state, lifecycle_state) = (Arc::clone(&self.state), Arc::clone(&self.lifecycle_state));
         let stop = self.stop_tasks.clone();
         self.spawn(
@@ -221,7 +223,7 @@ impl Broker {
 
     fn start_timers(&mut self) {
         let state = Arc::clone(&self.state);
-        for (timer, runtime) in state.timers.all().zip(net::threads::runtimes()) {
+        for (timer, runtime) in state.core.timers.all().zip(net::threads::runtimes()) {
             let (timer, stop) = (Arc::clone(timer), self.stop_tasks.clone());
             // Each timer runs on the thread whose requests it expires. A shutdown does not wait for that thread, because
             // it may be blocked by a disk.
@@ -369,7 +371,7 @@ impl Broker {
             }
         };
         tokio::select! {
-            () = self.state.wait_until_unfenced() => Ok(()),
+            () = self.state.core.wait_until_unfenced() => Ok(()),
             error = self.failed() => Err(error),
             () = telling => Ok(()),
         }
@@ -422,7 +424,7 @@ impl Broker {
             coordinator.close();
         }
         let is_replaced = matches!(&*self.failure.borrow(), Some(BrokerError::Register(_)));
-        if self.state.config.sessions.controlled_shutdown_enable && !is_replaced {
+        if self.state.core.config.sessions.controlled_shutdown_enable && !is_replaced {
             self.stage.send_replace(BrokerStage::HandingOver);
             self.lifecycle_state.want_shutdown();
             if timeout(patience, self.lifecycle_state.wait_for_shutdown())
@@ -443,7 +445,7 @@ impl Broker {
         while self.tasks.join_next().await.is_some() {}
         let (state, background) = (Arc::clone(&self.state), self.background.take());
         let close = move || close(&state, background.as_ref());
-        let (closed, ()) = tokio::join!(run_blocking(close), self.state.events.stop());
+        let (closed, ()) = tokio::join!(run_blocking(close), self.state.core.events.stop());
         if let Err(error) = closed {
             warn!(%error, "cannot close the logs cleanly");
         }
@@ -465,9 +467,9 @@ async fn until_stopped<T>(stop: &CancellationToken, serving: impl Future<Output 
 /// Ends the threads and closes the logs.
 fn close(state: &BrokerState, background: Option<&BackgroundThreads>) {
     let mut threads = background.map(BackgroundThreads::stop).unwrap_or_default();
-    state.zones.client_racks.stop();
-    threads.extend(state.workers.stop());
-    threads.extend(state.client_workers.stop());
+    state.core.zones.client_racks.stop();
+    threads.extend(state.core.workers.stop());
+    threads.extend(state.core.client_workers.stop());
     threads.extend(state.lister.stop());
     threads.extend(state.compressors.stop());
     threads.extend(state.schema_registry.thread.stop());
@@ -480,13 +482,18 @@ fn close(state: &BrokerState, background: Option<&BackgroundThreads>) {
             .iter()
             .flat_map(|remote| remote.scheduler.stop()),
     );
-    join(threads, &state.log_dirs);
+    join(threads, &state.core.log_dirs);
     let high_watermark = |partition: &_| {
-        housekeeping::high_watermark(&state.partitions, &state.metadata_cache, partition)
+        housekeeping::high_watermark(
+            &state.core.partitions,
+            &state.core.metadata_cache,
+            partition,
+        )
     };
     match state
+        .core
         .log_dirs
-        .close(state.broker_epoch().0, &high_watermark)
+        .close(state.core.broker_epoch().0, &high_watermark)
     {
         Ok(()) => info!("logs are closed"),
         Err(error) => warn!(%error, "cannot close the logs cleanly"),

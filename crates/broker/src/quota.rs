@@ -90,17 +90,17 @@ impl RequestQuota {
         // Before authentication the principal, and so the quota, is unknown.
         let awaits_authentication = || {
             connection.principal.is_none()
-                && state.config.logins.contains_key(&*connection.listener)
+                && state.core.config.logins.contains_key(&*connection.listener)
         };
         // Most clusters have no quota, and then requests skip the accounting.
-        let is_enforced = !state.image().quotas().is_empty() && !awaits_authentication();
+        let is_enforced = !state.core.image().quotas().is_empty() && !awaits_authentication();
         is_enforced.then(|| {
             Arc::new(Self {
                 state: Arc::clone(state),
                 principal: connection.principal.clone(),
                 // A copy: a slice would keep the whole frame for as long as the request waits.
                 client_id: client_id.map(|id| Str::from(&**id)),
-                begun: state.clock.monotonic(),
+                begun: state.core.clock.monotonic(),
                 worked_us: AtomicU64::new(0),
                 throttle_time_ms: AtomicU64::new(0),
             })
@@ -115,7 +115,7 @@ impl RequestQuota {
 
     fn worked(&self) -> Duration {
         match self.worked_us.load(Ordering::Relaxed) {
-            0 => self.state.clock.monotonic().saturating_sub(self.begun),
+            0 => self.state.core.clock.monotonic().saturating_sub(self.begun),
             worked_us => Duration::from_micros(worked_us),
         }
     }
@@ -123,7 +123,11 @@ impl RequestQuota {
     fn share(&self, kind: Kind) -> Option<Share> {
         let user = access::name_of(self.principal.as_deref());
         let client_id = self.client_id.as_deref().unwrap_or_default();
-        self.state.image().quotas().of_client(kind, user, client_id)
+        self.state
+            .core
+            .image()
+            .quotas()
+            .of_client(kind, user, client_id)
     }
 
     /// Counts bytes that were sent or received.
@@ -169,7 +173,7 @@ impl RequestQuota {
         let Some(share) = self.share(kind) else {
             return;
         };
-        let now = self.state.clock.monotonic();
+        let now = self.state.core.clock.monotonic();
         let throttle_time = self.state.quotas.take(kind, &share, used, now);
         let throttle_time_ms = u64::try_from(throttle_time.as_millis()).unwrap_or(u64::MAX);
         self.throttle_time_ms

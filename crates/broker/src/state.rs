@@ -11,7 +11,7 @@ use types::NodeId;
 
 use crate::access::audit_log::AuditLog;
 use crate::auto_create::AutoTopicCreationManager;
-use crate::broker_core::{BrokerCore, BrokerOptions, WORKER_JOBS_MAX, deref_to_core};
+use crate::broker_core::{BrokerCore, BrokerOptions, WORKER_JOBS_MAX};
 use crate::broker_metrics::BrokerMetrics;
 use crate::broker_metrics::subscriptions::ClientTelemetryState;
 use crate::coordinators::BrokerCoordinators;
@@ -78,8 +78,6 @@ pub(crate) struct BrokerState {
     pub(crate) metrics: BrokerMetrics,
 }
 
-deref_to_core!(BrokerState);
-
 impl BrokerState {
     pub(crate) fn new(options: BrokerOptions, manager: Option<RemoteLogManager>) -> Arc<Self> {
         let (metrics, loggers) = (Arc::clone(&options.metrics), Arc::clone(&options.loggers));
@@ -139,9 +137,11 @@ impl BrokerState {
 
     /// Makes an image visible to requests. Only the metadata observer calls this.
     pub(crate) fn publish(&self, image: Arc<MetadataImage>) {
-        self.recently_lost.on_image(&image, self.clock.monotonic());
+        self.core
+            .recently_lost
+            .on_image(&image, self.core.clock.monotonic());
         self.subscriptions.on_image(&image);
-        self.metadata_cache.publish(image);
+        self.core.metadata_cache.publish(image);
     }
 }
 

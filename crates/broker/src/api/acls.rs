@@ -24,7 +24,7 @@ pub(super) const NO_AUTHORIZER: (ErrorCode, Str) = (
 );
 
 pub(crate) fn describe(ctx: &RequestContext<'_>, request: DescribeAclsRequest) -> ServiceReply {
-    ctx.respond(&match &ctx.state.config.access {
+    ctx.respond(&match &ctx.state.core.config.access {
         None => refused_description(NO_AUTHORIZER),
         Some(_) if !ctx.authorize_cluster(Operation::Describe) => {
             refused_description((ErrorCode::ClusterAuthorizationFailed, WHY))
@@ -149,7 +149,7 @@ pub(super) fn refused_deletion(
 
 /// Why the client cannot change the lists.
 fn error(ctx: &RequestContext<'_>) -> Option<(ErrorCode, Str)> {
-    match ctx.state.config.access {
+    match ctx.state.core.config.access {
         None => Some(NO_AUTHORIZER),
         Some(_) => access_refusal(ctx),
     }

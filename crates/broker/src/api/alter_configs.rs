@@ -42,7 +42,7 @@ pub(crate) fn handle_incremental(
         Ok(())
     });
     let (state, client) = (ctx.state, (ctx.principal(), ctx.connection.peer.ip()));
-    let altered = alter_loggers(&mut request, &state.loggers, state.node_id(), client);
+    let altered = alter_loggers(&mut request, &state.loggers, state.core.node_id(), client);
     results.extend(altered);
     handle(ctx, request, results)
 }
@@ -183,7 +183,7 @@ where
     results.extend(take_refused_resources(&mut request, |resource| {
         let (kind, name) = R::named(resource);
         if !is_for_controller::<R>(resource) {
-            check(kind, name, ctx.state.node_id())?;
+            check(kind, name, ctx.state.core.node_id())?;
         }
         check_access(ctx, kind, name)?;
         if kind == ConfigResourceType::Group.to_wire() {
@@ -193,11 +193,11 @@ where
             .filter(|(key, _)| *key == CORDONED_KEY && is_one_broker(kind, name));
         cordons
             .filter_map(|(_, value)| value)
-            .try_for_each(|value| cordon::validate(value, &ctx.state.config.log_dirs))
+            .try_for_each(|value| cordon::validate(value, &ctx.state.core.config.log_dirs))
             .map_err(|message| (ErrorCode::InvalidRequest, message))
     }));
-    let config = Arc::clone(&ctx.state.config);
-    let current = dynamic_security::configs(&config, &ctx.state.metadata_cache.routing());
+    let config = Arc::clone(&ctx.state.core.config);
+    let current = dynamic_security::configs(&config, &ctx.state.core.metadata_cache.routing());
     let (next, named) = security_changes(&mut request, &current);
     if named.is_empty() {
         return forward_rest(ctx, &request, results);

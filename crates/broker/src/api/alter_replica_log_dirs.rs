@@ -26,7 +26,7 @@ pub(crate) fn handle(
     }
     let (state, request) = (Arc::clone(ctx.state), Arc::new(request));
     let shared = Arc::clone(&request);
-    let started = ctx.state.client_workers.run(move || {
+    let started = ctx.state.core.client_workers.run(move || {
         response(&shared, |topic, index, path| {
             let started = start_for_operator(
                 &state.directory_moves,

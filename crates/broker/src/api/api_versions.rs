@@ -16,7 +16,7 @@ use crate::broker_metrics::subscriptions::ClientTelemetryState;
 const TELEMETRY: [ApiKey; 2] = [ApiKey::GetTelemetrySubscriptions, ApiKey::PushTelemetry];
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: ApiVersionsRequest) -> ServiceReply {
-    let own = (ctx.state.cluster_id(), ctx.state.node_id());
+    let own = (ctx.state.core.cluster_id(), ctx.state.core.node_id());
     if let Err(code) = check(&request, ctx.version(), own) {
         return ctx.respond(&error(code));
     }

@@ -179,8 +179,8 @@ struct Asking {
 impl Asking {
     /// Calls `look` with the client's authorizer, to filter a response by the current ACLs.
     fn with_guard<T>(&self, look: impl FnOnce(Authorizer<'_>) -> T) -> T {
-        let image = Arc::clone(&self.state.image());
-        look(self.identity.guard(&self.state, &image))
+        let image = Arc::clone(&self.state.core.image());
+        look(self.identity.guard(&self.state.core, &image))
     }
 
     /// Checks that the client may do this.

@@ -11,7 +11,7 @@ use crate::auto_create::{self, VERSION};
 
 /// Sets the creation of these topics going, on behalf of the client that asked for them.
 pub(super) fn start(ctx: &RequestContext<'_>, names: Vec<Str>) {
-    let (num_partitions, replication_factor) = counts(&ctx.state.config);
+    let (num_partitions, replication_factor) = counts(&ctx.state.core.config);
     let creatable = |name: &Str| CreatableTopic {
         name: name.clone(),
         num_partitions,

@@ -38,7 +38,7 @@ pub(crate) fn subscribe(
             subscription_id: subscription.subscription_id,
             accepted_compression_types: CODECS.map(|it| it.id().cast_signed()).to_vec(),
             push_interval_ms: i32::try_from(subscription.interval.as_millis()).unwrap_or(i32::MAX),
-            telemetry_max_bytes: ctx.state.config.client_telemetry.telemetry_max_bytes,
+            telemetry_max_bytes: ctx.state.core.config.client_telemetry.telemetry_max_bytes,
             // Kafka asks for deltas. Totals are what Prometheus wants, and survive a lost push or another broker.
             delta_temporality: false,
             requested_metrics: subscription.metrics().into_iter().map(Into::into).collect(),

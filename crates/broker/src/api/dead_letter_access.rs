@@ -15,7 +15,7 @@ const COPY_KEY: &str = "errors.deadletterqueue.copy.record.enable";
 pub(super) fn check_member(ctx: &RequestContext<'_>, group: &str) -> Result<(), ErrorCode> {
     // A DENY for everybody reserves the topic for brokers, and only a super user can then name it.
     let singles_out = |acl: &Acl| acl.principal.as_str() != "User:*" || acl.host.as_str() != ANY;
-    if ctx.state.config.access.is_some()
+    if ctx.state.core.config.access.is_some()
         && dead_letters::are_enabled(&ctx.image())
         && current_topic(ctx, group).is_some_and(|topic| is_write_denied(ctx, &topic, singles_out))
     {
@@ -89,7 +89,7 @@ fn is_denied(
     name: &str,
     counts: fn(&Acl) -> bool,
 ) -> bool {
-    ctx.state.config.access.as_ref().is_some_and(|policy| {
+    ctx.state.core.config.access.as_ref().is_some_and(|policy| {
         let image = ctx.image();
         let client = AuthorizationContext {
             acls: image.acls(),

@@ -158,7 +158,7 @@ impl PendingLogStarts {
         time: Duration,
     ) -> impl Future<Output = Vec<RecordDeletionResult>> + Send + use<> {
         let Self { wait, unfinished } = self;
-        let deadline = PurgatoryGuard::new(&state.timers, time, Arc::clone(&wait) as _);
+        let deadline = PurgatoryGuard::new(&state.core.timers, time, Arc::clone(&wait) as _);
         let (state, own_time) = (Arc::clone(state), time.max(OWN_DISK_MIN));
         let (uncommitted, local) = unfinished.into_iter().partition(|one| one.needs_commit);
         let local = LogStartCheckpoint::begin(&state, local);
@@ -220,8 +220,9 @@ impl LogStartCheckpoint {
         let names = partitions
             .iter()
             .map(|one| one.partition().topic_partition().clone());
-        let (names, log_dirs): (Vec<_>, _) = (names.collect(), Arc::clone(&state.log_dirs));
+        let (names, log_dirs): (Vec<_>, _) = (names.collect(), Arc::clone(&state.core.log_dirs));
         let written = state
+            .core
             .workers
             .run(move || log_dirs.checkpoint_log_starts(&names))
             .ok();
@@ -267,11 +268,11 @@ async fn wait_for_replicas(
     unfinished: &mut Vec<Unfinished>,
     results: &mut Vec<RecordDeletionResult>,
 ) {
-    let mut metadata_cache = state.metadata_cache.offsets();
+    let mut metadata_cache = state.core.metadata_cache.offsets();
     loop {
         // Asked first: what is there when the time is over still counts.
         let is_over = wait.is_over();
-        let image = Arc::clone(&state.image());
+        let image = Arc::clone(&state.core.image());
         unfinished.retain(|one| match one.look(state, &image, is_over) {
             Some((code, low_watermark)) => {
                 one.finish(results, code, low_watermark);
@@ -313,7 +314,7 @@ impl Unfinished {
         image: &MetadataImage,
         is_over: bool,
     ) -> Option<(ErrorCode, Offset)> {
-        if state.is_on_failed_disk(self.partition()) {
+        if state.core.is_on_failed_disk(self.partition()) {
             return Some((ErrorCode::KafkaStorageError, NO_OFFSET));
         }
         let (topic, index) = self.partition().key();

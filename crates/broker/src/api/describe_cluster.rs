@@ -27,7 +27,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeClusterRequest) 
             return ctx.respond(&error(ErrorCode::UnsupportedEndpointType, message.into()));
         }
     }
-    let image = ctx.state.metadata_cache.routing();
+    let image = ctx.state.core.metadata_cache.routing();
     let view = ListenerMetadataView {
         image: &image,
         listener: &ctx.connection.listener,

@@ -20,11 +20,11 @@ use crate::loggers::RuntimeLoggerManager;
 pub(super) const BROKER_LOGGER: i8 = 8;
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeConfigsRequest) -> ServiceReply {
-    let image = ctx.state.metadata_cache.routing();
+    let image = ctx.state.core.metadata_cache.routing();
     let describer = ConfigDescriber {
         image: &image,
-        node_id: ctx.state.node_id(),
-        file: &ctx.state.config.properties,
+        node_id: ctx.state.core.node_id(),
+        file: &ctx.state.core.config.properties,
         loggers: &ctx.state.loggers,
         with_synonyms: request.include_synonyms,
         with_documentation: request.include_documentation && ctx.version() >= 3,

@@ -23,17 +23,17 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeLogDirsRequest) 
         return ctx.respond(&error(ErrorCode::ClusterAuthorizationFailed));
     }
     let state = Arc::clone(ctx.state);
-    let described = ctx.state.client_workers.run_if_wanted(move |_| {
+    let described = ctx.state.core.client_workers.run_if_wanted(move |_| {
         let committed = |it: &TopicPartition| {
-            let partition = state.partitions.get_by_name(&it.topic, it.partition)?;
+            let partition = state.core.partitions.get_by_name(&it.topic, it.partition)?;
             Some(partition.high_watermark())
         };
         // Listed first, so that a move that ends meanwhile is not taken for cancelled.
         let futures = future_logs(&state);
         response(
-            state.log_dirs.sizes(),
+            state.core.log_dirs.sizes(),
             futures,
-            &cordoned_ids(&state, &state.image()),
+            &cordoned_ids(&state.core, &state.core.image()),
             &Wanted::of(request.topics),
             &committed,
         )
@@ -55,7 +55,7 @@ type FutureLogs = BTreeMap<DirectoryId, BTreeMap<TopicPartition, DescribeLogDirs
 fn future_logs(state: &BrokerState) -> FutureLogs {
     let mut futures = FutureLogs::new();
     for queued in state.directory_moves.queue.all() {
-        if state.is_on_failed_disk(&queued.partition) {
+        if state.core.is_on_failed_disk(&queued.partition) {
             continue;
         }
         let (name, log) = (

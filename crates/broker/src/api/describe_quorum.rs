@@ -27,9 +27,15 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeQuorumRequest) -
         });
     }
     let (state, version) = (Arc::clone(ctx.state), ctx.version());
-    ctx.respond_later(
-        async move { describe(&state.controllers, &state.config, request, version).await },
-    )
+    ctx.respond_later(async move {
+        describe(
+            &state.core.controllers,
+            &state.core.config,
+            request,
+            version,
+        )
+        .await
+    })
 }
 
 /// Asks the active controller on behalf of an authorized client.

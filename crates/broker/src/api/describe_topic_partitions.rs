@@ -18,13 +18,18 @@ pub(crate) fn handle(
     ctx: &RequestContext<'_>,
     request: DescribeTopicPartitionsRequest,
 ) -> ServiceReply {
-    let image = ctx.state.metadata_cache.routing();
+    let image = ctx.state.core.metadata_cache.routing();
     let view = ListenerMetadataView {
         image: &image,
         listener: &ctx.connection.listener,
         authorizer: ctx.guard(&image),
     };
-    let limit = ctx.state.config.topics.max_request_partition_size_limit;
+    let limit = ctx
+        .state
+        .core
+        .config
+        .topics
+        .max_request_partition_size_limit;
     ctx.respond(&response(view, &request, limit))
 }
 

@@ -34,13 +34,14 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FetchRequest) -> Service
         return ctx.respond(&response::not_for_replicas(&request));
     }
     let state = ctx.state;
-    let plan = match state
-        .fetch_sessions
-        .begin(&request, ctx.version(), state.clock.monotonic())
-    {
-        Ok(plan) => plan,
-        Err(code) => return refuse(ctx, code),
-    };
+    let plan =
+        match state
+            .fetch_sessions
+            .begin(&request, ctx.version(), state.core.clock.monotonic())
+        {
+            Ok(plan) => plan,
+            Err(code) => return refuse(ctx, code),
+        };
     if ctx.quota.is_some_and(|quota| quota.is_fetch_throttled()) {
         return ctx.respond(&FetchResponse {
             session_id: plan.session_id(),
@@ -74,7 +75,7 @@ fn refuse(ctx: &RequestContext<'_>, code: ErrorCode) -> ServiceReply {
 const FIRST_VERSION_WITH_RACK: i16 = 11;
 
 fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
-    let (zones, connection) = (&ctx.state.zones, ctx.connection);
+    let (zones, connection) = (&ctx.state.core.zones, ctx.connection);
     let max_bytes = usize::try_from(max_bytes(ctx, request)).unwrap_or(0);
     let (is_one_shot, may_follow) = (
         request.max_wait_ms <= 0,
@@ -83,7 +84,7 @@ fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
     let is_inferred = request.rack_id.is_empty();
     // A tool that does not wait, or that connects for each fetch, would take a redirect for the end of the log.
     let selects = may_follow
-        && has_rack_selector(&ctx.state.config)
+        && has_rack_selector(&ctx.state.core.config)
         && !(is_inferred && (is_one_shot || connection.is_young()));
     // A copy: a slice would keep the connection's read buffer for as long as the fetch waits.
     let locate = |rack: Option<&str>| {
@@ -111,6 +112,7 @@ fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
         zone,
         identity: ctx
             .state
+            .core
             .config
             .access
             .is_some()
@@ -121,7 +123,7 @@ fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
 fn max_bytes(ctx: &RequestContext<'_>, request: &FetchRequest) -> i32 {
     request
         .max_bytes
-        .min(ctx.state.config.fetching.fetch_max_bytes)
+        .min(ctx.state.core.config.fetching.fetch_max_bytes)
 }
 
 /// Brokers replicate over gRPC; a caller that names itself as one gets nothing here.

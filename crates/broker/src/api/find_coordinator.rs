@@ -48,7 +48,11 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) 
     {
         create_topic_if_needed(ctx, topic);
     }
-    if ctx.state.recently_lost.may_answer_at_once(ctx.connection)
+    if ctx
+        .state
+        .core
+        .recently_lost
+        .may_answer_at_once(ctx.connection)
         || !lookup.is_about_others(ctx.state)
     {
         return ctx.respond(&lookup.respond(ctx.state));
@@ -58,8 +62,14 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) 
     ctx.respond_later(async move {
         let leaders = |image: &MetadataImage| lookup.leaders(image);
         state
+            .core
             .recently_lost
-            .wait_for_leaders(&state.metadata_cache, &*state.clock, asked_at, leaders)
+            .wait_for_leaders(
+                &state.core.metadata_cache,
+                &*state.core.clock,
+                asked_at,
+                leaders,
+            )
             .await;
         lookup.respond(&state)
     })
@@ -125,18 +135,18 @@ impl CoordinatorLookup {
     }
 
     fn is_about_others(&self, state: &BrokerState) -> bool {
-        let local = state.node_id();
-        self.leaders(&state.metadata_cache.routing())
+        let local = state.core.node_id();
+        self.leaders(&state.core.metadata_cache.routing())
             .iter()
             .any(|leader| *leader != local)
     }
 
     fn respond(&self, state: &BrokerState) -> FindCoordinatorResponse {
-        let image = state.metadata_cache.routing();
+        let image = state.core.metadata_cache.routing();
         let view = ListenerMetadataView {
             image: &image,
             listener: &self.listener,
-            authorizer: self.identity.guard(state, &image),
+            authorizer: self.identity.guard(&state.core, &image),
         };
         response(view, self.topic, &self.request, self.version)
     }

@@ -33,12 +33,17 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
 /// The active controller's answer, once this broker knows what it decided.
 pub(super) async fn ask(state: &BrokerState, request: ForwardRequest) -> Option<Bytes> {
     let api_key = request.api_key;
-    let timeout = state.config.sockets.request_timeout;
-    match state.controllers.forward(request, timeout).await {
+    let timeout = state.core.config.sockets.request_timeout;
+    match state.core.controllers.forward(request, timeout).await {
         Ok(forwarded) => {
             // A client that is told early sees what a client of another broker would see.
             let offset = forwarded.metadata_offset;
-            if !state.metadata_cache.wait_for(offset, CATCH_UP_MAX).await {
+            if !state
+                .core
+                .metadata_cache
+                .wait_for(offset, CATCH_UP_MAX)
+                .await
+            {
                 debug!(offset, "responding before the metadata image has caught up");
             }
             Some(forwarded.body)
@@ -58,9 +63,9 @@ pub(super) fn on_behalf(
     body: Bytes,
 ) -> ForwardRequest {
     let changes_something = api_key != ApiKey::ListPartitionReassignments;
-    if changes_something && ctx.state.config.access.is_some() {
+    if changes_something && ctx.state.core.config.access.is_some() {
         let resources = resource_names::of(
-            &ctx.state.metadata_cache.routing(),
+            &ctx.state.core.metadata_cache.routing(),
             api_key,
             api_version,
             body.clone(),

@@ -69,7 +69,9 @@ fn handle_verified(
         version: ctx.version(),
         fresh_id: Uuid::from_bytes(random()),
         topic_filter: match request {
-            GroupRequest::ConsumerHeartbeat(_) => access::topic_filter(ctx.state, ctx.connection),
+            GroupRequest::ConsumerHeartbeat(_) => {
+                access::topic_filter(&ctx.state.core, ctx.connection)
+            }
             _ => None,
         },
     };
@@ -183,6 +185,7 @@ fn audit_offsets<'t>(
 fn serves_consumer_groups(ctx: &RequestContext<'_>, image: &MetadataImage) -> bool {
     let protocols = &ctx
         .state
+        .core
         .config
         .groups
         .group_coordinator_rebalance_protocols;

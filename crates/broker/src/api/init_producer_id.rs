@@ -53,6 +53,7 @@ fn transactional(
         let response = asked.await;
         if matches!(response, TransactionResponse::AfterAbort(_)) {
             state
+                .core
                 .events
                 .record(local_events::transaction_aborted(&id, by));
         }

@@ -30,7 +30,7 @@ pub(crate) fn handle(
         });
     }
     ctx.respond(&response(
-        &ctx.state.metadata_cache.routing(),
+        &ctx.state.core.metadata_cache.routing(),
         &request,
         ctx.version(),
     ))

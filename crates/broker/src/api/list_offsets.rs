@@ -114,11 +114,15 @@ fn search(
     searches: Vec<Search>,
     timeout_ms: i32,
 ) -> ServiceReply {
-    let found = ctx.state.client_workers.run_if_wanted(move |is_wanted| {
-        let wanted = searches.into_iter().take_while(|_| is_wanted());
-        let answers = wanted.map(|mut search| (search.run_local(), search));
-        answers.collect::<Vec<_>>()
-    });
+    let found = ctx
+        .state
+        .core
+        .client_workers
+        .run_if_wanted(move |is_wanted| {
+            let wanted = searches.into_iter().take_while(|_| is_wanted());
+            let answers = wanted.map(|mut search| (search.run_local(), search));
+            answers.collect::<Vec<_>>()
+        });
     let Ok(found) = found else {
         return ServiceReply::Close("too many disk reads are queued");
     };

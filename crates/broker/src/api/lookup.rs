@@ -51,19 +51,19 @@ pub(crate) fn find(
     index: PartitionIndex,
 ) -> Result<Arc<Partition>, ErrorCode> {
     let found = match topic {
-        TopicRef::Name(name) => state.partitions.get_by_name(name, index),
-        TopicRef::Id(id) => state.partitions.get(id, index),
+        TopicRef::Name(name) => state.core.partitions.get_by_name(name, index),
+        TopicRef::Id(id) => state.core.partitions.get(id, index),
     };
     found.ok_or_else(|| {
-        let local = state.node_id();
+        let local = state.core.node_id();
         match why_missing(image, local, topic, index) {
             // It may have moved away, which that image does not show yet.
             ErrorCode::KafkaStorageError => {
-                why_missing(&state.metadata_cache.coming(), local, topic, index)
+                why_missing(&state.core.metadata_cache.coming(), local, topic, index)
             }
             // Metadata responses may already show a partition whose creation waits for the disk.
             _ if topic
-                .registration(&state.metadata_cache.routing(), index)
+                .registration(&state.core.metadata_cache.routing(), index)
                 .is_some() =>
             {
                 ErrorCode::NotLeaderOrFollower

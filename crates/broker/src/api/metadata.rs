@@ -49,9 +49,9 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: MetadataRequest) -> Serv
     if asked.creates_topics(state) {
         auto_create::start(ctx, asked.creatable(state));
     }
-    let waits =
-        !state.recently_lost.may_answer_at_once(ctx.connection) && asked.is_about_others(state);
-    let is_small = asked.is_small(&state.metadata_cache.routing());
+    let waits = !state.core.recently_lost.may_answer_at_once(ctx.connection)
+        && asked.is_about_others(state);
+    let is_small = asked.is_small(&state.core.metadata_cache.routing());
     if is_small && !waits {
         let response_frame = asked.answer(state, &responder);
         return response_frame.map_or(
@@ -63,9 +63,14 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: MetadataRequest) -> Serv
     ServiceReply::Later(Box::pin(async move {
         if waits {
             let leaders = |image: &MetadataImage| asked.leaders(image);
-            let lost = &state.recently_lost;
-            lost.wait_for_leaders(&state.metadata_cache, &*state.clock, asked_at, leaders)
-                .await;
+            let lost = &state.core.recently_lost;
+            lost.wait_for_leaders(
+                &state.core.metadata_cache,
+                &*state.core.clock,
+                asked_at,
+                leaders,
+            )
+            .await;
         }
         if is_small {
             return asked.answer(&state, &responder);
@@ -90,10 +95,10 @@ struct Asked {
 
 impl Asked {
     fn answer(&self, state: &BrokerState, responder: &ResponseEncoder) -> Option<ResponseFrame> {
-        let image = state.metadata_cache.routing();
+        let image = state.core.metadata_cache.routing();
         let view = self.view(state, &image);
-        let now = state.clock.monotonic();
-        let lingers = |broker| state.recently_lost.lingers(broker, now);
+        let now = state.core.clock.monotonic();
+        let lingers = |broker| state.core.recently_lost.lingers(broker, now);
         let listing = Listing {
             view,
             kept: state.topic_listings.of(&image),
@@ -119,12 +124,12 @@ impl Asked {
         ListenerMetadataView {
             image,
             listener: &self.listener,
-            authorizer: self.identity.guard(state, image),
+            authorizer: self.identity.guard(&state.core, image),
         }
     }
 
     fn creatable(&self, state: &BrokerState) -> Vec<Str> {
-        let image = state.metadata_cache.routing();
+        let image = state.core.metadata_cache.routing();
         creatable(self.view(state, &image), &self.request)
     }
 
@@ -142,13 +147,13 @@ impl Asked {
     }
 
     fn creates_topics(&self, state: &BrokerState) -> bool {
-        self.request.allow_auto_topic_creation && state.config.topics.auto_create_topics_enable
+        self.request.allow_auto_topic_creation && state.core.config.topics.auto_create_topics_enable
     }
 
     /// Whether other brokers lead some of what was asked for by name.
     fn is_about_others(&self, state: &BrokerState) -> bool {
-        let image = state.metadata_cache.routing();
-        let local = state.node_id();
+        let image = state.core.metadata_cache.routing();
+        let local = state.core.node_id();
         let is_other = |topic: &TopicImage| {
             let mut partitions = topic.partitions();
             partitions.any(|(_, it)| it.leader.is_some_and(|leader| leader != local))

@@ -69,9 +69,14 @@ pub(super) fn handle(
             Err(failure) => Err(failure),
         });
     }
-    let zone = state.zones.relation_to_client(connection.peer.ip());
+    let zone = state.core.zones.relation_to_client(connection.peer.ip());
     let record_bytes = request.partitions.iter().map(|wanted| wanted.batches.len());
-    state.zones.traffic.produce.add(zone, record_bytes.sum());
+    state
+        .core
+        .zones
+        .traffic
+        .produce
+        .add(zone, record_bytes.sum());
     if let Some(quota) = &quota {
         quota.count(Kind::Produce, frame_bytes);
         quota.on_dispatched();
@@ -122,7 +127,7 @@ fn append(
     authorize(state, connection, topic_id)?;
     let found = lookup::find(
         state,
-        &state.image(),
+        &state.core.image(),
         TopicRef::Id(topic_id),
         wanted.partition,
     );
@@ -162,7 +167,12 @@ fn append(
         failure(code, None)
     })?;
     // No follower has to confirm a probe, so only the lease shows that this broker has not been replaced.
-    if wanted.batches.is_empty() && !state.lease.is_valid(&*state.clock, &state.metadata_cache) {
+    if wanted.batches.is_empty()
+        && !state
+            .core
+            .lease
+            .is_valid(&*state.core.clock, &state.core.metadata_cache)
+    {
         return Err(failure(ErrorCode::NotLeaderOrFollower, None));
     }
     Ok(appended.map(|appended| UncommittedAppend {
@@ -182,17 +192,17 @@ fn authorize(
     connection: &ConnectionContext,
     topic_id: TopicId,
 ) -> Result<(), MirrorAppendFailure> {
-    let (image, routing) = (state.image(), state.metadata_cache.routing());
+    let (image, routing) = (state.core.image(), state.core.metadata_cache.routing());
     let topic = routing.topic_by_id(topic_id);
     let name = topic
         .ok_or(failure(ErrorCode::UnknownTopicId, None))?
         .name();
-    let authorizer = access::guard_of(state, &image, connection);
+    let authorizer = access::guard_of(&state.core, &image, connection);
     for operation in [Operation::Write, Operation::Alter] {
         if !authorizer.authorize(operation, ResourceKind::Topic, name) {
             let client = (access::principal(connection), connection.peer.ip());
             let wanted = (operation, ResourceKind::Topic, &**name);
-            let now = state.clock.monotonic();
+            let now = state.core.clock.monotonic();
             state.audit.denied(now, client, "MirrorAppend", wanted);
             let message = Str::from_static("a mirror needs Write and Alter on the topic");
             return Err(failure(ErrorCode::TopicAuthorizationFailed, Some(message)));
@@ -217,7 +227,7 @@ fn wait_for_commits(
         }
     }
     let deadline =
-        (!appends.is_empty()).then(|| PurgatoryGuard::new(&state.timers, timeout, pending));
+        (!appends.is_empty()).then(|| PurgatoryGuard::new(&state.core.timers, timeout, pending));
     async move {
         match deadline {
             Some(_deadline) => done.await.ok(),
@@ -244,7 +254,7 @@ async fn trim(
             continue;
         };
         let (position, partition) = (append.position, append.partition);
-        let image = state.image();
+        let image = state.core.image();
         if let Err(code) = deletion.add(&image, position, partition, Some(source), Some(start)) {
             results[position] = untrimmed(code);
         }
@@ -252,7 +262,7 @@ async fn trim(
     if deletion.is_empty() {
         return;
     }
-    let (now, api) = (state.clock.monotonic(), ApiKey::DeleteRecords);
+    let (now, api) = (state.core.clock.monotonic(), ApiKey::DeleteRecords);
     let (client, ranges) = (identity.named(), deletion.describe());
     state
         .audit

@@ -108,7 +108,12 @@ fn epoch_end(
     let end = partition.epoch_end(current, LeaderEpoch(asked.leader_epoch));
     let (end, state) = (end.map_err(lookup::code_of)?, ctx.state);
     // The epoch may be that of a successor, and consumers reset their position if it is unknown.
-    if end.end_offset == NO_OFFSET && !state.lease.is_valid(&*state.clock, &state.metadata_cache) {
+    if end.end_offset == NO_OFFSET
+        && !state
+            .core
+            .lease
+            .is_valid(&*state.core.clock, &state.core.metadata_cache)
+    {
         return Err(ErrorCode::NotLeaderOrFollower);
     }
     Ok((partition, end))

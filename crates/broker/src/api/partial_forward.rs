@@ -63,11 +63,14 @@ where
     ServiceReply::Later(Box::pin(async move {
         let (forward, refused) = checked.await?;
         let body = ask(&state, forward).await?;
-        if refused.is_empty() && state.config.access.is_none() {
+        if refused.is_empty() && state.core.config.access.is_none() {
             return responder.encode_body(body);
         }
         let mut response = frame::decode_body::<R::Response>(body, version).ok()?;
-        R::hide(&mut response, identity.guard(&state, &state.image()));
+        R::hide(
+            &mut response,
+            identity.guard(&state.core, &state.core.image()),
+        );
         R::add(&mut response, refused);
         responder.encode(&response)
     }))

@@ -69,7 +69,7 @@ const STAGES: &[ProduceStage] = &[
 ];
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: ProduceRequest) -> ServiceReply {
-    let needs_stages = ctx.state.has_validating_topic()
+    let needs_stages = ctx.state.core.has_validating_topic()
         || recompression::is_needed(ctx.state)
         || request.transactional_id.is_some();
     if !needs_stages {

@@ -45,7 +45,7 @@ impl RequestContext<'_> {
 
     /// The current metadata image. Take it once per request.
     pub(crate) fn image(&self) -> Guard<Arc<MetadataImage>> {
-        self.state.image()
+        self.state.core.image()
     }
 
     /// The client's principal.
@@ -55,7 +55,7 @@ impl RequestContext<'_> {
 
     /// The authorizer for this client, with the ACLs of `image`.
     pub(crate) fn guard<'a>(&'a self, image: &'a MetadataImage) -> acl::Authorizer<'a> {
-        access::guard_of(self.state, image, self.connection)
+        access::guard_of(&self.state.core, image, self.connection)
     }
 
     /// Authorizes an operation, and writes a denial to the audit log.
@@ -65,7 +65,7 @@ impl RequestContext<'_> {
         resource: ResourceKind,
         name: &str,
     ) -> bool {
-        if self.state.config.access.is_none() {
+        if self.state.core.config.access.is_none() {
             return true;
         }
         let may = self
@@ -74,7 +74,7 @@ impl RequestContext<'_> {
         if !may {
             let client = (self.principal(), self.connection.peer.ip());
             let (state, wanted) = (self.state, (operation, resource, name));
-            let now = state.clock.monotonic();
+            let now = state.core.clock.monotonic();
             state.audit.denied(now, client, self.header.api_key, wanted);
         }
         may
@@ -92,7 +92,7 @@ impl RequestContext<'_> {
         );
         move |resources| {
             state.audit.changed(
-                state.clock.monotonic(),
+                state.core.clock.monotonic(),
                 identity.named(),
                 api,
                 resources,
@@ -115,12 +115,12 @@ impl RequestContext<'_> {
         operation: Operation,
         topic: TopicRef<'_>,
     ) -> Result<(), ErrorCode> {
-        if self.state.config.access.is_none() {
+        if self.state.core.config.access.is_none() {
             return Ok(());
         }
         let may = match topic {
             TopicRef::Name(name) => self.authorize_topic(operation, name),
-            TopicRef::Id(id) => match self.state.metadata_cache.routing().topic_by_id(id) {
+            TopicRef::Id(id) => match self.state.core.metadata_cache.routing().topic_by_id(id) {
                 Some(topic) => self.authorize_topic(operation, topic.name()),
                 None => return Err(ErrorCode::UnknownTopicId),
             },

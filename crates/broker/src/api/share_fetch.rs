@@ -134,7 +134,9 @@ fn begin_fetch(
         state.shares.sessions.close(&state.shares, &key);
     }
 
-    let max_bytes = request.max_bytes.min(state.config.fetching.fetch_max_bytes);
+    let max_bytes = request
+        .max_bytes
+        .min(state.core.config.fetching.fetch_max_bytes);
     let max_bytes = usize::try_from(max_bytes).unwrap_or(0);
     let max_bytes = ctx
         .quota

@@ -92,13 +92,18 @@ fn error(ctx: &RequestContext<'_>) -> Option<ErrorCode> {
 /// A delegation token carries no groups, so its holder would escape their DENY ACLs, including those created later.
 /// A public account would likewise gain what is allowed to all users. Describing a token reveals its password too.
 fn would_escape_restrictions(ctx: &RequestContext<'_>) -> bool {
-    let (principal, policy) = (ctx.principal(), ctx.state.config.access.as_ref());
+    let (principal, policy) = (ctx.principal(), ctx.state.core.config.access.as_ref());
     (principal.has_groups() || principal.is_public())
         && policy.is_some_and(|policy| !policy.is_super_user(principal))
 }
 
 fn secret<'a>(ctx: &'a RequestContext<'_>) -> Option<&'a TokenSecretKey> {
-    ctx.state.config.tokens.delegation_token_secret_key.as_ref()
+    ctx.state
+        .core
+        .config
+        .tokens
+        .delegation_token_secret_key
+        .as_ref()
 }
 
 pub(crate) fn describe(
@@ -152,7 +157,7 @@ fn described(
         let named = named.as_ref();
         named.is_none_or(|named| holders(token).any(|holder| named.contains(holder)))
     };
-    let now_ms = ctx.state.clock.wall_ms();
+    let now_ms = ctx.state.core.clock.wall_ms();
     let tokens = image.tokens().filter(|token| !token.has_expired(now_ms));
     let seen = tokens.filter(|token| is_wanted(token) && may_see(token));
     let described = seen.filter_map(|token| {

@@ -66,7 +66,7 @@ pub(crate) fn create_partitions(ctx: &RequestContext<'_>, body: Bytes) -> Servic
 
 pub(crate) fn delete(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     judged(ctx, body, |ctx, request: &mut DeleteTopicsRequest| {
-        let image = ctx.state.metadata_cache.routing();
+        let image = ctx.state.core.metadata_cache.routing();
         let authorizer = ctx.guard(&image);
         if authorizer.authorize(Operation::Delete, ResourceKind::Cluster, CLUSTER) {
             return Vec::new();
@@ -130,7 +130,7 @@ fn judged<R: PartialForward>(
 where
     R::Response: Send,
 {
-    if ctx.state.config.access.is_none() {
+    if ctx.state.core.config.access.is_none() {
         return forward::handle(ctx, body);
     }
     let Ok(mut request) = decode_body::<R>(body, ctx.version()) else {

@@ -42,8 +42,11 @@ impl HousekeepingThreads {
         lifecycle_state: &Arc<BrokerLifecycleState>,
         on_failure: &ThreadFailureHandler,
     ) -> io::Result<Self> {
-        state.log_dirs.set_intervals(intervals(&state.config));
-        let directory_count = state.log_dirs.directory_count();
+        state
+            .core
+            .log_dirs
+            .set_intervals(intervals(&state.core.config));
+        let directory_count = state.core.log_dirs.directory_count();
         let housekeeping = Self {
             state: Arc::clone(state),
             signal: Arc::default(),
@@ -63,7 +66,7 @@ impl HousekeepingThreads {
     /// they may hang, and have nothing left to do.
     pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
         self.signal.stop();
-        let directories = self.state.log_dirs.status();
+        let directories = self.state.core.log_dirs.status();
         let has_failed = |i: usize| directories.get(i).is_some_and(|dir| dir.offline.is_some());
         let threads = self.threads.take().into_iter().enumerate();
         let threads = threads.filter(|(i, _)| !has_failed(*i));
@@ -107,13 +110,21 @@ fn keep_house(
             continue;
         }
         if state.disk_space.is_full() {
-            state.disk_space.look(&state.log_dirs.spaces());
+            state.disk_space.look(&state.core.log_dirs.spaces());
             relieve_full_directories(&state.replication);
         }
         state.retry_failed_partitions();
-        state.sync_queues.try_again();
-        state.zones.client_racks.expire(state.clock.monotonic());
-        state.zones.redirects.expire(state.clock.monotonic());
+        state.core.sync_queues.try_again();
+        state
+            .core
+            .zones
+            .client_racks
+            .expire(state.core.clock.monotonic());
+        state
+            .core
+            .zones
+            .redirects
+            .expire(state.core.clock.monotonic());
         sampler.on_second(state);
     }
     Ok(())
@@ -126,28 +137,42 @@ pub(crate) fn keep_directory(
     directory: usize,
 ) -> Result<(), BrokerError> {
     let high_watermark = |partition: &TopicPartition| {
-        high_watermark(&state.partitions, &state.metadata_cache, partition)
+        high_watermark(
+            &state.core.partitions,
+            &state.core.metadata_cache,
+            partition,
+        )
     };
     let round = HousekeepingRound {
-        now_ms: state.clock.wall_ms(),
-        cluster_time_ms: state.cluster_clock.expiry_ms(),
+        now_ms: state.core.clock.wall_ms(),
+        cluster_time_ms: state.core.cluster_clock.expiry_ms(),
     };
-    let log_dirs = &state.log_dirs;
+    let log_dirs = &state.core.log_dirs;
     let report = log_dirs.housekeep_directory(directory, round, &high_watermark);
     for name in &report.offline_logs {
-        let partition = state.partitions.get_by_name(&name.topic, name.partition);
+        let partition = state
+            .core
+            .partitions
+            .get_by_name(&name.topic, name.partition);
         if let Some(partition) = partition {
-            state.failed_partitions.add(partition.key());
+            state.core.failed_partitions.add(partition.key());
         }
     }
     for name in &report.damaged_logs {
-        let partition = state.partitions.get_by_name(&name.topic, name.partition);
+        let partition = state
+            .core
+            .partitions
+            .get_by_name(&name.topic, name.partition);
         if let Some(partition) = partition {
             state.find_lost_files(&partition);
         }
     }
     for name in &report.expired_logs {
-        if let Some(partition) = state.partitions.get_by_name(&name.topic, name.partition) {
+        if let Some(partition) = state
+            .core
+            .partitions
+            .get_by_name(&name.topic, name.partition)
+        {
             partition.on_producers_expired();
         }
     }
@@ -203,9 +228,12 @@ fn on_offline(
 }
 
 fn stop_partitions(state: &BrokerState, failed: &[DirectoryId]) {
-    let mut partitions = state.partitions.all();
+    let mut partitions = state.core.partitions.all();
     partitions.retain(|partition| {
-        let directory = state.log_dirs.directory_of(partition.topic_partition());
+        let directory = state
+            .core
+            .log_dirs
+            .directory_of(partition.topic_partition());
         directory.is_some_and(|directory| failed.contains(&directory))
     });
     let mut timeout = Duration::ZERO;

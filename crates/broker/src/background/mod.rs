@@ -50,13 +50,13 @@ pub(crate) struct BackgroundDeps {
 impl BackgroundDeps {
     pub(crate) fn new(state: &Arc<BrokerState>) -> Arc<Self> {
         Arc::new(Self {
-            config: Arc::clone(&state.config),
-            clock: Arc::clone(&state.clock),
-            cluster_clock: Arc::clone(&state.cluster_clock),
-            log_dirs: Arc::clone(&state.log_dirs),
+            config: Arc::clone(&state.core.config),
+            clock: Arc::clone(&state.core.clock),
+            cluster_clock: Arc::clone(&state.core.cluster_clock),
+            log_dirs: Arc::clone(&state.core.log_dirs),
             disk_latencies: Arc::clone(&state.disk_latencies),
-            partitions: Arc::clone(&state.partitions),
-            metadata_cache: Arc::clone(&state.metadata_cache),
+            partitions: Arc::clone(&state.core.partitions),
+            metadata_cache: Arc::clone(&state.core.metadata_cache),
             clean_offsets: CleanOffsetClient::new(&state.replication),
         })
     }
@@ -90,7 +90,7 @@ impl BackgroundThreads {
         Ok(Self {
             housekeeping: HousekeepingThreads::start(state, lifecycle_state, &on_failure)?,
             cleaner: LogCleanerThreads::start(&deps, on_failure.clone())?,
-            flusher: LogFlusherThreads::start(&deps, &state.sync_queues, &on_failure)?,
+            flusher: LogFlusherThreads::start(&deps, &state.core.sync_queues, &on_failure)?,
             _disk_probes: DiskProbeThreads::start(&deps)?,
             repairer: LogRepairThread::start(state)?,
             scrubber: LogScrubberThread::start(state)?,

@@ -22,7 +22,7 @@ impl ReplicaMoverThreads {
         state: &Arc<BrokerState>,
         on_failure: &ThreadFailureHandler,
     ) -> io::Result<Self> {
-        let dirs = state.log_dirs.status();
+        let dirs = state.core.log_dirs.status();
         let started = Self {
             state: Arc::clone(state),
             threads: ThreadGroup::new("mover", dirs.len()),

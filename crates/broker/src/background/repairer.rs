@@ -69,18 +69,18 @@ fn run(state: &BrokerState, runtime: &Handle, signal: &StopSignal) {
     // When the next attempt is due, and the backoff before it.
     let mut retries: BTreeMap<PartitionKey, (Duration, Duration)> = BTreeMap::new();
     while signal.wait(INTERVAL).is_continue() {
-        for key in state.failed_partitions.take_repairs() {
+        for key in state.core.failed_partitions.take_repairs() {
             retries.entry(key).or_default();
         }
         retries.retain(|key, (due, delay)| {
-            if state.clock.monotonic() < *due {
+            if state.core.clock.monotonic() < *due {
                 return true;
             }
             let Some(backoff) = repair_partition(state, runtime, signal, *key) else {
                 return false;
             };
             *delay = backoff.after(*delay);
-            *due = state.clock.monotonic() + *delay;
+            *due = state.core.clock.monotonic() + *delay;
             true
         });
     }
@@ -93,17 +93,17 @@ pub(crate) fn repair_partition(
     signal: &StopSignal,
     (topic_id, index): PartitionKey,
 ) -> Option<ExponentialBackoff> {
-    let partition = &*state.partitions.get(topic_id, index)?;
+    let partition = &*state.core.partitions.get(topic_id, index)?;
     let sources: VecDeque<_> = {
-        let image = state.image();
+        let image = state.core.image();
         let known = image.partition(topic_id, index)?;
         let replicas = known.replicas.iter().copied();
         replicas
-            .filter(|node| *node != state.node_id() && image.is_replica_live(known, *node))
+            .filter(|node| *node != state.core.node_id() && image.is_replica_live(known, *node))
             .collect()
     };
     let missing = partition.missing();
-    if state.is_on_failed_disk(partition) {
+    if state.core.is_on_failed_disk(partition) {
         return None;
     }
     let fetcher = RepairFetcher {
@@ -120,10 +120,12 @@ pub(crate) fn repair_partition(
     } else {
         Ok(())
     };
-    let image = state.image();
+    let image = state.core.image();
     // By unregistering a broker, the operator has given up its records.
     let has_responded = |node: &NodeId| {
-        *node == state.node_id() || others.sources.contains(node) || image.broker(*node).is_none()
+        *node == state.core.node_id()
+            || others.sources.contains(node)
+            || image.broker(*node).is_none()
     };
     if result.is_ok()
         && let Some(known) = image.partition(topic_id, index)
@@ -181,6 +183,7 @@ impl RepairContext for OtherReplicas<'_> {
             state, partition, ..
         } = self.fetcher;
         state
+            .core
             .log_dirs
             .checkpoint_clean_offset(partition.topic_partition())
     }

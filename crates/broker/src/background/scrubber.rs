@@ -35,12 +35,12 @@ impl LogScrubberThread {
     /// If the system cannot start a thread.
     pub(crate) fn start(state: &Arc<BrokerState>) -> io::Result<Self> {
         let started = Self {
-            throttler: Arc::new(IoThrottler::new(Arc::clone(&state.clock))),
+            throttler: Arc::new(IoThrottler::new(Arc::clone(&state.core.clock))),
             threads: ThreadGroup::new("scrubber", 1),
         };
         let (state, throttler) = (Arc::clone(state), Arc::clone(&started.throttler));
         started.threads.start(move |_| {
-            let mut progress = state.log_dirs.scrub_progress();
+            let mut progress = state.core.log_dirs.scrub_progress();
             state
                 .scrub_completed_ms
                 .store(progress.completed_ms, Ordering::Relaxed);
@@ -71,13 +71,17 @@ pub(crate) fn scrub_if_due(
     progress: &mut ScrubProgress,
 ) {
     // A time in the future comes from a wrong clock, and must not prolong the pause.
-    let age_ms = state.clock.wall_ms().saturating_sub(progress.completed_ms);
+    let age_ms = state
+        .core
+        .clock
+        .wall_ms()
+        .saturating_sub(progress.completed_ms);
     let is_pausing = progress.position.is_none() && (0..PASS_PAUSE_MS).contains(&age_ms);
     if is_pausing || rate(state).is_none() {
         return;
     }
     if scrub_rest(state, throttler, progress) {
-        let completed_ms = state.clock.wall_ms();
+        let completed_ms = state.core.clock.wall_ms();
         *progress = ScrubProgress {
             completed_ms,
             position: None,
@@ -93,20 +97,21 @@ pub(crate) fn scrub_if_due(
 /// Reads the logs in the order of their keys, from the position on. Returns `false` if it is stopped or disabled first.
 fn scrub_rest(state: &BrokerState, throttler: &IoThrottler, progress: &mut ScrubProgress) -> bool {
     let mut keys: Vec<_> = state
+        .core
         .partitions
         .all()
         .iter()
         .map(|partition| partition.key())
         .collect();
     keys.sort_unstable();
-    let mut checkpointed_at = state.clock.monotonic();
+    let mut checkpointed_at = state.core.clock.monotonic();
     for key in keys {
         let mut offset = match progress.position {
             Some((current, _)) if key < current => continue,
             Some((current, offset)) if key == current => offset,
             _ => 0,
         };
-        let Some(partition) = state.partitions.get(key.0, key.1) else {
+        let Some(partition) = state.core.partitions.get(key.0, key.1) else {
             continue;
         };
         // The log may grow faster than it is read.
@@ -116,10 +121,10 @@ fn scrub_rest(state: &BrokerState, throttler: &IoThrottler, progress: &mut Scrub
         {
             offset = next;
             progress.position = Some((key, offset));
-            state.report_damage(&partition);
-            if state.clock.monotonic() >= checkpointed_at + CHECKPOINT_INTERVAL {
+            state.core.report_damage(&partition);
+            if state.core.clock.monotonic() >= checkpointed_at + CHECKPOINT_INTERVAL {
                 checkpoint(state, progress);
-                checkpointed_at = state.clock.monotonic();
+                checkpointed_at = state.core.clock.monotonic();
             }
             let bytes = bytes.max(CHARGED_BYTES_MIN);
             if rate(state).is_none_or(|rate| throttler.spend(bytes, rate).is_break()) {
@@ -131,7 +136,7 @@ fn scrub_rest(state: &BrokerState, throttler: &IoThrottler, progress: &mut Scrub
 }
 
 fn checkpoint(state: &BrokerState, progress: &ScrubProgress) {
-    if let Err(error) = state.log_dirs.write_scrub_progress(progress) {
+    if let Err(error) = state.core.log_dirs.write_scrub_progress(progress) {
         warn!(%error, "cannot write the scrubber checkpoint");
     }
 }
@@ -139,7 +144,10 @@ fn checkpoint(state: &BrokerState, progress: &ScrubProgress) {
 /// Bytes per second; `None` if scrubbing is disabled.
 #[expect(clippy::cast_precision_loss, reason = "a rate")]
 fn rate(state: &BrokerState) -> Option<f64> {
-    match state.with_broker_layers(&state.image(), |layers| layers.broker_value(RATE_KEY)) {
+    match state
+        .core
+        .with_broker_layers(&state.core.image(), |layers| layers.broker_value(RATE_KEY))
+    {
         Some(ConfigValue::Whole(rate)) if rate > 0 => Some(rate as f64),
         _ => None,
     }

@@ -110,20 +110,6 @@ pub(crate) struct BrokerCore {
     broker_epoch: AtomicI64,
 }
 
-/// Lets a part of the broker use the fields and methods of its `core` as its own.
-macro_rules! deref_to_core {
-    ($part:ty) => {
-        impl std::ops::Deref for $part {
-            type Target = $crate::broker_core::BrokerCore;
-
-            fn deref(&self) -> &Self::Target {
-                &self.core
-            }
-        }
-    };
-}
-pub(crate) use deref_to_core;
-
 impl BrokerCore {
     pub(crate) fn new(options: BrokerOptions, has_bucket: bool) -> Self {
         if let Some(cluster_id) = &options.cluster_id {

@@ -9,8 +9,11 @@ use crate::state::BrokerState;
 /// Whether this is the unfenced broker with the lowest id. Once its lease has expired, another broker may be.
 pub(super) fn is_exported_here(state: &BrokerState, image: &MetadataImage) -> bool {
     let in_service = image.brokers().filter(|broker| !broker.fenced);
-    in_service.map(|broker| broker.id).min() == Some(state.node_id())
-        && state.lease.is_valid(&*state.clock, &state.metadata_cache)
+    in_service.map(|broker| broker.id).min() == Some(state.core.node_id())
+        && state
+            .core
+            .lease
+            .is_valid(&*state.core.clock, &state.core.metadata_cache)
 }
 
 /// Writes the brokers, and the first `topics_max` topics.

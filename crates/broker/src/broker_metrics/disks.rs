@@ -15,7 +15,7 @@ pub(super) fn write(
     page: &mut MetricsPage<'_>,
     scan: &ReplicaMetricsScan<'_>,
 ) {
-    let dirs = state.log_dirs.spaces();
+    let dirs = state.core.log_dirs.spaces();
     let offline = dirs.iter().filter(|(dir, _)| dir.offline.is_some());
     page.one(&names::OFFLINE_COUNT, offline.count());
     let mut samples = page.family(&names::OFFLINE);
@@ -41,17 +41,17 @@ pub(super) fn write(
     page.one(&names::STRAY_LOGS, strays.count);
     page.one(&names::STRAY_BYTES, strays.size_bytes);
     let deleted_logs = dirs.iter().map(|(dir, _)| dir.directory_id);
-    let deleted_logs = deleted_logs.map(|id| state.log_dirs.bytes_awaiting_deletion(id));
+    let deleted_logs = deleted_logs.map(|id| state.core.log_dirs.bytes_awaiting_deletion(id));
     let deleted = deleted_logs.chain(scan.logs().map(|log| log.deleted_bytes));
     page.one(&names::DELETED_BYTES, deleted.sum::<u64>());
     page.one(&names::FULL, state.disk_space.is_full());
     page.one(
         &names::SYNC_LAG,
-        state.log_dirs.sync_lag().duration.as_secs_f64(),
+        state.core.log_dirs.sync_lag().duration.as_secs_f64(),
     );
     let scrub_completed_ms = state.scrub_completed_ms.load(Ordering::Relaxed);
     page.one(&names::SCRUB_COMPLETED, scrub_completed_ms / 1000);
-    let (done, found) = state.log_dirs.opening();
+    let (done, found) = state.core.log_dirs.opening();
     page.one(&names::LOGS_FOUND, found);
     page.one(&names::LOGS_OPENED, done);
     if let Some(took) = state.metrics.recovery.get() {

@@ -51,7 +51,7 @@ impl RemoteStorageMonitor {
     ) -> RemoteBrokerStatus {
         let archives = || partitions.iter().map(|(_, archive)| archive);
         let errors = || archives().filter_map(|archive| archive.error.as_deref());
-        let (backup, image) = (remote.backup_status(), Arc::clone(&state.image()));
+        let (backup, image) = (remote.backup_status(), Arc::clone(&state.core.image()));
         let generation = image.remote_generation();
         let lockout = remote.lockout(&image).filter(|_| generation.is_some());
         let is_certain = lockout
@@ -68,7 +68,7 @@ impl RemoteStorageMonitor {
             .or_else(|| errors().next())
             .or(other_error.as_deref());
         let times = archives().map(|archive| archive.restorable_at);
-        let now_ms = state.cluster_clock.now_ms();
+        let now_ms = state.core.cluster_clock.now_ms();
         let backed_up_at = backup.outdated_after.unwrap_or(now_ms);
         let restorable_at = times.chain([Some(backed_up_at)]).min().flatten();
         let certain_error = lockout.as_deref().filter(|_| is_certain);
@@ -79,7 +79,7 @@ impl RemoteStorageMonitor {
                 !generation.ancestors.is_empty() && !generation.owns_ancestors
             }),
             restorable_at: restorable_at.filter(|_| lockout.is_none() && generation.is_some()),
-            is_steward: steward(&image) == Some(state.node_id()),
+            is_steward: steward(&image) == Some(state.core.node_id()),
             is_locked_out: lockout.is_some(),
             backup_at: backup.last.map(|(_, at)| at),
             error: self.observe(state, certain_error, task_error, &remote.bucket.stats()),
@@ -105,7 +105,7 @@ impl RemoteStorageMonitor {
     ) -> Option<String> {
         let mut failures = self.failures.lock();
         let was_failing = failures.is_failing;
-        let lasting = failures.observe(state.clock.monotonic(), task_error, requests);
+        let lasting = failures.observe(state.core.clock.monotonic(), task_error, requests);
         let error = certain_error.or(lasting);
         failures.is_failing = error.is_some();
         drop(failures);
@@ -116,8 +116,9 @@ impl RemoteStorageMonitor {
                 info!(event = %EventCode::BucketRecovered, "tiered storage has recovered");
             }
             state
+                .core
                 .events
-                .record(local_events::bucket(state.node_id(), error));
+                .record(local_events::bucket(state.core.node_id(), error));
         }
         error.map(str::to_owned)
     }
@@ -125,8 +126,8 @@ impl RemoteStorageMonitor {
     /// A lower bound at a steady rate: it assumes that all writes go to the fullest disk, and that nothing is deleted.
     fn disk_full_in_s(&self, state: &BrokerState) -> Option<u64> {
         let (now, total) = (
-            state.clock.monotonic(),
-            state.partitions.traffic().appended_bytes(),
+            state.core.clock.monotonic(),
+            state.core.partitions.traffic().appended_bytes(),
         );
         let window = self
             .appended_bytes
@@ -134,6 +135,7 @@ impl RemoteStorageMonitor {
         let (span, earlier) = window.earlier(now, &total);
         let written = Some(total.saturating_sub(earlier)).filter(|bytes| *bytes > 0)?;
         let spaces = state
+            .core
             .log_dirs
             .spaces()
             .into_iter()
@@ -231,7 +233,7 @@ pub(super) fn write(state: &BrokerState, page: &mut MetricsPage<'_>, topics_max:
     }
     page.one(&names::FAILING_PARTITIONS, status.failing_count);
     page.one(&names::REPAIRING_PARTITIONS, status.repairing_count);
-    let now_ms = state.cluster_clock.now_ms();
+    let now_ms = state.core.cluster_clock.now_ms();
     let age_ms = status
         .restorable_at
         .map(|at| now_ms.saturating_sub(at).max(0).unsigned_abs());

@@ -61,8 +61,9 @@ impl<'a> ReplicaMetricsScan<'a> {
         image: &'a MetadataImage,
         tells_of_cluster: bool,
     ) -> Self {
-        let (local, now) = (state.node_id(), state.clock.monotonic());
+        let (local, now) = (state.core.node_id(), state.core.clock.monotonic());
         let has_failed_disk = state
+            .core
             .log_dirs
             .status()
             .iter()
@@ -114,10 +115,11 @@ impl<'a> ReplicaMetricsScan<'a> {
     ) {
         self.replica_count += 1;
         let partition = state
+            .core
             .partitions
             .get(scanned_replica.topic.id(), scanned_replica.index);
         let Some(partition) =
-            partition.filter(|it| !has_failed_disk || !state.is_on_failed_disk(it))
+            partition.filter(|it| !has_failed_disk || !state.core.is_on_failed_disk(it))
         else {
             self.offline_count += 1;
             return;
@@ -143,7 +145,7 @@ impl<'a> ReplicaMetricsScan<'a> {
             return;
         };
         self.offline_count += usize::from(replica.is_offline);
-        let leads = scanned_replica.registration.leader == Some(state.node_id());
+        let leads = scanned_replica.registration.leader == Some(state.core.node_id());
         scanned_replica.high_watermark = leads.then_some(replica.high_watermark);
         scanned_replica.log = partition.log_stats();
     }
@@ -161,7 +163,7 @@ impl<'a> ReplicaMetricsScan<'a> {
     }
 
     pub(super) fn write(&self, state: &BrokerState, page: &mut MetricsPage<'_>) {
-        let local = state.node_id();
+        let local = state.core.node_id();
         let led = |is_so: fn(&ScannedReplica<'_>) -> bool| self.count_led(local, is_so);
         page.one(&names::PARTITIONS, self.replica_count);
         page.one(&names::OFFLINE, self.offline_count);
@@ -180,7 +182,7 @@ impl<'a> ReplicaMetricsScan<'a> {
         page.one(&names::ISR_SHRINKS, leaderships.isr_shrinks.get());
         page.one(&names::ISR_EXPANDS, leaderships.isr_expands.get());
         page.one(&names::ELECTED, leaderships.elected.get());
-        let producers = state.log_dirs.producer_limit();
+        let producers = state.core.log_dirs.producer_limit();
         page.one(&names::PRODUCER_IDS, producers.count());
         page.one(&names::PRODUCER_IDS_MAX, producers.count_max().unwrap_or(0));
         page.one(&names::PRODUCER_IDS_REJECTED, producers.rejected_count());

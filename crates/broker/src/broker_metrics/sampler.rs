@@ -58,11 +58,11 @@ impl ChartSampler {
     /// To be called about once a second. Takes a sample and has lag measured, if they are due. May wait for the locks of
     /// partitions, 200 ms for each.
     pub(crate) fn on_second(&mut self, state: &BrokerState) {
-        let (measured, traffic) = (&state.metrics, state.partitions.traffic());
+        let (measured, traffic) = (&state.metrics, state.core.partitions.traffic());
         measured
             .lags
-            .maybe_wake(state.clock.monotonic(), traffic.appended_bytes());
-        let at_ms = state.clock.wall_ms() / EVERY_MS * EVERY_MS;
+            .maybe_wake(state.core.clock.monotonic(), traffic.appended_bytes());
+        let at_ms = state.core.clock.wall_ms() / EVERY_MS * EVERY_MS;
         let last = self.last.as_ref();
         if last.is_some_and(|last| last.at_ms == at_ms) {
             return;
@@ -80,8 +80,8 @@ impl ChartSampler {
 
 impl Reading {
     fn take(state: &BrokerState, at_ms: TimestampMs, replicas: Option<Replicas>) -> Self {
-        let (measured, traffic) = (&state.metrics, &state.partitions.traffic().clients);
-        let monotonic = state.clock.monotonic();
+        let (measured, traffic) = (&state.metrics, &state.core.partitions.traffic().clients);
+        let monotonic = state.core.clock.monotonic();
         Self {
             at_ms,
             monotonic,
@@ -129,17 +129,17 @@ impl Reading {
 
 impl Replicas {
     fn renew(known: Option<Self>, state: &BrokerState, now: Duration) -> Self {
-        let image = Arc::clone(&state.image());
-        let (offset, local) = (image.offset(), Some(state.node_id()));
+        let image = Arc::clone(&state.core.image());
+        let (offset, local) = (image.offset(), Some(state.core.node_id()));
         let under_replicated_count = match known {
             Some(known) if known.offset == offset => known.under_replicated_count,
             _ => {
-                let own = image.partitions_of(state.node_id());
+                let own = image.partitions_of(state.core.node_id());
                 own.filter(|(_, _, it)| it.leader == local && is_under_replicated(it))
                     .count()
             }
         };
-        let of = (offset, state.partitions.traffic().appended_bytes());
+        let of = (offset, state.core.partitions.traffic().appended_bytes());
         let holds = |sizes: &Sizes| match now.saturating_sub(sizes.added_at) {
             age if sizes.of == of => age < SIZES_AGE_MAX,
             age => age < SIZES_AGE_MIN,
@@ -161,8 +161,8 @@ impl Replicas {
 }
 
 fn log_bytes(state: &BrokerState) -> u64 {
-    let all = state.partitions.all().into_iter();
-    let online = all.filter(|partition| !state.is_on_failed_disk(partition));
+    let all = state.core.partitions.all().into_iter();
+    let online = all.filter(|partition| !state.core.is_on_failed_disk(partition));
     let logs = online.filter_map(|partition| partition.log_stats());
     logs.map(|log| log.size_bytes).sum()
 }

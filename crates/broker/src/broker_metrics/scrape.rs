@@ -35,7 +35,7 @@ impl BrokerMetricsExporter {
     ) -> Arc<Self> {
         let runtimes = net::threads::runtimes();
         let scrape = Arc::new(Self {
-            busy: SampleWindow::new(state.clock.monotonic(), busy_time(&runtimes)),
+            busy: SampleWindow::new(state.core.clock.monotonic(), busy_time(&runtimes)),
             state,
             stage,
             runtimes,
@@ -46,7 +46,7 @@ impl BrokerMetricsExporter {
     }
 
     fn write_service(&self, page: &mut MetricsPage<'_>) {
-        let (state, now) = (&*self.state, self.state.clock.monotonic());
+        let (state, now) = (&*self.state, self.state.core.clock.monotonic());
         // The numbers of Kafka's `BrokerState`.
         let stage = match *self.stage.borrow() {
             BrokerStage::Registering | BrokerStage::ReadingMetadata => 1,
@@ -56,7 +56,7 @@ impl BrokerMetricsExporter {
             BrokerStage::ClosingLogs => 7,
         };
         page.one(&replica_names::STATE, stage);
-        page.one(&replica_names::FENCED, !state.is_in_service());
+        page.one(&replica_names::FENCED, !state.core.is_in_service());
         let busy = busy_time(&self.runtimes);
         let (span, busy_before) = self.busy.earlier(now, &busy);
         let busy_s = busy.saturating_sub(busy_before).as_secs_f64();
@@ -74,20 +74,23 @@ impl BrokerMetricsExporter {
                 "replication",
                 state.replication.tail_budget.used_and_limit_bytes(),
             ),
-            ("events", state.events.used_and_limit_bytes()),
+            ("events", state.core.events.used_and_limit_bytes()),
         ];
         if let Some(objects) = &state.replication.objects {
             budgets.push(("replication_objects", objects.used_and_limit_bytes()));
         }
         state.metrics.listeners.write(page, &budgets);
-        page.one(&limits::EVENTS_DROPPED, state.events.dropped_count());
+        page.one(&limits::EVENTS_DROPPED, state.core.events.dropped_count());
     }
 }
 
 /// Every broker exports the demotion, because the one that exports the cluster-wide metrics may be the sick one. A broker
 /// without a lease names nobody, because its metadata may be stale.
 fn write_demoted(state: &BrokerState, page: &mut MetricsPage<'_>, image: &MetadataImage) {
-    let has_lease = state.lease.is_valid(&*state.clock, &state.metadata_cache);
+    let has_lease = state
+        .core
+        .lease
+        .is_valid(&*state.core.clock, &state.core.metadata_cache);
     let mut samples = page.family(&replica_names::DEMOTED);
     let mut demoted = image.demoted().filter(|_| has_lease).peekable();
     if demoted.peek().is_none() {
@@ -114,9 +117,9 @@ impl MetricsSource for BrokerMetricsExporter {
 
     fn write(&self, page: &mut MetricsPage<'_>) {
         let state = &*self.state;
-        let image = Arc::clone(&state.image());
-        let topics_max = limit(state.config.metrics.topics_max);
-        let partitions_max = limit(state.config.metrics.partitions_max);
+        let image = Arc::clone(&state.core.image());
+        let topics_max = limit(state.core.config.metrics.topics_max);
+        let partitions_max = limit(state.core.config.metrics.partitions_max);
         self.write_service(page);
         page.one(&replica_names::METADATA_OFFSET, image.offset());
         write_demoted(state, page, &image);
@@ -139,12 +142,15 @@ impl MetricsSource for BrokerMetricsExporter {
                 topics.push((LabelSet::of(&traffic::BYTES_IN, &[name.into()]), &**traffic));
             }
         }
-        state.partitions.traffic().write(page, &topics);
-        state.zones.traffic.write(page);
+        state.core.partitions.traffic().write(page, &topics);
+        state.core.zones.traffic.write(page);
         let (shown, rest) = census
             .partitions
             .split_at(partitions_max.min(census.partitions.len()));
-        let has_lease = state.lease.is_valid(&*state.clock, &state.metadata_cache);
+        let has_lease = state
+            .core
+            .lease
+            .is_valid(&*state.core.clock, &state.core.metadata_cache);
         partitions::write(page, shown, has_lease);
 
         let share_partitions_left_out = share_groups::write(&state.shares, page, partitions_max);
@@ -159,7 +165,7 @@ impl MetricsSource for BrokerMetricsExporter {
                 rest.len() + share_partitions_left_out,
             ),
         ];
-        if let Some(measurement) = state.metrics.lags.fresh(state.clock.monotonic()) {
+        if let Some(measurement) = state.metrics.lags.fresh(state.core.clock.monotonic()) {
             lag::write(page, &measurement);
             left_out.push(("raudal.metrics.groups.max", measurement.groups_left_out));
             left_out.push(("raudal.metrics.offsets.max", measurement.offsets_left_out));

@@ -39,12 +39,12 @@ pub(super) fn write(
         state.coordinators.transactions.timed_out_count(),
     );
 
-    let now_ms = state.clock.wall_ms();
+    let now_ms = state.core.clock.wall_ms();
     let led = partitions.iter().filter(|it| it.high_watermark.is_some());
     let began = led.filter_map(|it| it.log?.oldest_transaction_ms);
     let ages = began
         .map(|ms| Duration::from_millis(u64::try_from(now_ms.saturating_sub(ms)).unwrap_or(0)));
-    let late_after = state.config.transactions.transaction_max_timeout + LATE_AFTER;
+    let late_after = state.core.config.transactions.transaction_max_timeout + LATE_AFTER;
     page.one(
         &names::OLDEST,
         ages.clone().max().unwrap_or_default().as_secs_f64(),

@@ -18,7 +18,7 @@ pub(crate) struct UsageHistory(Mutex<VecDeque<(Duration, UsageCounters)>>);
 impl UsageHistory {
     /// Takes a reading if one is due.
     pub(super) fn sample(&self, state: &BrokerState) {
-        self.add(state.clock.monotonic(), read_counters(state));
+        self.add(state.core.clock.monotonic(), read_counters(state));
     }
 
     fn add(&self, now: Duration, counters: UsageCounters) {
@@ -40,7 +40,7 @@ impl UsageHistory {
         state: &BrokerState,
         window: Duration,
     ) -> (Duration, UsageCounters) {
-        let (age, earlier) = self.earlier(state.clock.monotonic(), window);
+        let (age, earlier) = self.earlier(state.core.clock.monotonic(), window);
         (age, read_counters(state).since(&earlier))
     }
 
@@ -57,7 +57,7 @@ impl UsageHistory {
 }
 
 fn read_counters(state: &BrokerState) -> UsageCounters {
-    let traffic = &state.zones.traffic;
+    let traffic = &state.core.zones.traffic;
     let requests = state
         .remote
         .manager

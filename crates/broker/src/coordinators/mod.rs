@@ -23,19 +23,17 @@ use self::runtime::AnyCoordinator;
 use self::share_state::ShareCoordinator;
 use self::transaction::TransactionCoordinator;
 use crate::auto_create::AutoTopicCreationManager;
-use crate::broker_core::{BrokerCore, deref_to_core};
+use crate::broker_core::BrokerCore;
 
 /// The coordinators of one broker, and what their background tasks use.
 pub(crate) struct BrokerCoordinators {
-    core: Arc<BrokerCore>,
+    pub(crate) core: Arc<BrokerCore>,
     pub(crate) auto_create: Arc<AutoTopicCreationManager>,
     pub(crate) producer_ids: Arc<ProducerIdManager>,
     pub(crate) groups: Arc<GroupCoordinator>,
     pub(crate) transactions: TransactionCoordinator,
     pub(crate) share_state: ShareCoordinator,
 }
-
-deref_to_core!(BrokerCoordinators);
 
 impl BrokerCoordinators {
     pub(crate) fn new(core: &Arc<BrokerCore>, auto_create: &Arc<AutoTopicCreationManager>) -> Self {
@@ -61,10 +59,10 @@ impl BrokerCoordinators {
 
     /// See [`ProducerIdManager::reserve`].
     pub(crate) async fn reserve_producer_ids(&self) -> Result<(), rpc::Error> {
-        let broker = (self.node_id(), self.broker_epoch());
-        let timeout = self.config.sockets.request_timeout;
+        let broker = (self.core.node_id(), self.core.broker_epoch());
+        let timeout = self.core.config.sockets.request_timeout;
         self.producer_ids
-            .reserve(&self.controllers, broker, timeout)
+            .reserve(&self.core.controllers, broker, timeout)
             .await
     }
 }

@@ -48,8 +48,9 @@ pub(crate) async fn assign_directories(
 
 async fn assign(state: &DirectoryMoveManager, assignments: &[DirectoryAssignment]) {
     loop {
-        let (node, epoch) = (state.node_id(), state.broker_epoch());
+        let (node, epoch) = (state.core.node_id(), state.core.broker_epoch());
         let answers = state
+            .core
             .controllers
             .assign_directories(node, epoch, assignments, REQUEST_TIMEOUT)
             .await;

@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use self::assignments::DirectoryQueue;
 use self::queue::DirectoryMoveQueue;
-use crate::broker_core::{BrokerCore, deref_to_core};
+use crate::broker_core::BrokerCore;
 
 pub(crate) use assignments::assign_directories;
 pub(crate) use requests::{ongoing, resume_for_operator, start_for_balancer, start_for_operator};
@@ -26,12 +26,10 @@ pub(crate) use usage::directory_models;
 /// The moves of one broker, and the directories that it has yet to report to the controller.
 #[derive(Debug)]
 pub(crate) struct DirectoryMoveManager {
-    core: Arc<BrokerCore>,
+    pub(crate) core: Arc<BrokerCore>,
     pub(crate) queue: DirectoryMoveQueue,
     pub(crate) assignments: DirectoryQueue,
 }
-
-deref_to_core!(DirectoryMoveManager);
 
 impl DirectoryMoveManager {
     pub(crate) fn new(core: &Arc<BrokerCore>) -> Self {

@@ -37,7 +37,7 @@ impl ReplicaMover {
         Self {
             state: Arc::clone(state),
             throttlers: requesters
-                .map(|requester| (requester, IoThrottler::new(Arc::clone(&state.clock)))),
+                .map(|requester| (requester, IoThrottler::new(Arc::clone(&state.core.clock)))),
         }
     }
 
@@ -78,7 +78,7 @@ impl ReplicaMover {
         let has_caught_up = future.advance((rate / STEPS_PER_SECOND).clamp(1, STEP_BYTES_MAX))?;
         let is_finished = has_caught_up
             && is_source_assigned(state, queued, future)
-            && state.log_dirs.finish_move(future)?;
+            && state.core.log_dirs.finish_move(future)?;
         queued
             .copied_bytes
             .store(future.size_bytes(), Ordering::Relaxed);
@@ -101,12 +101,15 @@ impl ReplicaMover {
     }
 
     fn rate(&self, requester: MoveRequester) -> u64 {
-        let (state, image) = (&self.state, self.state.image());
+        let (state, image) = (&self.state, self.state.core.image());
         if requester == MoveRequester::Balancer {
-            return BalanceSettings::of(&image, |key| state.config.properties.get(key))
+            return BalanceSettings::of(&image, |key| state.core.config.properties.get(key))
                 .bytes_per_second;
         }
-        match state.with_broker_layers(&image, |layers| layers.broker_value(OPERATOR_RATE_KEY)) {
+        match state
+            .core
+            .with_broker_layers(&image, |layers| layers.broker_value(OPERATOR_RATE_KEY))
+        {
             Some(ConfigValue::Whole(rate)) => rate.unsigned_abs(),
             _ => u64::MAX,
         }
@@ -122,6 +125,7 @@ pub(super) fn begin(
     let (name, (topic_id, index)) = (queued.partition.topic_partition(), queued.partition.key());
     let is_by_operator = queued.requester == MoveRequester::Operator;
     let is_pinned = state
+        .core
         .image()
         .partition(topic_id, index)
         .is_some_and(|known| known.is_pinned);
@@ -131,12 +135,12 @@ pub(super) fn begin(
     if !matches!(phase, MovePhase::Queued) {
         return Ok(());
     }
-    if state.log_dirs.directory_of(name) == Some(queued.target) {
+    if state.core.log_dirs.directory_of(name) == Some(queued.target) {
         report_directory(state, queued);
         state.queue.end(queued, phase);
         return Ok(());
     }
-    *phase = MovePhase::Copying(Box::new(state.log_dirs.begin_move(
+    *phase = MovePhase::Copying(Box::new(state.core.log_dirs.begin_move(
         name,
         queued.target,
         is_by_operator,
@@ -156,7 +160,7 @@ pub(super) fn abort(
     phase: &mut MovePhase,
 ) {
     if let MovePhase::Copying(future) = phase {
-        state.log_dirs.abort_move(future);
+        state.core.log_dirs.abort_move(future);
         info!(partition = %queued.partition.topic_partition(), "cancelled the move to another log directory");
     }
     state.queue.end(queued, phase);
@@ -175,7 +179,7 @@ pub(super) fn fail(
             path_of(state, queued.target),
         );
         warn!(partition = %name, to, %error, event = %EventCode::LogMoveFailed, "cannot move the replica to another log directory");
-        state.events.record(local_events::log_move_failed(
+        state.core.events.record(local_events::log_move_failed(
             name,
             &to,
             &queued.reason,
@@ -188,6 +192,7 @@ pub(super) fn fail(
 fn is_removed(state: &DirectoryMoveManager, queued: &LocalReplicaMove) -> bool {
     let (topic_id, index) = queued.partition.key();
     state
+        .core
         .partitions
         .get(topic_id, index)
         .is_none_or(|current| !Arc::ptr_eq(&current, &queued.partition))
@@ -201,13 +206,14 @@ fn is_source_assigned(
 ) -> bool {
     let (topic_id, index) = queued.partition.key();
     state
+        .core
         .image()
         .partition(topic_id, index)
-        .is_some_and(|known| known.directory_of(state.node_id()) == future.source())
+        .is_some_and(|known| known.directory_of(state.core.node_id()) == future.source())
 }
 
 fn on_moved(state: &DirectoryMoveManager, queued: &LocalReplicaMove, future: &FutureLog) {
-    if let Some(sync_queue) = state.sync_queues.of(Some(queued.target)) {
+    if let Some(sync_queue) = state.core.sync_queues.of(Some(queued.target)) {
         queued.partition.set_sync_queue(sync_queue);
     }
     report_directory(state, queued);
@@ -217,7 +223,7 @@ fn on_moved(state: &DirectoryMoveManager, queued: &LocalReplicaMove, future: &Fu
         path_of(state, queued.target),
     );
     info!(partition = %name, from, to, bytes, event = %EventCode::LogMoved, "moved the replica to another log directory");
-    state.events.record(local_events::log_moved(
+    state.core.events.record(local_events::log_moved(
         name,
         &from,
         &to,
@@ -235,6 +241,7 @@ fn report_directory(state: &DirectoryMoveManager, queued: &LocalReplicaMove) {
 
 fn path_of(state: &DirectoryMoveManager, directory: DirectoryId) -> String {
     let found = state
+        .core
         .log_dirs
         .status()
         .into_iter()

@@ -27,29 +27,34 @@ pub(crate) fn start_for_operator(
     name: &TopicPartition,
     path: &Path,
 ) -> Result<(), ErrorCode> {
-    let image = Arc::clone(&state.image());
+    let image = Arc::clone(&state.core.image());
     let dir = state
+        .core
         .log_dirs
         .status()
         .into_iter()
         .find(|dir| absolute(&dir.path) == path);
     let dir = dir.ok_or(ErrorCode::LogDirNotFound)?;
-    if dir.offline.is_some() || state.log_dirs.is_on_failed_disk(name) {
+    if dir.offline.is_some() || state.core.log_dirs.is_on_failed_disk(name) {
         return Err(ErrorCode::KafkaStorageError);
     }
-    let (target, current) = (dir.directory_id, state.log_dirs.directory_of(name));
-    if current != Some(target) && cordoned_ids(state, &image).contains(&target) {
+    let (target, current) = (dir.directory_id, state.core.log_dirs.directory_of(name));
+    if current != Some(target) && cordoned_ids(&state.core, &image).contains(&target) {
         return Err(ErrorCode::InvalidReplicaAssignment);
     }
     if current != Some(target) && !FutureLog::supports_name(name) {
         return Err(ErrorCode::InvalidTopicException);
     }
-    let Some(partition) = state.partitions.get_by_name(&name.topic, name.partition) else {
+    let Some(partition) = state
+        .core
+        .partitions
+        .get_by_name(&name.topic, name.partition)
+    else {
         let code = match image
             .topic(&name.topic)
             .and_then(|topic| topic.partition(name.partition))
         {
-            Some(known) if known.replicas.contains(&state.node_id()) => {
+            Some(known) if known.replicas.contains(&state.core.node_id()) => {
                 return Err(ErrorCode::KafkaStorageError);
             }
             Some(_) => ErrorCode::ReplicaNotAvailable,
@@ -94,7 +99,10 @@ pub(crate) fn resume_for_operator(
     name: &TopicPartition,
     target: DirectoryId,
 ) {
-    if let Some(partition) = state.partitions.get_by_name(&name.topic, name.partition)
+    if let Some(partition) = state
+        .core
+        .partitions
+        .get_by_name(&name.topic, name.partition)
         && let Err(code) = replace_move(state, &partition, target)
     {
         tracing::warn!(partition = %name, ?code, "cannot start the requested move to another log directory");
@@ -108,16 +116,20 @@ pub(crate) fn start_for_balancer(
     target: DirectoryId,
     reason: &str,
 ) {
-    let (image, dirs) = (state.image(), state.log_dirs.status());
+    let (image, dirs) = (state.core.image(), state.core.log_dirs.status());
     if image
         .partition(topic_id, index)
         .is_some_and(|known| !known.is_pinned)
         && dirs
             .iter()
             .any(|dir| dir.directory_id == target && dir.offline.is_none())
-        && !cordoned_ids(state, &image).contains(&target)
-        && let Some(partition) = state.partitions.get(topic_id, index)
-        && state.log_dirs.directory_of(partition.topic_partition()) != Some(target)
+        && !cordoned_ids(&state.core, &image).contains(&target)
+        && let Some(partition) = state.core.partitions.get(topic_id, index)
+        && state
+            .core
+            .log_dirs
+            .directory_of(partition.topic_partition())
+            != Some(target)
     {
         state
             .queue

@@ -37,7 +37,7 @@ pub(crate) async fn follow(
     counts: watch::Sender<ConnectionCounts>,
     stop: CancellationToken,
 ) {
-    let mut metadata_cache = state.metadata_cache.offsets();
+    let mut metadata_cache = state.core.metadata_cache.offsets();
     let mut known = None;
     // A name server that was away may be back.
     let mut again_at: Option<Instant> = None;
@@ -73,11 +73,12 @@ struct Wanted {
 }
 
 fn wanted(state: &BrokerState, listener: &str) -> Wanted {
-    let image = state.metadata_cache.routing();
-    let listeners = &state.config.listeners;
+    let image = state.core.metadata_cache.routing();
+    let listeners = &state.core.config.listeners;
     let is_for_brokers = listeners.inter_broker_name == listener && listeners.broker.len() > 1;
-    let config =
-        state.with_broker_layers(&image, |layers| effective(layers, listener, is_for_brokers));
+    let config = state
+        .core
+        .with_broker_layers(&image, |layers| effective(layers, listener, is_for_brokers));
     let rates = rates(&image, config.max_per_second, state.quotas.saved_seconds());
     Wanted { config, rates }
 }

@@ -76,7 +76,7 @@ impl PeerSamples {
 
 impl HealthMonitor {
     pub(super) fn report(&mut self, state: &BrokerState) -> BrokerHealthReport {
-        let now = state.clock.monotonic();
+        let now = state.core.clock.monotonic();
         let interval = now.saturating_sub(self.sampled_at);
         if interval >= SAMPLE_INTERVAL_MIN {
             self.sampled_at = now;
@@ -91,14 +91,14 @@ impl HealthMonitor {
                 .map(|((id, _), peer)| (*id, peer.reported_stall()))
                 .collect(),
             disk_latency: state.disk_latency(),
-            is_disk_full: state.log_dirs.are_all_full(),
-            wall_ms: state.clock.wall_ms(),
-            damaged_replicas: state.failed_partitions.damaged(),
+            is_disk_full: state.core.log_dirs.are_all_full(),
+            wall_ms: state.core.clock.wall_ms(),
+            damaged_replicas: state.core.failed_partitions.damaged(),
         }
     }
 
     fn sample(&mut self, state: &BrokerState, interval: Duration) {
-        let (image, local) = (state.image(), state.node_id());
+        let (image, local) = (state.core.image(), state.core.node_id());
         let mut former = std::mem::take(&mut self.peers);
         if !image.is_live(local) {
             return;
@@ -119,9 +119,15 @@ impl HealthMonitor {
         let probes_all = is_demoted(local) || self.peers.values().any(|peer| peer.is_stalled);
         for ((id, _), peer) in &mut self.peers {
             // An overdue request may be waiting for a third broker, so it only prompts a probe.
-            let is_suspect = state.peers.sample_responses(*id) || is_demoted(*id);
+            let is_suspect = state.core.peers.sample_responses(*id) || is_demoted(*id);
             if peer.probe.is_none() && (probes_all || is_suspect) {
-                peer.probe = Some(state.peers.probe(state.broker_epoch(), *id).boxed());
+                peer.probe = Some(
+                    state
+                        .core
+                        .peers
+                        .probe(state.core.broker_epoch(), *id)
+                        .boxed(),
+                );
             }
         }
     }
@@ -130,8 +136,9 @@ impl HealthMonitor {
 impl BrokerState {
     /// How long a synced write takes in the slowest log directory that is online.
     pub(crate) fn disk_latency(&self) -> Option<Duration> {
-        let now = self.clock.monotonic();
+        let now = self.core.clock.monotonic();
         let directories = self
+            .core
             .log_dirs
             .status()
             .into_iter()

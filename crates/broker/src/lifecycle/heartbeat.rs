@@ -104,7 +104,7 @@ impl BrokerLifecycleState {
 
     /// How long until the next heartbeat, unless there are news.
     fn interval(&self, state: &BrokerState) -> Duration {
-        let configured = state.config.sessions.broker_heartbeat_interval;
+        let configured = state.core.config.sessions.broker_heartbeat_interval;
         let session = session_timeout(state, self.answer.borrow().as_ref());
         let interval = configured.min(session / 3);
         if interval < configured {
@@ -115,8 +115,10 @@ impl BrokerLifecycleState {
         let is_leaving = self.words.lock().want_shutdown;
         let waits = match *self.answer.borrow() {
             Some(answer) if is_leaving => !answer.should_shutdown,
-            Some(_) if state.log_dirs.are_all_full() => false,
-            Some(answer) => answer.fenced && state.image().offset() >= state.broker_epoch().0,
+            Some(_) if state.core.log_dirs.are_all_full() => false,
+            Some(answer) => {
+                answer.fenced && state.core.image().offset() >= state.core.broker_epoch().0
+            }
             None => false,
         };
         let answer = *self.answer.borrow();
@@ -136,10 +138,10 @@ impl BrokerLifecycleState {
         monitor: &mut HealthMonitor,
         previous: Option<HeartbeatState>,
     ) -> HeartbeatState {
-        let (health, image) = (Some(monitor.report(state)), state.image());
+        let (health, image) = (Some(monitor.report(state)), state.core.image());
         let cordoned_log_dirs = match previous {
             Some(same) if same.metadata_offset == image.offset() => same.cordoned_log_dirs,
-            _ => cordoned_ids(state, &image),
+            _ => cordoned_ids(&state.core, &image),
         };
         let mut words = self.words.lock();
         HeartbeatState {
@@ -168,11 +170,12 @@ pub(crate) async fn run(
     let mut hash_due = Instant::now() + FIRST_HASH_AFTER;
     let mut hashed_offset = -1;
     let mut monitor = HealthMonitor::default();
-    let mut metadata_cache = state.metadata_cache.offsets();
+    let mut metadata_cache = state.core.metadata_cache.offsets();
     let mut previous = None;
     loop {
-        if hash_due <= Instant::now() && hashed_offset != state.image().offset() {
-            (hash_due, hashed_offset) = (Instant::now() + HASH_INTERVAL, state.image().offset());
+        if hash_due <= Instant::now() && hashed_offset != state.core.image().offset() {
+            (hash_due, hashed_offset) =
+                (Instant::now() + HASH_INTERVAL, state.core.image().offset());
             hash_image(&state, &lifecycle_state);
         }
         metadata_cache.mark_unchanged();
@@ -180,9 +183,9 @@ pub(crate) async fn run(
         let began = Instant::now();
         if status.want_fence {
             // The answer to it may be that others lead already.
-            state.lease.end();
+            state.core.lease.end();
         }
-        let sent = state.clock.uptime();
+        let sent = state.core.clock.uptime();
         // Enough for a few controllers to be asked before the session is over.
         let deadline = session_timeout(&state, lifecycle_state.answer.borrow().as_ref()) / 3;
         let beat = session.heartbeat(&status, deadline);
@@ -226,7 +229,7 @@ async fn newer_metadata(metadata_cache: &mut watch::Receiver<MetadataOffset>, la
 
 /// The shorter of this broker's session timeout and the controller's.
 fn session_timeout(state: &BrokerState, response: Option<&HeartbeatResult>) -> Duration {
-    let own = state.config.sessions.broker_session_timeout;
+    let own = state.core.config.sessions.broker_session_timeout;
     let theirs = response.and_then(|response| response.session_timeout);
     theirs.map_or(own, |theirs| theirs.min(own))
 }
@@ -235,22 +238,32 @@ fn session_timeout(state: &BrokerState, response: Option<&HeartbeatResult>) -> D
 /// [`Clock::uptime`](types::Clock::uptime).
 pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &HeartbeatResult) {
     let session = session_timeout(state, Some(answer));
-    state.cluster_clock.on_heartbeat(answer.cluster_time_ms);
     state
+        .core
+        .cluster_clock
+        .on_heartbeat(answer.cluster_time_ms);
+    state
+        .core
         .events
-        .set_expiry_suspended(!state.cluster_clock.is_trusted());
+        .set_expiry_suspended(!state.core.cluster_clock.is_trusted());
     let heard = LeaseRenewal {
         sent,
         session,
         is_fenced: answer.fenced,
         proven_offset: answer.proven_offset,
     };
-    state.lease.on_answer(heard, state.image().offset());
+    state
+        .core
+        .lease
+        .on_answer(heard, state.core.image().offset());
 }
 
 /// Works out on another thread what the image amounts to.
 fn hash_image(state: &BrokerState, lifecycle_state: &Arc<BrokerLifecycleState>) {
-    let (image, lifecycle_state) = (state.metadata_cache.applied(), Arc::clone(lifecycle_state));
+    let (image, lifecycle_state) = (
+        state.core.metadata_cache.applied(),
+        Arc::clone(lifecycle_state),
+    );
     let hash = move || {
         lifecycle_state.on_image_hash(ImageHash {
             offset: image.offset(),
@@ -258,7 +271,7 @@ fn hash_image(state: &BrokerState, lifecycle_state: &Arc<BrokerLifecycleState>) 
         });
     };
     // If the threads are busy, the next time will do.
-    drop(state.workers.run(hash));
+    drop(state.core.workers.run(hash));
 }
 
 /// Another process has taken this broker's place, or the cluster has forgotten it.

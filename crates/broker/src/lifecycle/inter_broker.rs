@@ -57,12 +57,12 @@ impl InterBrokerAcceptor {
         connection: &ConnectionContext,
         is_encrypted: bool,
     ) -> Option<InterBrokerAccess> {
-        let image = self.state.image();
-        let authorizer = access::guard_of(&self.state, &image, connection);
+        let image = self.state.core.image();
+        let authorizer = access::guard_of(&self.state.core, &image, connection);
         let is_member =
             authorizer.authorize(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
         let may_be_known = is_encrypted || connection.principal.is_some();
-        let has_authorizer = self.state.config.access.is_some();
+        let has_authorizer = self.state.core.config.access.is_some();
         match self.is_own_listener {
             _ if may_be_known && !is_member => None,
             // ACLs apply to all listeners alike.

@@ -38,18 +38,21 @@ pub(crate) async fn run(
 
 /// Waits for the end of the current session, and then redirects clients until there is a later one.
 async fn watch_session(state: &Arc<BrokerState>) {
-    let end = state.lease.session_end();
-    sleep(end.saturating_sub(state.clock.uptime())).await;
+    let end = state.core.lease.session_end();
+    sleep(end.saturating_sub(state.core.clock.uptime())).await;
     // With a separate wait, a process that was suspended has time for a heartbeat.
     sleep(FIRST_ROUND_DELAY).await;
     let (mut rounds, began) = (schedule(), Instant::now());
-    while !state.lease.is_valid(&*state.clock, &state.metadata_cache)
-        && state.lease.session_end() == end
+    while !state
+        .core
+        .lease
+        .is_valid(&*state.core.clock, &state.core.metadata_cache)
+        && state.core.lease.session_end() == end
     {
         state.redirection.set_early(began.elapsed() < EARLY_PERIOD);
         if rounds.next() == Some(true) {
             let own = Arc::clone(state);
-            drop(state.workers.run(move || redirect_clients(&own)));
+            drop(state.core.workers.run(move || redirect_clients(&own)));
         }
         sleep(PAUSE_MIN).await;
     }
@@ -69,10 +72,15 @@ fn schedule() -> impl Iterator<Item = bool> {
 }
 
 fn redirect_clients(state: &BrokerState) {
-    let mut stuck = state.partitions.all();
+    let mut stuck = state.core.partitions.all();
     stuck.retain(|partition| partition.lacks_in_sync_follower());
     // The lease may have returned while this job waited for a thread or a lock.
-    if stuck.is_empty() || state.lease.is_valid(&*state.clock, &state.metadata_cache) {
+    if stuck.is_empty()
+        || state
+            .core
+            .lease
+            .is_valid(&*state.core.clock, &state.core.metadata_cache)
+    {
         return state.redirection.end();
     }
     warn!(

@@ -53,7 +53,7 @@ pub(crate) async fn bind_all(
 /// Applies the dynamic security configs of the current image, so that no connection is made with those of the file.
 pub(crate) async fn apply_dynamic_security(bound: &mut [BoundClientListener], state: &BrokerState) {
     for one in bound {
-        one.security.catch_up(state).await;
+        one.security.catch_up(&state.core).await;
     }
 }
 
@@ -103,7 +103,7 @@ pub(crate) fn serve_all(
 ) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     for one in bound {
-        let preface = match one.name == state.config.listeners.inter_broker_name {
+        let preface = match one.name == state.core.config.listeners.inter_broker_name {
             true => inter_broker.clone(),
             false => inter_broker.for_other_listener(),
         };
@@ -115,19 +115,20 @@ pub(crate) fn serve_all(
             sender,
             stop.clone(),
         ));
-        let mut server = SocketServer::new(one.name, limits(&state.config), Arc::clone(service))
-            .with_connection_counts(counts)
-            .with_preface(Arc::new(preface));
+        let mut server =
+            SocketServer::new(one.name, limits(&state.core.config), Arc::clone(service))
+                .with_connection_counts(counts)
+                .with_preface(Arc::new(preface));
         state.metrics.listeners.add(&name, server.counters());
-        if let Some(logins) = state.config.logins.get(&name) {
+        if let Some(logins) = state.core.config.logins.get(&name) {
             let plain_users = Arc::clone(&one.security.plain_users);
             server =
                 server.with_authenticator(logins::gate(&state.core, &name, logins, plain_users));
-        } else if let Some(policy) = &state.config.access {
+        } else if let Some(policy) = &state.core.config.access {
             server = server.with_impersonation(policy.super_users.clone());
         }
         let tls = one.security.acceptor.clone();
-        if tls.is_some() || state.config.logins.contains_key(&name) {
+        if tls.is_some() || state.core.config.logins.contains_key(&name) {
             tasks.spawn(one.security.follow(Arc::clone(&state.core), stop.clone()));
         }
         if let Some(tls) = tls {

@@ -56,9 +56,9 @@ impl BrokerLiveness {
     /// Whether the broker serves clients, and if not, why.
     #[must_use]
     pub fn stage(&self) -> BrokerStage {
-        match self.state.is_in_service() {
+        match self.state.core.is_in_service() {
             // One that is not fenced then still serves reads.
-            _ if self.state.log_dirs.are_all_full() => BrokerStage::DiskFull,
+            _ if self.state.core.log_dirs.are_all_full() => BrokerStage::DiskFull,
             true => BrokerStage::Serving,
             false => BrokerStage::Fenced,
         }
@@ -67,22 +67,22 @@ impl BrokerLiveness {
     /// The epoch of this process's registration.
     #[must_use]
     pub fn broker_epoch(&self) -> BrokerEpoch {
-        self.state.broker_epoch()
+        self.state.core.broker_epoch()
     }
 
     /// The broker's current metadata image.
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
-        Arc::clone(&self.state.image())
+        Arc::clone(&self.state.core.image())
     }
 
     /// The node's file, with the security configs that were set for this broker at run time.
     #[must_use]
     pub fn properties(&self) -> config::Properties {
-        let config = &self.state.config;
+        let config = &self.state.core.config;
         dynamic_security::properties(
             config,
-            &dynamic_security::configs(config, &self.state.metadata_cache.routing()),
+            &dynamic_security::configs(config, &self.state.core.metadata_cache.routing()),
         )
     }
 

@@ -75,14 +75,14 @@ impl BrokerLiveness {
 }
 
 async fn record(state: &BrokerState, logout: &Logout) -> Result<RecordLogoutResponse, String> {
-    let response = state.controllers.record_logout(logout, TIMEOUT).await;
+    let response = state.core.controllers.record_logout(logout, TIMEOUT).await;
     response.map_err(|error| error.to_string())
 }
 
 /// Ends when no logout is pending, or with the broker.
 async fn retry_pending(broker: Weak<BrokerState>, mut first: Logout) {
     while let Some(state) = broker.upgrade() {
-        if state.clock.wall_ms() < first.expires_ms && record(&state, &first).await.is_err() {
+        if state.core.clock.wall_ms() < first.expires_ms && record(&state, &first).await.is_err() {
             drop(state);
             sleep(RETRY_BACKOFF).await;
             continue;

@@ -30,8 +30,11 @@ pub(crate) struct BrokerRpcHandler(pub(crate) Arc<BrokerState>);
 impl InterBrokerHandler for BrokerRpcHandler {
     /// The token alone is not enough: a copy of the cluster has it too, and could write transaction markers.
     fn admits(&self, origin: CallOrigin, token: IncarnationToken) -> bool {
-        let image = self.0.metadata_cache.newest();
-        let (own, caller) = (image.broker(self.0.node_id()), image.broker(origin.node));
+        let image = self.0.core.metadata_cache.newest();
+        let (own, caller) = (
+            image.broker(self.0.core.node_id()),
+            image.broker(origin.node),
+        );
         own.is_some_and(|broker| token == IncarnationToken::of(broker.incarnation))
             && caller.is_some_and(|broker| broker.epoch == origin.broker_epoch)
     }

@@ -13,10 +13,10 @@ use crate::state::BrokerState;
 impl BrokerState {
     /// Takes the announced image. The partitions are assigned once more with all others.
     pub(crate) fn assign_active_partitions(&self, image: &MetadataImage, delta: &MetadataDelta) {
-        if !is_wide_failover(&self.image(), image, delta) {
+        if !is_wide_failover(&self.core.image(), image, delta) {
             return;
         }
-        let recent = self.log_dirs.recently_written();
+        let recent = self.core.log_dirs.recently_written();
         // If most partitions are active, assigning them twice would only delay the image.
         if recent.len() > delta.partition_count() / 2 {
             return;
@@ -28,15 +28,17 @@ impl BrokerState {
                 && changed.partitions.contains(&name.partition)
             {
                 let context = ReplicaOpenContext {
-                    settings: &|| self.topic_settings(image, topic.name()),
+                    settings: &|| self.core.topic_settings(image, topic.name()),
                     epoch_write: EpochWrite::WithFirstRecords,
                 };
                 self.assign_partition(image, topic, name.partition, context, &mut touched);
             }
         }
         touched.notify_senders(&self.replication.followers);
-        self.recently_lost.on_image(image, self.clock.monotonic());
-        self.metadata_cache.route_by_announced();
+        self.core
+            .recently_lost
+            .on_image(image, self.core.clock.monotonic());
+        self.core.metadata_cache.route_by_announced();
     }
 }
 

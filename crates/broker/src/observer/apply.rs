@@ -45,11 +45,11 @@ pub(super) struct ReplicaOpenContext<'a> {
 impl BrokerState {
     /// Acts on a newer image. `delta` names what differs from the one in force.
     pub(crate) fn apply(&self, image: MetadataImage, delta: &MetadataDelta) {
-        let _applying = self.applying.lock();
+        let _applying = self.core.applying.lock();
         let image = Arc::new(image);
         self.replication
             .recovery
-            .update(&self.log_dirs, |state| state.add_brokers(&image));
+            .update(&self.core.log_dirs, |state| state.add_brokers(&image));
         let removed = delta
             .topics
             .iter()
@@ -57,7 +57,7 @@ impl BrokerState {
         let (renewed, removed): (Vec<_>, Vec<_>) =
             removed.partition(|(_, topic)| image.topic(&topic.name).is_some());
         let mut touched = ChangedPartitions::default();
-        self.metadata_cache.announce(Arc::clone(&image));
+        self.core.metadata_cache.announce(Arc::clone(&image));
         for (topic_id, topic) in renewed {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
@@ -67,11 +67,13 @@ impl BrokerState {
             }
         }
         self.apply_tiered_states(&image, delta);
-        self.log_dirs.set_cordoned(&cordoned_ids(self, &image));
+        self.core
+            .log_dirs
+            .set_cordoned(&cordoned_ids(&self.core, &image));
         self.assign_active_partitions(&image, delta);
         self.assign_partitions(&image, delta, &mut touched);
         self.apply_configs(&image, delta, &mut touched);
-        let before = Arc::clone(&self.image());
+        let before = Arc::clone(&self.core.image());
         let mut brokers = delta.brokers.keys();
         if brokers.any(|id| before.is_sick(*id) != image.is_sick(*id)) {
             self.touch_bucket_partitions(&image, &mut touched);
@@ -82,7 +84,7 @@ impl BrokerState {
                 coordinator.hold_loads(false);
             }
         }
-        self.peers.forget(delta.brokers.keys());
+        self.core.peers.forget(delta.brokers.keys());
         for coordinator in &self.coordinator_runtimes {
             coordinator.on_image(delta);
         }
@@ -91,14 +93,14 @@ impl BrokerState {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
         touched.notify_senders(&self.replication.followers);
-        self.log_dirs.finish_few_deletions();
+        self.core.log_dirs.finish_few_deletions();
         if let Some(remote) = &self.remote.manager {
             remote.scheduler.on_image(&self.remote, &before, delta);
         }
         // Last, because these walk the whole delta, and a failover waits for the rest.
         self.replication.review_followers(&before, delta);
         let leaderships = &self.metrics.leaderships;
-        leaderships.on_image(self.node_id(), (&before, &self.image()), delta);
+        leaderships.on_image(self.core.node_id(), (&before, &self.core.image()), delta);
     }
 
     /// Connections to followers look whether they still speak to the right process, and who may be in
@@ -114,8 +116,8 @@ impl BrokerState {
     fn apply_tiered_states(&self, image: &MetadataImage, delta: &MetadataDelta) {
         for &(topic_id, index) in &delta.tiered {
             if let Some(pointer) = image.tiered_state(topic_id, index)
-                && let Some(partition) = self.partitions.get(topic_id, index)
-                && !self.is_on_failed_disk(&partition)
+                && let Some(partition) = self.core.partitions.get(topic_id, index)
+                && !self.core.is_on_failed_disk(&partition)
             {
                 partition.set_tiered_state(pointer);
             }
@@ -137,7 +139,7 @@ impl BrokerState {
                 continue;
             };
             // Few replicas need them.
-            let settings = LazyCell::new(|| self.topic_settings(image, topic.name()));
+            let settings = LazyCell::new(|| self.core.topic_settings(image, topic.name()));
             let taking_up = ReplicaOpenContext {
                 settings: &|| Arc::clone(&settings),
                 epoch_write,
@@ -165,7 +167,7 @@ impl BrokerState {
         let Some(registration) = topic.partition(index) else {
             return;
         };
-        let local = self.node_id();
+        let local = self.core.node_id();
         if !registration.replicas.contains(&local) {
             if let Some(partition) = self.remove_partition(topic.id(), index, touched) {
                 info!(partition = %partition.topic_partition(), "replica deleted");
@@ -180,7 +182,7 @@ impl BrokerState {
         else {
             return;
         };
-        if self.is_on_failed_disk(&partition) {
+        if self.core.is_on_failed_disk(&partition) {
             if partition.try_stop(Duration::ZERO) {
                 self.tell_coordinators(&partition);
             }
@@ -234,8 +236,10 @@ impl BrokerState {
 
     fn reconcile_directory(&self, partition: &Partition, assigned: DirectoryId) {
         let name = partition.topic_partition();
-        match self.log_dirs.directory_of(name) {
-            Some(actual) if actual == assigned => self.log_dirs.confirm_directory(name, assigned),
+        match self.core.log_dirs.directory_of(name) {
+            Some(actual) if actual == assigned => {
+                self.core.log_dirs.confirm_directory(name, assigned)
+            }
             Some(actual) => self
                 .directory_moves
                 .assignments
@@ -252,8 +256,8 @@ impl BrokerState {
         name: &TopicPartition,
         assigned: DirectoryId,
     ) -> bool {
-        let target = self.log_dirs.moved_to(name, assigned);
-        let Some(target) = target.filter(|_| self.log_dirs.log(name).is_none()) else {
+        let target = self.core.log_dirs.moved_to(name, assigned);
+        let Some(target) = target.filter(|_| self.core.log_dirs.log(name).is_none()) else {
             return false;
         };
         error!(partition = %name, directory = %target, "the replica has moved to a log directory that is not available");
@@ -270,9 +274,9 @@ impl BrokerState {
         name: &TopicPartition,
     ) -> Option<DirectoryId> {
         let preferred = self.directory_moves.queue.take_preference(name)?;
-        let mut dirs = self.log_dirs.status().into_iter();
+        let mut dirs = self.core.log_dirs.status().into_iter();
         let is_online = dirs.any(|dir| dir.directory_id == preferred && dir.offline.is_none());
-        (is_online && !cordoned_ids(self, image).contains(&preferred)).then_some(preferred)
+        (is_online && !cordoned_ids(&self.core, image).contains(&preferred)).then_some(preferred)
     }
 
     /// The replica; its log is created if there is none. `None` if that fails: requests for it are then
@@ -285,7 +289,7 @@ impl BrokerState {
         local: NodeId,
         settings: &dyn Fn() -> Arc<TopicSettings>,
     ) -> Option<Arc<Partition>> {
-        if let Some(partition) = self.partitions.get(topic.id(), index) {
+        if let Some(partition) = self.core.partitions.get(topic.id(), index) {
             return Some(partition);
         }
         let topic_partition = TopicPartition::new(Arc::clone(topic.name()), index);
@@ -297,7 +301,7 @@ impl BrokerState {
         let follows = registration.leader.is_some_and(|leader| leader != local);
         if !follows
             && registration.replicas.len() > 1
-            && self.log_dirs.has_lost_folder(&topic_partition)
+            && self.core.log_dirs.has_lost_folder(&topic_partition)
         {
             error!(
                 partition = %topic_partition,
@@ -305,9 +309,10 @@ impl BrokerState {
                  another one to lead; if none does, restore the directory, or stop this \
                  broker and elect another replica with `kcli partition elect-unclean`"
             );
-            self.failed_partitions
+            self.core
+                .failed_partitions
                 .set_damage((topic.id(), index), Some(ReplicaDamage::MissingRecords));
-            self.failed_partitions.add((topic.id(), index));
+            self.core.failed_partitions.add((topic.id(), index));
             return None;
         }
         let preferred = self.take_preferred_directory(image, &topic_partition);
@@ -320,7 +325,7 @@ impl BrokerState {
         };
         let settings = settings();
         let create = || {
-            self.log_dirs.create_log(
+            self.core.log_dirs.create_log(
                 &topic_partition,
                 topic.id(),
                 settings.log.clone(),
@@ -328,14 +333,19 @@ impl BrokerState {
             )
         };
         let created = match create() {
-            Err(storage::Error::Corrupt { path, .. }) if self.may_rebuild(image, registration) => {
-                let set_aside = self.log_dirs.set_aside_corrupt(&topic_partition, &path);
+            Err(storage::Error::Corrupt { path, .. })
+                if self.core.may_rebuild(image, registration) =>
+            {
+                let set_aside = self
+                    .core
+                    .log_dirs
+                    .set_aside_corrupt(&topic_partition, &path);
                 set_aside.and_then(|()| create()).inspect(|_| {
                     let event = crate::local_events::corrupt_log_set_aside(
-                        self.node_id(),
+                        self.core.node_id(),
                         &topic_partition,
                     );
-                    self.events.record(event);
+                    self.core.events.record(event);
                 })
             }
             created => created,
@@ -345,19 +355,23 @@ impl BrokerState {
             Err(error) if !error.is_offline() => Some(ReplicaDamage::MissingRecords),
             _ => None,
         };
-        self.failed_partitions
+        self.core
+            .failed_partitions
             .set_damage((topic.id(), index), damage);
         let log = created
             .inspect_err(|error| {
                 error!(partition = %topic_partition, %error, "cannot open the log");
                 if !error.is_offline() {
-                    self.failed_partitions.add((topic.id(), index));
+                    self.core.failed_partitions.add((topic.id(), index));
                 }
             })
             .ok()?;
-        let high_watermark = self.log_dirs.checkpointed_high_watermark(&topic_partition);
-        let directory = self.log_dirs.directory_of(&topic_partition);
-        let sync_queue = self.sync_queues.of(directory)?;
+        let high_watermark = self
+            .core
+            .log_dirs
+            .checkpointed_high_watermark(&topic_partition);
+        let directory = self.core.log_dirs.directory_of(&topic_partition);
+        let sync_queue = self.core.sync_queues.of(directory)?;
         let partition = Partition::new(
             topic_partition,
             topic.id(),
@@ -369,20 +383,20 @@ impl BrokerState {
                 disk_space: Arc::clone(&self.disk_space),
                 sync_queue,
                 isr_watch: Arc::clone(&self.replication.isr.watch),
-                failed_partitions: Arc::clone(&self.failed_partitions),
-                traffic: self.partitions.traffic_of(topic.name(), topic.id()),
-                events: Arc::clone(&self.events),
+                failed_partitions: Arc::clone(&self.core.failed_partitions),
+                traffic: self.core.partitions.traffic_of(topic.name(), topic.id()),
+                events: Arc::clone(&self.core.events),
             },
         );
         if let Some(pointer) = image.tiered_state(topic.id(), index) {
             partition.set_tiered_state(pointer);
         }
         let partition = Arc::new(partition);
-        self.tell_of_missing(&partition, &partition.missing());
+        self.core.tell_of_missing(&partition, &partition.missing());
         if partition.wants_repair() {
-            self.failed_partitions.add(partition.key());
+            self.core.failed_partitions.add(partition.key());
         }
-        self.partitions.insert(Arc::clone(&partition));
+        self.core.partitions.insert(Arc::clone(&partition));
         if let Some(preferred) = preferred {
             resume_for_operator(
                 &self.directory_moves,
@@ -398,11 +412,11 @@ impl BrokerState {
     /// If the assigned directory is unknown, the replica is created in any directory. While one is offline, its path is
     /// returned as the error, because the replica may be there. That does not apply to a new replica.
     fn place_for(&self, directory: DirectoryId) -> Result<Option<DirectoryId>, String> {
-        let dirs = self.log_dirs.status();
+        let dirs = self.core.log_dirs.status();
         if directory != DirectoryId::ZERO && dirs.iter().any(|dir| dir.directory_id == directory) {
             return Ok(Some(directory));
         }
-        let is_new = directory == DirectoryId::ZERO && self.image().offset() >= 0;
+        let is_new = directory == DirectoryId::ZERO && self.core.image().offset() >= 0;
         match dirs.into_iter().find(|dir| dir.offline.is_some()) {
             Some(failed) if !is_new => Err(failed.path.display().to_string()),
             _ => Ok(None),
@@ -411,14 +425,14 @@ impl BrokerState {
 
     /// The broker stops: requests that wait for records or acknowledgements are answered now.
     pub(crate) fn retire_all(&self) {
-        for partition in self.partitions.all() {
+        for partition in self.core.partitions.all() {
             let _followers = self.retire(&partition);
         }
     }
 
     /// Returns the nodes that followed this broker, unless the partition has failed with its disk.
     fn retire(&self, partition: &Partition) -> Option<ReplicaNodeList> {
-        if self.is_on_failed_disk(partition) {
+        if self.core.is_on_failed_disk(partition) {
             partition.try_stop(Duration::ZERO);
             return None;
         }
@@ -426,7 +440,7 @@ impl BrokerState {
     }
 
     fn remove_topic(&self, topic_id: TopicId, name: &str, touched: &mut ChangedPartitions) {
-        let indexes = self.partitions.indexes_of(name, topic_id);
+        let indexes = self.core.partitions.indexes_of(name, topic_id);
         let removed = indexes.filter_map(|index| self.remove_partition(topic_id, index, touched));
         let count = removed.count();
         if count > 0 {
@@ -444,12 +458,12 @@ impl BrokerState {
         index: PartitionIndex,
         touched: &mut ChangedPartitions,
     ) -> Option<Arc<Partition>> {
-        let partition = self.partitions.remove(topic_id, index)?;
+        let partition = self.core.partitions.remove(topic_id, index)?;
         if let Some(followers) = self.retire(&partition) {
-            touched.add(self.node_id(), &followers, &partition);
+            touched.add(self.core.node_id(), &followers, &partition);
         }
         let topic_partition = partition.topic_partition();
-        match self.log_dirs.begin_deletion(topic_partition) {
+        match self.core.log_dirs.begin_deletion(topic_partition) {
             Ok(()) => {}
             Err(error) if error.is_offline() => {
                 warn!(partition = %topic_partition, %error, "replica removed, its log is left on the failed disk");
@@ -461,9 +475,9 @@ impl BrokerState {
 
     /// Applies the dynamic configs that concern no topic.
     pub(super) fn apply_broker_configs(&self, image: &MetadataImage) {
-        self.apply_producer_limit(image);
-        let sources = self.with_broker_layers(image, ClientRackSources::read);
-        self.zones.client_racks.configure(sources);
+        self.core.apply_producer_limit(image);
+        let sources = self.core.with_broker_layers(image, ClientRackSources::read);
+        self.core.zones.client_racks.configure(sources);
     }
 
     /// The lane of these partitions depends on whether a follower is sick.
@@ -471,12 +485,12 @@ impl BrokerState {
         if self.replication.objects.is_none() {
             return;
         }
-        for partition in self.partitions.all() {
+        for partition in self.core.partitions.all() {
             let index = partition.topic_partition().partition;
             if partition.settings().config.remote.replication_enable
                 && let Some(known) = image.partition(partition.topic_id(), index)
             {
-                touched.add(self.node_id(), &known.replicas, &partition);
+                touched.add(self.core.node_id(), &known.replicas, &partition);
             }
         }
     }
@@ -489,7 +503,7 @@ impl BrokerState {
     ) {
         let concerns_all = delta.configs.keys().any(|resource| {
             resource.kind == ConfigResourceType::Broker
-                && (resource.name.is_empty() || *resource.name == *self.node_id().to_string())
+                && (resource.name.is_empty() || *resource.name == *self.core.node_id().to_string())
         });
         if concerns_all {
             self.apply_broker_configs(image);
@@ -515,16 +529,16 @@ impl BrokerState {
         topic: &TopicImage,
         touched: &mut ChangedPartitions,
     ) {
-        let settings = self.topic_settings(image, topic.name());
+        let settings = self.core.topic_settings(image, topic.name());
         for (index, registration) in topic.partitions() {
-            let partition = self.partitions.get(topic.id(), index);
-            let Some(partition) = partition.filter(|it| !self.is_on_failed_disk(it)) else {
+            let partition = self.core.partitions.get(topic.id(), index);
+            let Some(partition) = partition.filter(|it| !self.core.is_on_failed_disk(it)) else {
                 continue;
             };
             if partition.settings().config.remote.replication_enable
                 != settings.config.remote.replication_enable
             {
-                touched.add(self.node_id(), &registration.replicas, &partition);
+                touched.add(self.core.node_id(), &registration.replicas, &partition);
             }
             partition.set_settings(Arc::clone(&settings));
             let replica_count = registration.replication_factor();

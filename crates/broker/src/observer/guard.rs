@@ -13,7 +13,7 @@ impl BrokerState {
     /// # Errors
     /// [`BrokerError::Metadata`]: acting on it would delete every log there is.
     pub(crate) fn check_cluster(&self, image: &MetadataImage) -> Result<(), BrokerError> {
-        let own = self.cluster_id();
+        let own = self.core.cluster_id();
         match image.cluster_id() {
             Some(other) if !own.is_empty() && other != own => Err(BrokerError::Metadata(format!(
                 "a controller sent the metadata of cluster {other}, and this broker belongs to {own}; \
@@ -28,8 +28,8 @@ impl BrokerState {
     /// # Errors
     /// [`BrokerError::Register`], as the controller will answer the next heartbeat.
     pub(crate) fn check_registration(&self, image: &MetadataImage) -> Result<(), BrokerError> {
-        let own = self.broker_epoch();
-        let (code, message) = match image.broker(self.node_id()) {
+        let own = self.core.broker_epoch();
+        let (code, message) = match image.broker(self.core.node_id()) {
             Some(known) if known.epoch == own => return Ok(()),
             Some(known) if known.is_of_backup() => (
                 ErrorCode::StaleBrokerEpoch,

@@ -21,36 +21,40 @@ use crate::state::BrokerState;
 /// those that belong to no partition of its, and shows the image to requests.
 pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), BrokerError> {
     state.remote.require_bucket(&image)?;
-    let local = state.node_id();
+    let local = state.core.node_id();
     state
         .replication
         .recovery
-        .on_start(&state.log_dirs, &image, local);
+        .on_start(&state.core.log_dirs, &image, local);
     if image.is_restore_pending() {
         let wanted = |topic_id, index| wanted_stray(&image, topic_id, index);
-        if let Err(error) = state.log_dirs.bring_back_strays(&wanted) {
+        if let Err(error) = state.core.log_dirs.bring_back_strays(&wanted) {
             error!(%error, "logs that were set aside cannot be opened again");
             // One of them may be the only copy of its partition.
             state
                 .replication
                 .recovery
-                .update(&state.log_dirs, |recovery| {
+                .update(&state.core.log_dirs, |recovery| {
                     recovery.loss = Some(ReplicaLoss::Everything);
                     true
                 });
         }
     }
     state.apply_broker_configs(&image);
-    if let Some(cluster_ms) = state.cluster_clock.expiry_ms() {
-        let expiry_ms = cluster_ms.min(state.clock.wall_ms());
-        state.log_dirs.producer_limit().set_expiry_ms(expiry_ms);
+    if let Some(cluster_ms) = state.core.cluster_clock.expiry_ms() {
+        let expiry_ms = cluster_ms.min(state.core.clock.wall_ms());
+        state
+            .core
+            .log_dirs
+            .producer_limit()
+            .set_expiry_ms(expiry_ms);
     }
     let settings_by_topic = Mutex::new(HashMap::new());
-    let report = state.log_dirs.load(&|name, topic_id| {
+    let report = state.core.log_dirs.load(&|name, topic_id| {
         let Some((topic, placement)) = LogPlacement::of(&image, local, name, topic_id) else {
             return LoadDecision::Stray;
         };
-        let of_topic = || state.topic_settings(&image, topic.name());
+        let of_topic = || state.core.topic_settings(&image, topic.name());
         let config = (settings_by_topic.lock().entry(topic.id()))
             .or_insert_with(of_topic)
             .log
@@ -82,9 +86,9 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     for (partition, error) in &report.failed {
         error!(%partition, %error, event = %EventCode::LogOffline, "log cannot be opened; the partition is offline here");
     }
-    let restart = state.log_dirs.restart();
-    for event in local_events::of_load(state.node_id(), restart, &report) {
-        state.events.record(event);
+    let restart = state.core.log_dirs.restart();
+    for event in local_events::of_load(state.core.node_id(), restart, &report) {
+        state.core.events.record(event);
     }
     let recovered =
         (!matches!(restart, RestartKind::Clean { .. })).then_some(EventCode::LogsRecovered);
@@ -101,7 +105,7 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
         "logs are open"
     );
     let cluster = image.config(ConfigResourceType::Broker, "", "min.insync.replicas");
-    if let Some(message) = outvoted_min_insync_replicas(&state.config.properties, cluster) {
+    if let Some(message) = outvoted_min_insync_replicas(&state.core.config.properties, cluster) {
         warn!(key = "min.insync.replicas", "{message}");
     }
     let delta = MetadataDelta::between(&MetadataImage::empty(), &image);
@@ -110,6 +114,7 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
         resume_for_operator(&state.directory_moves, name, *target);
     }
     if state
+        .core
         .log_dirs
         .status()
         .iter()

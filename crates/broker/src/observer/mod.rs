@@ -45,7 +45,7 @@ pub(crate) struct BrokerMetadataObserver {
 impl BrokerMetadataObserver {
     /// Begins at the first entry.
     pub(crate) fn new(state: Arc<BrokerState>, lifecycle_state: Arc<BrokerLifecycleState>) -> Self {
-        let tail = state.controllers.tail(0, state.node_id());
+        let tail = state.core.controllers.tail(0, state.core.node_id());
         Self {
             state,
             lifecycle_state,
@@ -89,7 +89,7 @@ impl BrokerMetadataObserver {
             while let Some(delta) = unapplied {
                 unapplied = self.apply(delta).await?;
             }
-            self.state.metadata_cache.set_read_ahead(None);
+            self.state.core.metadata_cache.set_read_ahead(None);
         }
     }
 
@@ -108,7 +108,8 @@ impl BrokerMetadataObserver {
             return Ok(None);
         }
         let somebody_leaves = image.brokers().any(|it| it.in_controlled_shutdown);
-        let changes_cordon = cordoned_ids(&state, &image) != cordoned_ids(&state, &state.image());
+        let changes_cordon =
+            cordoned_ids(&state.core, &image) != cordoned_ids(&state.core, &state.core.image());
         let (delta, done) = (Arc::new(delta), CancellationToken::new());
         let applying = async {
             let (delta, _done) = (Arc::clone(&delta), done.clone().drop_guard());
@@ -175,7 +176,7 @@ fn replay_entry(
     records: &[MetadataRecord],
 ) -> Result<(MetadataImage, MetadataDelta), BrokerError> {
     let (image, delta) = replay_checked(state, before, offset, records)?;
-    state.events.on_entry(before, &image, records);
+    state.core.events.on_entry(before, &image, records);
     Ok((image, delta))
 }
 
@@ -187,7 +188,7 @@ fn replay_snapshot(
 ) -> Result<(MetadataImage, MetadataDelta), BrokerError> {
     let (image, _) = replay_checked(state, &MetadataImage::empty(), offset, records)?;
     let delta = MetadataDelta::between(before, &image);
-    state.events.on_entry(&image, &image, &[]);
+    state.core.events.on_entry(&image, &image, &[]);
     Ok((image, delta))
 }
 

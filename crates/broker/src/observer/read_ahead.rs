@@ -41,6 +41,7 @@ impl BrokerMetadataObserver {
         loop {
             let image = Arc::new(self.image.clone());
             self.state
+                .core
                 .metadata_cache
                 .set_read_ahead(Some(Arc::clone(&image)));
             if due <= Instant::now() {
@@ -70,17 +71,17 @@ impl BrokerState {
         image: &MetadataImage,
         deltas: &[MetadataDelta],
     ) {
-        let (local, mut touched) = (self.node_id(), ChangedPartitions::default());
+        let (local, mut touched) = (self.core.node_id(), ChangedPartitions::default());
         for (&topic_id, topic) in deltas.iter().flat_map(|delta| &delta.topics) {
             let removed = (topic.change == ChangeKind::Removed)
-                .then(|| self.partitions.indexes_of(&topic.name, topic_id));
+                .then(|| self.core.partitions.indexes_of(&topic.name, topic_id));
             for index in removed
                 .unwrap_or_default()
                 .chain(topic.partitions.iter().copied())
             {
-                let partition = self.partitions.get(topic_id, index);
-                let Some(partition) =
-                    partition.filter(|found| !self.is_on_failed_disk(found) && !found.is_blocked())
+                let partition = self.core.partitions.get(topic_id, index);
+                let Some(partition) = partition
+                    .filter(|found| !self.core.is_on_failed_disk(found) && !found.is_blocked())
                 else {
                     continue;
                 };
@@ -109,6 +110,6 @@ impl BrokerState {
         }
         touched.notify_senders(&self.replication.followers);
         // The streams of the new leaders wait for these epochs, and the listeners for their configs.
-        self.metadata_cache.wake_watchers();
+        self.core.metadata_cache.wake_watchers();
     }
 }

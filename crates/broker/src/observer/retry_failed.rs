@@ -18,30 +18,30 @@ impl BrokerState {
     /// Tries again to open and lead the failed partitions. Where that fails for five seconds, the controller is asked
     /// for another leader. To be called about once a second; may wait for the disk.
     pub(crate) fn retry_failed_partitions(&self) {
-        if self.failed_partitions.is_empty() {
+        if self.core.failed_partitions.is_empty() {
             return;
         }
-        let _applying = self.applying.lock();
+        let _applying = self.core.applying.lock();
         // An image taken before that lock could be outdated by now.
-        let image = self.image();
-        let now = self.clock.monotonic();
+        let image = self.core.image();
+        let now = self.core.clock.monotonic();
         let mut touched = ChangedPartitions::default();
-        let failed = self.failed_partitions.take();
+        let failed = self.core.failed_partitions.take();
         for (&partition, &(mut retry)) in &failed {
             let (topic_id, index) = partition;
             let Some(topic) = image.topic_by_id(topic_id) else {
                 continue;
             };
             let registration = topic.partition(index);
-            let Some(known) = registration.filter(|it| it.replicas.contains(&self.node_id()))
+            let Some(known) = registration.filter(|it| it.replicas.contains(&self.core.node_id()))
             else {
                 continue;
             };
             if self.retry_partition(&image, topic, index, &mut retry, now, &mut touched) {
                 continue;
             }
-            let replica = self.partitions.get(topic_id, index);
-            let leads = known.leader == Some(self.node_id());
+            let replica = self.core.partitions.get(topic_id, index);
+            let leads = known.leader == Some(self.core.node_id());
             // The replicas that a reassignment adds get their records from this one, unless one of them has caught up.
             let is_only_replica = known.replicas.len() == known.adding_replicas.len() + 1
                 && !(known.adding_replicas.iter())
@@ -53,7 +53,7 @@ impl BrokerState {
             let gives_up = if !leads {
                 retry.on_other_leader();
                 if let Some(replica) = &replica
-                    && self.must_repair_before_following(replica)
+                    && self.core.must_repair_before_following(replica)
                 {
                     replica.reject_leader_session();
                 }
@@ -63,28 +63,28 @@ impl BrokerState {
                 .is_some_and(Partition::leads_with_missing)
             {
                 // Consumers wait at the damage, which justifies a short pause of writes.
-                let has_substitute = self.other_healthy_in_sync_count(&image, known) > 0;
+                let has_substitute = self.core.other_healthy_in_sync_count(&image, known) > 0;
                 damaged.is_some() && has_substitute && retry.may_hand_over(now)
             } else {
                 retry.is_overdue(now)
             };
             if let Some(damaged) = damaged {
-                self.report_damage(damaged);
+                self.core.report_damage(damaged);
             }
             if gives_up {
                 self.replication.isr.give_up(partition);
             } else if replica.as_deref().is_some_and(Partition::wants_repair) {
-                self.failed_partitions.request_repair(partition);
+                self.core.failed_partitions.request_repair(partition);
             }
-            self.failed_partitions.put_back(partition, retry);
+            self.core.failed_partitions.put_back(partition, retry);
         }
         for key @ (topic_id, index) in failed.into_keys() {
-            let replica = self.partitions.get(topic_id, index);
-            if !self.failed_partitions.has(key) {
-                self.failed_partitions.set_damage(key, None);
+            let replica = self.core.partitions.get(topic_id, index);
+            if !self.core.failed_partitions.has(key) {
+                self.core.failed_partitions.set_damage(key, None);
             } else if let Some(is_damaged) = replica.and_then(|it| it.depends_on_other_replicas()) {
                 let damage = is_damaged.then_some(ReplicaDamage::MissingRecords);
-                self.failed_partitions.set_damage(key, damage);
+                self.core.failed_partitions.set_damage(key, damage);
             }
         }
         touched.notify_senders(&self.replication.followers);
@@ -95,20 +95,24 @@ impl BrokerState {
         let before = partition.lost();
         storage::find_lost_files(partition.log());
         let missing = partition.lost();
-        self.report_damage(partition);
+        self.core.report_damage(partition);
         if missing != before {
-            self.tell_of_missing(partition, &missing);
+            self.core.tell_of_missing(partition, &missing);
             // Consumers wait for what is missing, so another leader or a repair is requested at once. If all workers are busy,
             // the next round of housekeeping does it.
             let state = Arc::clone(self);
-            drop(self.workers.run(move || state.retry_failed_partitions()));
+            drop(
+                self.core
+                    .workers
+                    .run(move || state.retry_failed_partitions()),
+            );
         }
     }
 
     /// Applies the partition's current assignment once more, after its log was repaired. May wait for the disk.
     pub(crate) fn assign_again(&self, (topic_id, index): PartitionKey) {
-        let _applying = self.applying.lock();
-        let (image, mut touched) = (self.image(), ChangedPartitions::default());
+        let _applying = self.core.applying.lock();
+        let (image, mut touched) = (self.core.image(), ChangedPartitions::default());
         if let Some(topic) = image.topic_by_id(topic_id) {
             self.repeat_assignment(&image, topic, index, &mut touched);
         }
@@ -123,7 +127,7 @@ impl BrokerState {
         touched: &mut ChangedPartitions,
     ) {
         let taking_up = ReplicaOpenContext {
-            settings: &|| self.topic_settings(image, topic.name()),
+            settings: &|| self.core.topic_settings(image, topic.name()),
             epoch_write: EpochWrite::AtOnce,
         };
         self.assign_partition(image, topic, index, taking_up, touched);
@@ -142,10 +146,10 @@ impl BrokerState {
         now: Duration,
         touched: &mut ChangedPartitions,
     ) -> bool {
-        let partition = || self.partitions.get(topic.id(), index);
+        let partition = || self.core.partitions.get(topic.id(), index);
         let tries = match partition() {
             None => retry.may_open(now),
-            Some(it) if self.is_on_failed_disk(&it) => return true,
+            Some(it) if self.core.is_on_failed_disk(&it) => return true,
             // While another leader may be there already, this one must not begin.
             Some(it) => it.is_waiting_to_lead() && !it.is_leadership_suspended(),
         };
@@ -155,7 +159,7 @@ impl BrokerState {
         match partition() {
             Some(it) => it.check_health(),
             // If its disk has failed, the controller knows that already.
-            None => tries && !self.failed_partitions.has((topic.id(), index)),
+            None => tries && !self.core.failed_partitions.has((topic.id(), index)),
         }
     }
 }

@@ -174,7 +174,7 @@ impl<'a> ArchiveTurn<'a> {
             match &result {
                 Err(_) if !action.needs_bucket() => return result,
                 Err(_) => {
-                    let now_ms = self.state.cluster_clock.now_ms();
+                    let now_ms = self.state.core.cluster_clock.now_ms();
                     self.led
                         .archiver
                         .lock()
@@ -274,7 +274,7 @@ impl<'a> ArchiveTurn<'a> {
 
     /// The pointer and the generation, from an image in which this broker leads.
     pub(super) fn committed(self) -> Result<(Option<TieredState>, RemoteGeneration), ArchiveError> {
-        let (image, (topic_id, index)) = (self.state.image(), self.led.partition.key());
+        let (image, (topic_id, index)) = (self.state.core.image(), self.led.partition.key());
         let leads = image
             .partition(topic_id, index)
             .is_some_and(|registration| registration.leader_epoch == self.led.epoch);
@@ -287,8 +287,8 @@ impl<'a> ArchiveTurn<'a> {
     }
 
     async fn snapshot(self) -> Result<Snapshot, ArchiveError> {
-        let may_expire = self.state.cluster_clock.is_trusted();
-        let (epoch, now_ms) = (self.led.epoch, self.state.cluster_clock.now_ms());
+        let may_expire = self.state.core.cluster_clock.is_trusted();
+        let (epoch, now_ms) = (self.led.epoch, self.state.core.cluster_clock.now_ms());
         let source = self.on_disk(move |partition| partition.archive_source(epoch, now_ms));
         let source = source.await??.ok_or(ArchiveError::NotLeader)?;
         let (pointer, generation) = self.committed()?;
@@ -316,17 +316,17 @@ impl<'a> ArchiveTurn<'a> {
 
     /// The configured policy, without the retention that is suspended.
     fn policy(self, generation: &RemoteGeneration, may_expire: bool) -> TieringPolicy {
-        let retention_check = self.state.config.logs.log_retention_check_interval;
+        let retention_check = self.state.core.config.logs.log_retention_check_interval;
         let mut policy =
             policy::of_partition(&self.led.partition, &self.remote.config, retention_check);
         // A restored retention may be outdated, and the operator needs time to correct it.
         let is_just_restored = !generation.ancestors.is_empty()
             && !generation.owns_ancestors
-            && self.state.clock.monotonic() < self.led.elected_at + retention_check;
+            && self.state.core.clock.monotonic() < self.led.elected_at + retention_check;
         if !may_expire || is_just_restored {
             policy.retention = RetentionLimits::default();
         }
-        if self.remote.lockout(&self.state.image()).is_some() {
+        if self.remote.lockout(&self.state.core.image()).is_some() {
             policy.local_retention = RetentionLimits::default();
         }
         policy

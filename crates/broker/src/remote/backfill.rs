@@ -31,7 +31,7 @@ pub(crate) struct BackfillQueue {
 impl BackfillQueue {
     /// Called when the metadata of a partition have changed.
     pub(super) fn on_change(&self, state: &RemoteDeps, key: PartitionKey) {
-        let partition = state.partitions.get(key.0, key.1);
+        let partition = state.core.partitions.get(key.0, key.1);
         let mut replicas = self.replicas.lock();
         if partition.is_some_and(|partition| partition.backfill_pointer().is_some()) {
             replicas.entry(key).or_default();
@@ -52,7 +52,7 @@ pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
         sleep(remote.config.task_interval).await;
         let keys: Vec<_> = replicas.lock().keys().copied().collect();
         for key in keys {
-            let Some(partition) = state.partitions.get(key.0, key.1) else {
+            let Some(partition) = state.core.partitions.get(key.0, key.1) else {
                 replicas.lock().remove(&key);
                 continue;
             };
@@ -196,14 +196,14 @@ impl Backfill<'_> {
 
     async fn throttle(self, bytes: usize) {
         let key = "remote.log.manager.copy.max.bytes.per.second";
-        let rate = setting(&self.state.config, &self.state.image(), key);
+        let rate = setting(&self.state.core.config, &self.state.core.image(), key);
         let throttler = &self.remote.scheduler.throttler;
         sleep(throttler.pause_for(bytes, metrics::real(rate))).await;
     }
 
     /// Makes a lowered start offset durable, reports it to the leader, and returns it.
     async fn record_start(self) -> Result<Offset, ArchiveError> {
-        let log_dirs = Arc::clone(&self.state.log_dirs);
+        let log_dirs = Arc::clone(&self.state.core.log_dirs);
         let job = move |partition: &Partition| {
             let start = partition.log().lock().log_start_offset();
             if partition.has_unrecorded_start(start) {

@@ -47,16 +47,16 @@ impl RemoteLogManager {
 /// Runs until it is dropped.
 pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
     let config = &remote.config;
-    let mut offsets = state.metadata_cache.offsets();
+    let mut offsets = state.core.metadata_cache.offsets();
     // An image that needs no further backup. A new steward has none, because its predecessor may have missed a change.
     let mut covered: Option<Arc<MetadataImage>> = None;
     let mut backoff = config.retry_backoff;
     loop {
         offsets.mark_unchanged();
-        let image = state.metadata_cache.applied();
+        let image = state.core.metadata_cache.applied();
         let generation = image.remote_generation().map(|own| own.current);
         // No lease is needed, because the backup of a deposed steward has a lower offset.
-        match generation.filter(|_| steward(&image) == Some(state.node_id())) {
+        match generation.filter(|_| steward(&image) == Some(state.core.node_id())) {
             None => (covered, *remote.backup.lock()) = (None, BackupStatus::default()),
             // After a failure nothing is covered, because the upload may have taken effect.
             Some(_)
@@ -65,7 +65,7 @@ pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
                 (covered, remote.backup.lock().outdated_after) = (Some(image), None);
             }
             Some(generation) => {
-                let taken_ms = state.cluster_clock.now_ms();
+                let taken_ms = state.core.cluster_clock.now_ms();
                 remote
                     .backup
                     .lock()

@@ -37,7 +37,7 @@ struct ClaimProgress {
 
 /// Follows the image until it is dropped. It also runs on a broker without a bucket.
 pub(super) async fn run(state: &RemoteDeps) {
-    let mut offsets = state.metadata_cache.offsets();
+    let mut offsets = state.core.metadata_cache.offsets();
     let Some(remote) = &state.manager else {
         loop {
             offsets.mark_unchanged();
@@ -76,16 +76,16 @@ pub(super) async fn run(state: &RemoteDeps) {
 
 /// With `always`, it also waits until the local image has everything that was committed before the call.
 async fn announce(state: &RemoteDeps, always: bool) -> Result<(), rpc::Error> {
-    let image = Arc::clone(&state.image());
-    let own = image.broker(state.node_id());
+    let image = Arc::clone(&state.core.image());
+    let own = image.broker(state.core.node_id());
     let is_possible = image.remote_generation().is_some()
-        && own.is_some_and(|own| own.epoch == state.broker_epoch());
-    if is_possible && (always || image.broker_bucket(state.node_id()).is_none()) {
+        && own.is_some_and(|own| own.epoch == state.core.broker_epoch());
+    if is_possible && (always || image.broker_bucket(state.core.node_id()).is_none()) {
         let url = state
             .manager
             .as_ref()
             .map(|remote| remote.config.bucket.url.to_string());
-        let listener = state.config.listeners.advertised.first();
+        let listener = state.core.config.listeners.advertised.first();
         let address = listener
             .map(|first| first.endpoint.to_string())
             .unwrap_or_default();
@@ -104,13 +104,16 @@ impl ClaimProgress {
         state: &RemoteDeps,
         remote: &RemoteLogManager,
     ) -> Result<Duration, UpkeepError> {
-        remote.ownership.note_first_image(&state.image());
+        remote.ownership.note_first_image(&state.core.image());
         announce(state, false).await?;
-        let (image, now) = (Arc::clone(&state.image()), state.clock.monotonic());
+        let (image, now) = (
+            Arc::clone(&state.core.image()),
+            state.core.clock.monotonic(),
+        );
         let Some(generation) = image.remote_generation().map(|own| own.current) else {
             return Ok(RENEWAL_INTERVAL);
         };
-        let marks = steward(&image) == Some(state.node_id());
+        let marks = steward(&image) == Some(state.core.node_id());
         let marked_at = self
             .marked
             .filter(|(own, _)| *own == generation)
@@ -149,7 +152,7 @@ impl ClaimProgress {
                 mark(state, remote, &check).await?;
                 self.marked = Some((generation, now));
                 remote
-                    .check_ownership(state, state.clock.monotonic())
+                    .check_ownership(state, state.core.clock.monotonic())
                     .await?;
             }
             None if marks => {
@@ -169,8 +172,8 @@ pub(super) async fn mark(
     remote: &RemoteLogManager,
     check: &OwnershipCheck,
 ) -> Result<(), UpkeepError> {
-    let image = Arc::clone(&state.image());
-    let prefix = backup_prefix(state.cluster_id(), check.generation);
+    let image = Arc::clone(&state.core.image());
+    let prefix = backup_prefix(state.core.cluster_id(), check.generation);
     let marker = match committed_marker(&image) {
         Some(marker) if !check.listing.markers.contains(&marker) => marker,
         former => {
@@ -180,7 +183,7 @@ pub(super) async fn mark(
                 .flat_map(|own| own.brokers.values());
             let marker = OwnerMarker {
                 sequence: former.map_or(0, |former| former.sequence) + 1,
-                at_ms: state.cluster_clock.now_ms(),
+                at_ms: state.core.cluster_clock.now_ms(),
                 nonce: random(),
             };
             let claim = BucketClaim {
@@ -283,7 +286,7 @@ async fn dispute(
     check: &OwnershipCheck,
 ) -> Result<(), UpkeepError> {
     announce(state, true).await?;
-    let image = Arc::clone(&state.image());
+    let image = Arc::clone(&state.core.image());
     let is_current = image
         .remote_generation()
         .is_some_and(|own| own.current == check.generation);

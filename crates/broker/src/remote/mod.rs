@@ -35,7 +35,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 use types::{PartitionIndex, TimestampMs};
 
-use crate::broker_core::{BrokerCore, BrokerOptions, deref_to_core};
+use crate::broker_core::{BrokerCore, BrokerOptions};
 use crate::error::BrokerError;
 use crate::metadata_cache::configs;
 use crate::partition::Partition;
@@ -53,8 +53,6 @@ pub(crate) struct RemoteDeps {
     /// `None` if the broker has no bucket.
     pub(crate) manager: Option<RemoteLogManager>,
 }
-
-deref_to_core!(RemoteDeps);
 
 /// Applies a partition's assignment once more, after its log was repaired. May wait for the disk. It holds the whole
 /// broker, so only tasks may keep it.
@@ -154,7 +152,7 @@ impl RemoteDeps {
         partition: PartitionIndex,
     ) -> PartitionFolder<'_> {
         PartitionFolder {
-            cluster_id: self.cluster_id(),
+            cluster_id: self.core.cluster_id(),
             folder: pointer.folder,
             partition,
         }
@@ -168,8 +166,12 @@ impl RemoteDeps {
         let tiered = image.topics().find(|topic| {
             let mut partitions = topic.partitions();
             let mut pointers = image.tiered_states_of(topic.id());
-            partitions.any(|(_, partition)| partition.replicas.contains(&self.node_id()))
-                && (self.topic_config(image, topic.name()).remote.storage_enable
+            partitions.any(|(_, partition)| partition.replicas.contains(&self.core.node_id()))
+                && (self
+                    .core
+                    .topic_config(image, topic.name())
+                    .remote
+                    .storage_enable
                     || pointers.any(|(_, pointer)| pointer.mode == TieringMode::Tiered))
         });
         tiered.map_or(Ok(()), |topic| {

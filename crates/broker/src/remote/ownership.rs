@@ -137,10 +137,11 @@ impl RemoteLogManager {
     /// Whether the broker may write. It lists the bucket unless a recent check has passed.
     pub(super) async fn owns_bucket(&self, state: &RemoteDeps) -> Result<bool, bucket::Error> {
         let since = state
+            .core
             .clock
             .monotonic()
             .saturating_sub(self.check_lifetime());
-        let last = self.ownership.last(&state.image(), |check| {
+        let last = self.ownership.last(&state.core.image(), |check| {
             (check.lockout.is_none(), check.began_at)
         });
         match last {
@@ -157,7 +158,7 @@ impl RemoteLogManager {
             .owns_bucket(state)
             .await
             .map_err(|error| error.to_string())?;
-        let image = state.image();
+        let image = state.core.image();
         match (image.remote_generation(), self.lockout(&image)) {
             (Some(generation), None) if is_owner => Ok(generation.current),
             (_, lockout) => Err(lockout.unwrap_or(BucketLockout::Unconfirmed).to_string()),
@@ -172,8 +173,8 @@ impl RemoteLogManager {
             + delay
                 .saturating_mul(DELETION_HOLD_DELAYS)
                 .min(OWNER_SILENCE);
-        let left = until.checked_sub(state.clock.monotonic());
-        left.filter(|_| self.ownership.is_inherited(&state.image()))
+        let left = until.checked_sub(state.core.clock.monotonic());
+        left.filter(|_| self.ownership.is_inherited(&state.core.image()))
     }
 
     pub(super) async fn list_generation(
@@ -181,7 +182,7 @@ impl RemoteLogManager {
         state: &RemoteDeps,
         generation: i64,
     ) -> Result<GenerationListing, bucket::Error> {
-        let prefix = backup_prefix(state.cluster_id(), generation);
+        let prefix = backup_prefix(state.core.cluster_id(), generation);
         let objects = self.bucket.list(&prefix).await?.into_iter();
         Ok(GenerationListing::parse(
             &prefix,
@@ -196,19 +197,25 @@ impl RemoteLogManager {
         since: Duration,
     ) -> Result<OwnershipCheck, bucket::Error> {
         let _permit = self.ownership.listing_permit.acquire().await;
-        let recent = self.ownership.last(&state.image(), OwnershipCheck::clone);
+        let recent = self
+            .ownership
+            .last(&state.core.image(), OwnershipCheck::clone);
         let was_owner = recent.as_ref().is_some_and(|check| check.lockout.is_none());
         if let Some(check) = recent.filter(|check| check.began_at >= since) {
             return Ok(check);
         }
-        let mut offsets = state.metadata_cache.offsets();
-        let (began_at, before) = (state.clock.monotonic(), committed_marker(&state.image()));
+        let mut offsets = state.core.metadata_cache.offsets();
+        let (began_at, before) = (
+            state.core.clock.monotonic(),
+            committed_marker(&state.core.image()),
+        );
         let generation = state
+            .core
             .image()
             .remote_generation()
             .map_or(0, |own| own.current);
         let listing = self.list_generation(state, generation).await?;
-        let judge = || listing.judge(before, committed_marker(&state.image()));
+        let judge = || listing.judge(before, committed_marker(&state.core.image()));
         if was_owner {
             let explained = offsets.wait_for(|_| judge() != OwnershipVerdict::Foreign);
             let _is_explained = timeout(METADATA_WAIT, explained).await.is_ok();
@@ -224,7 +231,7 @@ impl RemoteLogManager {
         let former = self.ownership.last.lock().replace(check.clone());
         if let Some(reason) = &check.lockout
             && former.is_none_or(|former| former.lockout != check.lockout)
-            && (!reason.may_be_transient() || self.ownership.is_inherited(&state.image()))
+            && (!reason.may_be_transient() || self.ownership.is_inherited(&state.core.image()))
         {
             tracing::warn!(%reason, "this broker is locked out of the bucket");
         }
@@ -241,7 +248,7 @@ impl RemoteLogManager {
         generation: i64,
         verdict: OwnershipVerdict,
     ) -> Option<BucketLockout> {
-        let image = state.image();
+        let image = state.core.image();
         match verdict {
             OwnershipVerdict::Sealed(successor) if successor != generation => {
                 return Some(BucketLockout::Replaced(successor));
@@ -251,7 +258,7 @@ impl RemoteLogManager {
             }
             _ => {}
         }
-        if image.broker_bucket(state.node_id()).is_none() {
+        if image.broker_bucket(state.core.node_id()).is_none() {
             return Some(BucketLockout::Unconfirmed);
         }
         if let Some((url, _)) = image.cluster_bucket()
@@ -260,9 +267,9 @@ impl RemoteLogManager {
             return Some(BucketLockout::OtherUrl(url.to_owned()));
         }
         if let Some(claim) = image.bucket_claim()
-            && !image.is_at_claimed_address(state.node_id())
+            && !image.is_at_claimed_address(state.core.node_id())
             && self.ownership.is_inherited(&image)
-            && state.clock.monotonic() < self.ownership.started_at + OWNER_SILENCE
+            && state.core.clock.monotonic() < self.ownership.started_at + OWNER_SILENCE
         {
             // A running steward at a claimed address adds this broker's to the next marker.
             return Some(

@@ -79,7 +79,7 @@ mod tests {
         let remote = server.remote.expect("a bucket");
         let broker = TestBroker::start().await;
         let id = broker.create_replicated("t", &[1]).await;
-        let partition = broker.state.partitions.get(id, 0).expect("there");
+        let partition = broker.state.core.partitions.get(id, 0).expect("there");
         let policy = || of_partition(&partition, &remote, Duration::ZERO);
         broker
             .set_topic_config("t", "local.retention.ms", "5")

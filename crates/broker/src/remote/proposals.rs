@@ -108,17 +108,23 @@ impl RemoteDeps {
         cause: v1::Cause,
     ) -> Result<Vec<ErrorCode>, rpc::Error> {
         let request = RemoteStorageRequest {
-            broker: self.node_id(),
-            broker_epoch: self.broker_epoch(),
+            broker: self.core.node_id(),
+            broker_epoch: self.core.broker_epoch(),
             cause,
             change,
         };
         let response = self
+            .core
             .controllers
             .alter_remote_storage(&request, STEP_TIMEOUT)
             .await?;
         let offset = response.metadata_offset;
-        if !self.metadata_cache.wait_for(offset, STEP_TIMEOUT).await {
+        if !self
+            .core
+            .metadata_cache
+            .wait_for(offset, STEP_TIMEOUT)
+            .await
+        {
             return Err(rpc::Error::NoController {
                 waited: STEP_TIMEOUT,
                 last: "the change was decided, but this broker has not applied it yet".to_owned(),

@@ -138,7 +138,7 @@ impl ArchiveTurn<'_> {
 
     /// Whether the pointer still names the manifest that a restore with `--accept-data-loss` has chosen.
     fn is_loss_accepted(self, pointer: &TieredState) -> bool {
-        let image = self.state.image();
+        let image = self.state.core.image();
         let generation = image.remote_generation();
         (pointer
             .manifest

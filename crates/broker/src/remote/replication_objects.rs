@@ -74,9 +74,9 @@ impl ObjectUploader<'_> {
             checksum: ObjectChecksum::of(&contents).value(),
         };
         let name = replication_object_name(
-            self.state.cluster_id(),
+            self.state.core.cluster_id(),
             object.generation,
-            self.state.node_id(),
+            self.state.core.node_id(),
             object.id,
         );
         self.has_written.store(true, Relaxed);

@@ -26,8 +26,9 @@ pub(super) async fn run(
         let inputs = ObjectSweepInputs {
             has_written: has_written.swap(false, Relaxed),
             has_listed_objects: !listed.is_empty(),
-            is_steward: state.is_remote_steward(&state.image()),
+            is_steward: state.is_remote_steward(&state.core.image()),
             live_broker_count: state
+                .core
                 .image()
                 .brokers()
                 .filter(|broker| broker.is_live())
@@ -72,11 +73,11 @@ async fn sweep(
 }
 
 fn prefixes(state: &RemoteDeps, generation: i64, scope: ObjectSweepScope) -> Vec<String> {
-    let prefix = |generation| replication_prefix(state.cluster_id(), generation);
+    let prefix = |generation| replication_prefix(state.core.cluster_id(), generation);
     if scope == ObjectSweepScope::OwnFolder {
-        return vec![format!("{}{}", prefix(generation), state.node_id())];
+        return vec![format!("{}{}", prefix(generation), state.core.node_id())];
     }
-    let image = state.image();
+    let image = state.core.image();
     let owner = image.remote_generation().filter(|own| own.owns_ancestors);
     let ancestors = owner
         .into_iter()

@@ -24,12 +24,15 @@ impl RemoteLogManager {
             return Ok(true);
         };
         // A deposed leader would take its partitions for idle.
-        let is_leader = state.lease.is_valid(&*state.clock, &state.metadata_cache);
+        let is_leader = state
+            .core
+            .lease
+            .is_valid(&*state.core.clock, &state.core.metadata_cache);
         if !is_leader || !self.owns_bucket(state).await? {
             return Ok(false);
         }
-        self.require_mounted(state.cluster_id()).await?;
-        let name = restore_points_name(state.cluster_id(), generation, state.node_id());
+        self.require_mounted(state.core.cluster_id()).await?;
+        let name = restore_points_name(state.core.cluster_id(), generation, state.core.node_id());
         self.bucket.put(&name, points.encode()).await?;
         Ok(true)
     }
@@ -37,14 +40,14 @@ impl RemoteLogManager {
     /// The generation and the points; `None` if there are none, or if `raudal.version` is too low.
     fn restore_points(&self, state: &RemoteDeps) -> Option<(i64, BrokerRestorePoints)> {
         let (led, backup) = (self.scheduler.led(), self.backup_status());
-        let now_ms = state.cluster_clock.now_ms();
+        let now_ms = state.core.cluster_clock.now_ms();
         let points = led.iter().filter_map(|led| {
             let point = led.restore_point.lock().point()?;
             Some((led.partition.key(), led.epoch, point))
         });
         let points = Vec::from_iter(points);
         // The image is read last, so that every point was observed before the end of its leader's epoch.
-        let image = Arc::clone(&state.image());
+        let image = Arc::clone(&state.core.image());
         let current = points.into_iter().filter(|((topic_id, index), epoch, _)| {
             (image.partition(*topic_id, *index)).is_some_and(|found| found.leader_epoch == *epoch)
         });
@@ -65,7 +68,7 @@ pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
     let (mut written, mut written_at) = (None, Duration::ZERO);
     loop {
         sleep(remote.config.backup_interval).await;
-        let now = state.clock.monotonic();
+        let now = state.core.clock.monotonic();
         let offsets = remote.restore_points(state).map(|(generation, points)| {
             let partitions = points.partitions.iter();
             let partitions = Vec::from_iter(partitions.map(|(key, point)| (*key, point.offset)));

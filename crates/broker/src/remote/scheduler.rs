@@ -143,10 +143,11 @@ impl ArchiveScheduler {
         before: &MetadataImage,
         delta: &MetadataDelta,
     ) {
-        let image = state.image();
+        let image = state.core.image();
         if before.remote_generation() != image.remote_generation() {
             self.add(
                 state
+                    .core
                     .partitions
                     .all()
                     .iter()
@@ -246,8 +247,8 @@ impl ArchiveScheduler {
     /// Follows `remote.log.manager.copier.thread.pool.size`, and returns the new number of permits.
     fn resize(&self, state: &RemoteDeps, permits: usize) -> usize {
         let wanted = setting(
-            &state.config,
-            &state.image(),
+            &state.core.config,
+            &state.core.image(),
             "remote.log.manager.copier.thread.pool.size",
         );
         let wanted = usize::try_from(wanted).unwrap_or(1);
@@ -264,10 +265,13 @@ impl RemoteLogManager {
         partition: &Arc<Partition>,
         job: impl FnOnce(&Partition) -> T + Send + 'static,
     ) -> Result<T, ArchiveError> {
-        if state.is_on_failed_disk(partition) {
+        if state.core.is_on_failed_disk(partition) {
             return Err(ArchiveError::NotLeader);
         }
-        let directory = state.log_dirs.directory_of(partition.topic_partition());
+        let directory = state
+            .core
+            .log_dirs
+            .directory_of(partition.topic_partition());
         let partition = Arc::clone(partition);
         let queued = self
             .scheduler
@@ -280,21 +284,21 @@ impl RemoteLogManager {
 /// A new archiver, if this broker is elected for the partition and it uses the bucket. A pointer precedes every write
 /// and is never removed, so an archiver that has written anything lasts for its whole epoch.
 fn elected(state: &RemoteDeps, (topic_id, index): PartitionKey) -> Option<ArchivedPartition> {
-    let image = state.image();
+    let image = state.core.image();
     let generation = image.remote_generation()?.current;
     let registration = image.partition(topic_id, index)?;
-    let partition = state.partitions.get(topic_id, index)?;
+    let partition = state.core.partitions.get(topic_id, index)?;
     let uses_bucket = image.tiered_state(topic_id, index).is_some()
         || partition
             .settings()
             .tiering_mode
             .is_some_and(|mode| mode != TieringMode::Disabled);
     let epoch = registration.leader_epoch;
-    (uses_bucket && registration.leader == Some(state.node_id())).then(|| ArchivedPartition {
+    (uses_bucket && registration.leader == Some(state.core.node_id())).then(|| ArchivedPartition {
         partition,
         epoch,
         generation,
-        elected_at: state.clock.monotonic(),
+        elected_at: state.core.clock.monotonic(),
         archiver: Mutex::new(PartitionArchiver::new(topic_id, generation, epoch)),
         status: Mutex::default(),
         restore_point: Mutex::default(),

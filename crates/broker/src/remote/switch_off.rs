@@ -51,7 +51,7 @@ impl ArchiveTurn<'_> {
             return Ok(Some(SwitchOffDelay::Download));
         }
         if !others.is_empty() {
-            let starts = [(self.state.node_id(), Some(own))]
+            let starts = [(self.state.core.node_id(), Some(own))]
                 .into_iter()
                 .chain(others);
             let named = starts.filter_map(|(id, start)| Some(format!("broker {id}: {}", start?)));
@@ -67,7 +67,7 @@ impl ArchiveTurn<'_> {
                 return Ok(Some(SwitchOffDelay::Damage(lost)));
             }
             // With its former start offset, a restart would delete the downloaded segments.
-            let log_dirs = Arc::clone(&self.state.log_dirs);
+            let log_dirs = Arc::clone(&self.state.core.log_dirs);
             self.on_disk(move |partition| {
                 log_dirs.checkpoint_log_starts(std::slice::from_ref(partition.topic_partition()))
             })

@@ -39,7 +39,7 @@ impl RemoteLogManager {
         cause: v1::Cause,
     ) -> Result<(), TakeOverError> {
         let refuse = |reason: String| Err(TakeOverError::Refused(reason));
-        let image = Arc::clone(&state.image());
+        let image = Arc::clone(&state.core.image());
         let Some(generation) = image
             .remote_generation()
             .filter(|own| own.current == query.generation)
@@ -49,7 +49,9 @@ impl RemoteLogManager {
                 query.generation
             ));
         };
-        let check = self.check_ownership(state, state.clock.monotonic()).await?;
+        let check = self
+            .check_ownership(state, state.core.clock.monotonic())
+            .await?;
         // A restored cluster may not have marked its generation yet.
         let is_starting = |lockout: &BucketLockout| {
             lockout.may_be_transient() && image.bucket_claim().is_none() && !query.force
@@ -60,7 +62,7 @@ impl RemoteLogManager {
             Some(lockout @ (BucketLockout::OtherUrl(_) | BucketLockout::Unconfirmed)) => {
                 return refuse(lockout.to_string());
             }
-            Some(lockout) if !query.force || steward(&image) != Some(state.node_id()) => {
+            Some(lockout) if !query.force || steward(&image) != Some(state.core.node_id()) => {
                 return refuse(lockout.to_string());
             }
             Some(_) => true,
@@ -96,11 +98,15 @@ impl RemoteLogManager {
             return Ok(commit(RemoteStorageChange::TakeOver(generation.current)).await?);
         }
         commit(RemoteStorageChange::RenewGeneration(generation.current)).await?;
-        let check = self.check_ownership(state, state.clock.monotonic()).await?;
+        let check = self
+            .check_ownership(state, state.core.clock.monotonic())
+            .await?;
         self.seal(state, &sealed, check.generation).await?;
         match claims::mark(state, self, &check).await {
             // The steward's own task may have been first.
-            Err(UpkeepError::Controller(_)) if state.image().bucket_claim().is_some() => Ok(()),
+            Err(UpkeepError::Controller(_)) if state.core.image().bucket_claim().is_some() => {
+                Ok(())
+            }
             marked => Ok(marked?),
         }
     }
@@ -112,7 +118,7 @@ impl RemoteLogManager {
         successor: i64,
     ) -> Result<(), bucket::Error> {
         for &generation in generations {
-            let prefix = backup_prefix(state.cluster_id(), generation);
+            let prefix = backup_prefix(state.core.cluster_id(), generation);
             self.bucket
                 .put(&seal_name(&prefix, successor), Bytes::new())
                 .await?;

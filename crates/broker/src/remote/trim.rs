@@ -9,15 +9,19 @@ use super::{RemoteDeps, RemoteLogManager, policy};
 
 /// Queues the work on the disks' threads. It visits all replicas, but only while a log directory is full.
 pub(super) fn trim_full_followers(state: &RemoteDeps, remote: &RemoteLogManager) {
-    if !state.log_dirs.is_any_full() || remote.lockout(&state.image()).is_some() {
+    if !state.core.log_dirs.is_any_full() || remote.lockout(&state.core.image()).is_some() {
         return;
     }
     let (now_ms, retention_check) = (
-        state.cluster_clock.now_ms(),
-        state.config.logs.log_retention_check_interval,
+        state.core.cluster_clock.now_ms(),
+        state.core.config.logs.log_retention_check_interval,
     );
-    let generation = state.image().remote_generation().map(|own| own.current);
-    for partition in state.partitions.all() {
+    let generation = state
+        .core
+        .image()
+        .remote_generation()
+        .map(|own| own.current);
+    for partition in state.core.partitions.all() {
         // An earlier generation's objects may be lost, which only the leader finds out.
         let manifest = partition
             .tiered_pointer()
@@ -30,7 +34,7 @@ pub(super) fn trim_full_followers(state: &RemoteDeps, remote: &RemoteLogManager)
         let limits =
             policy::of_partition(&partition, &remote.config, retention_check).local_limits();
         let partition = Arc::clone(&partition);
-        let _is_queued = state.workers.run(move || {
+        let _is_queued = state.core.workers.run(move || {
             if let Err(error) = partition.apply_local_retention(limits, now_ms) {
                 warn!(partition = %partition.topic_partition(), %error, "cannot apply local retention");
             }

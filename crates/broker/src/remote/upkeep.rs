@@ -30,8 +30,11 @@ pub(crate) enum UpkeepError {
 impl RemoteDeps {
     /// Whether this broker does the cluster-wide work in the bucket. Its lease can return without a new image.
     pub(crate) fn is_remote_steward(&self, image: &MetadataImage) -> bool {
-        steward(image) == Some(self.node_id())
-            && self.lease.is_valid(&*self.clock, &self.metadata_cache)
+        steward(image) == Some(self.core.node_id())
+            && self
+                .core
+                .lease
+                .is_valid(&*self.core.clock, &self.core.metadata_cache)
     }
 }
 
@@ -48,7 +51,7 @@ pub(crate) fn steward(image: &MetadataImage) -> Option<NodeId> {
 
 /// Follows the image until it is dropped. It has a timer only while a purge is pending.
 pub(super) async fn run(state: &RemoteDeps, remote: &RemoteLogManager) {
-    let mut offsets = state.metadata_cache.offsets();
+    let mut offsets = state.core.metadata_cache.offsets();
     let mut backoff = remote.config.retry_backoff;
     loop {
         offsets.mark_unchanged();
@@ -76,7 +79,7 @@ async fn do_due_work(
     state: &RemoteDeps,
     remote: &RemoteLogManager,
 ) -> Result<Option<Duration>, UpkeepError> {
-    let image = Arc::clone(&state.image());
+    let image = Arc::clone(&state.core.image());
     let Some(generation) = image.remote_generation() else {
         let change = RemoteStorageChange::CreateGeneration;
         state
@@ -84,12 +87,12 @@ async fn do_due_work(
             .await?;
         return Ok(None);
     };
-    if steward(&image) != Some(state.node_id()) {
+    if steward(&image) != Some(state.core.node_id()) {
         return Ok(None);
     }
     let (mut next, mut failure) = (None::<Duration>, None);
     for topic in image.deleted_remote_topics() {
-        let Some(now_ms) = state.cluster_clock.expiry_ms() else {
+        let Some(now_ms) = state.core.cluster_clock.expiry_ms() else {
             return Ok(Some(remote.config.retry_backoff));
         };
         let Some(wait) = time_until_purge(topic, generation, remote.config.purge_delay, now_ms)
@@ -100,7 +103,7 @@ async fn do_due_work(
             next = Some(next.map_or(wait, |next| next.min(wait)));
             continue;
         }
-        if !state.is_remote_steward(&state.image()) {
+        if !state.is_remote_steward(&state.core.image()) {
             return Ok(Some(remote.config.retry_backoff_max));
         }
         if let Some(hold) = remote.deletion_hold(state) {
@@ -150,7 +153,7 @@ async fn purge(
     }
     let mut awaits_take_over = false;
     for folder in topic.folders() {
-        let prefix = |generation| topic_prefix(state.cluster_id(), generation, folder);
+        let prefix = |generation| topic_prefix(state.core.cluster_id(), generation, folder);
         delete_folder(bucket, &prefix(generation.current)).await?;
         for ancestor in &generation.ancestors {
             if generation.owns_ancestors {

@@ -86,8 +86,8 @@ impl ArchiveTurn<'_> {
                 return Ok(scan);
             }
             let rate = setting(
-                &self.state.config,
-                &self.state.image(),
+                &self.state.core.config,
+                &self.state.core.image(),
                 "remote.log.manager.copy.max.bytes.per.second",
             );
             let pause = self

@@ -54,7 +54,7 @@ impl CleanOffsetClient {
     /// The lowest clean offset of the replicas, if all are in sync and report one. A single replica has no limit. Blocks.
     pub(crate) fn lowest(&self, partition: &TopicPartition) -> Option<Offset> {
         let state = self.state.upgrade()?;
-        let image = state.image();
+        let image = state.core.image();
         let registration = image
             .topic(&partition.topic)?
             .partition(partition.partition)?;
@@ -76,7 +76,7 @@ impl CleanOffsetClient {
             let others = registration
                 .replicas
                 .iter()
-                .filter(|node| **node != state.node_id());
+                .filter(|node| **node != state.core.node_id());
             std::iter::once(own)
                 .chain(others.map(remote_progress))
                 .collect()
@@ -89,14 +89,15 @@ impl CleanOffsetClient {
         node: NodeId,
         request: &ListOffsetsRequest,
     ) -> Option<ListOffsetsResponse> {
-        let now = state.clock.monotonic();
+        let now = state.core.clock.monotonic();
         if self.retry_at.lock().get(&node).is_some_and(|at| now < *at) {
             return None;
         }
         let _context = self.runtime.enter();
         let call = state
+            .core
             .peers
-            .call(state.broker_epoch(), node, request, VERSION);
+            .call(state.core.broker_epoch(), node, request, VERSION);
         // A timer of the runtime would not fire once the runtime has stopped.
         let (sender, receiver) = mpsc::sync_channel(1);
         let _task = AbortOnDropHandle::new(tokio::spawn(async move { sender.send(call.await) }));
@@ -155,10 +156,10 @@ fn local_progress(
     index: PartitionIndex,
     epoch: PartitionEpoch,
 ) -> Option<CompactionProgress> {
-    let partition = state.partitions.get_by_name(topic, index)?;
+    let partition = state.core.partitions.get_by_name(topic, index)?;
     let progress = partition.compaction_progress(LOCK_TIMEOUT)?;
     // The image is read last, so it has every replica that copied from this log before it was compacted.
-    let image = state.metadata_cache.coming();
+    let image = state.core.metadata_cache.coming();
     let registration = image.partition(partition.topic_id(), index)?;
     let is_in_sync = registration.isr.len() == registration.replicas.len();
     (is_in_sync && registration.partition_epoch == epoch).then_some(progress)

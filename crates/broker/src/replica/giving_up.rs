@@ -17,13 +17,17 @@ use crate::partition::Partition;
 /// space, so no preferred election brings them back. Call it about once a second while a directory is full.
 pub(crate) fn relieve_full_directories(state: &ReplicationState) {
     // A leader serves no reads while it waits for the controller, which is probably unreachable without a lease.
-    if !state.lease.is_valid(&*state.clock, &state.metadata_cache) {
+    if !state
+        .core
+        .lease
+        .is_valid(&*state.core.clock, &state.core.metadata_cache)
+    {
         return;
     }
-    let (image, local) = (state.image(), state.node_id());
+    let (image, local) = (state.core.image(), state.core.node_id());
     for (topic, index, known) in image.partitions_of(local) {
         let key = (topic.id(), index);
-        if let Some(partition) = state.partitions.get(topic.id(), index)
+        if let Some(partition) = state.core.partitions.get(topic.id(), index)
             && partition.is_in_full_directory()
             && is_writable_without(&image, key, &[local])
         {
@@ -42,19 +46,19 @@ impl ReplicationState {
     /// One full directory is enough while it has a leader that cannot give up. Fencing moves that leadership and keeps the
     /// replica in the ELR. It does not repeat, because the directory's replicas rejoin no ISR.
     pub(crate) fn wants_fencing(&self) -> bool {
-        if !self.log_dirs.is_any_full() {
+        if !self.core.log_dirs.is_any_full() {
             return false;
         }
-        let (image, local) = (self.image(), self.node_id());
+        let (image, local) = (self.core.image(), self.core.node_id());
         let has_stuck_leader = || {
             image.partitions_of(local).any(|(topic, index, known)| {
-                let partition = self.partitions.get(topic.id(), index);
+                let partition = self.core.partitions.get(topic.id(), index);
                 known.leader == Some(local)
                     && partition.is_some_and(|it| it.is_in_full_directory())
                     && !is_writable_without(&image, (topic.id(), index), &[local])
             })
         };
-        image.can_spare(local) && (self.log_dirs.are_all_full() || has_stuck_leader())
+        image.can_spare(local) && (self.core.log_dirs.are_all_full() || has_stuck_leader())
     }
 }
 
@@ -93,7 +97,7 @@ fn request(
     (topic_id, index): PartitionKey,
     replica: Option<&Partition>,
 ) -> Option<PartitionUpdate> {
-    let (local, topic) = (state.node_id(), image.topic_by_id(topic_id)?);
+    let (local, topic) = (state.core.node_id(), image.topic_by_id(topic_id)?);
     let known = topic.partition(index)?;
     if known.leader != Some(local) {
         return None;
@@ -111,7 +115,7 @@ fn request(
         !stays_eligible
             && known.isr.len() + known.elr.len() == 1
             && (known.fallback_replica).is_some_and(|node| image.is_replica_live(known, node))
-            && state.topic_settings(image, topic.name()).is_durable()
+            && state.core.topic_settings(image, topic.name()).is_durable()
     };
     if isr.is_empty() && !known.elr.iter().any(|node| may_lead(&node)) && !can_fall_back() {
         return None;
@@ -152,7 +156,7 @@ pub(crate) async fn give_up<F: Future<Output = Result<Vec<AlterPartitionOutcome>
             warn!(%error, count = asked.len(), "no other leader yet for partitions whose logs cannot be opened or written, or lack records");
             if !matches!(error, Error::Rejected { .. }) {
                 // It may have been done: what is told from here on rests on newer metadata.
-                state.lease.end();
+                state.core.lease.end();
             }
             asked.iter().flatten().for_each(|it| it.resume());
             return;
@@ -178,8 +182,8 @@ fn prepare(
     state: &ReplicationState,
     key: PartitionKey,
 ) -> Option<(PartitionUpdate, Option<Arc<Partition>>)> {
-    let partition = state.partitions.get(key.0, key.1);
-    let image = state.image();
+    let partition = state.core.partitions.get(key.0, key.1);
+    let image = state.core.image();
     let update = request(state, &image, key, partition.as_deref())?;
     // The ISR may have shrunk since the partition was queued.
     let is_spare = is_writable_without(&image, key, &update.incomplete);
@@ -193,7 +197,7 @@ fn prepare(
 /// Whether another replica leads by now, which the metadata are about to tell.
 fn is_replaced(state: &ReplicationState, answer: &AlterPartitionOutcome) -> bool {
     match answer {
-        Ok(changed) => changed.leader != Some(state.node_id()),
+        Ok(changed) => changed.leader != Some(state.core.node_id()),
         Err(error) => matches!(
             error,
             AlterPartitionError::NotLeader | AlterPartitionError::FencedLeaderEpoch

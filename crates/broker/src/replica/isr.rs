@@ -66,19 +66,19 @@ pub(crate) async fn keep_isrs(
             _ = looks.tick() => true,
             () = isr.news.notified() => false,
         };
-        let now = state.clock.monotonic();
+        let now = state.core.clock.monotonic();
         let partitions = if is_turn {
             turn += 1;
-            isr.turn(&state.partitions, now, turn)
+            isr.turn(&state.core.partitions, now, turn)
         } else {
-            isr.take(&state.partitions, now)
+            isr.take(&state.core.partitions, now)
         };
         let (mut asked, mut unfit) = (Vec::new(), Vec::new());
         for (index, some) in partitions.chunks(CHECKS_PER_TURN).enumerate() {
             if index > 0 {
                 yield_now().await;
             }
-            let (more_asked, more_unfit) = proposals(&state, some, state.clock.monotonic());
+            let (more_asked, more_unfit) = proposals(&state, some, state.core.clock.monotonic());
             asked.extend(more_asked);
             unfit.extend(more_unfit);
         }
@@ -94,8 +94,8 @@ pub(crate) async fn keep_isrs(
         let send = |updates: Vec<PartitionUpdate>| {
             let state = Arc::clone(&state);
             async move {
-                let (node, epoch) = (state.node_id(), state.broker_epoch());
-                let controllers = &state.controllers;
+                let (node, epoch) = (state.core.node_id(), state.core.broker_epoch());
+                let controllers = &state.core.controllers;
                 let sent = controllers.alter_partitions(node, epoch, &updates, REQUEST_TIMEOUT);
                 sent.await
             }
@@ -131,7 +131,7 @@ fn proposals(
     now: Duration,
 ) -> (Vec<Asked>, Vec<PartitionUpdate>) {
     let mut unfit = Vec::new();
-    let (image, config) = (state.image(), &state.config);
+    let (image, config) = (state.core.image(), &state.core.config);
     let lag_max = config.replication.replica_lag_time_max;
     let (suspects, sick) = (state.suspects.current(now), image.sick_brokers());
     let brokers = image.brokers().map(|broker| broker.id);
@@ -203,13 +203,15 @@ pub(crate) fn unfit_heirs(
 
 /// Tells the controller of [`unfit_heirs`]. Nothing waits for it: the next look tells whether to say it again.
 async fn report(state: &ReplicationState, unfit: &[PartitionUpdate], reported: &mut Reported) {
-    let (node, epoch) = (state.node_id(), state.broker_epoch());
+    let (node, epoch) = (state.core.node_id(), state.core.broker_epoch());
     let told = state
+        .core
         .controllers
         .alter_partitions(node, epoch, unfit, REQUEST_TIMEOUT);
     match told.await {
         Ok(answers) => {
-            reported.forget(|(topic_id, index)| state.partitions.get(topic_id, index).is_none());
+            reported
+                .forget(|(topic_id, index)| state.core.partitions.get(topic_id, index).is_none());
             let count = reported.count_new(unfit, &answers);
             if count > 0 {
                 warn!(
@@ -326,7 +328,7 @@ fn on_answer(
     let failure = match answer {
         Ok(changed) => {
             // Else another broker leads by now.
-            if changed.leader == Some(state.node_id())
+            if changed.leader == Some(state.core.node_id())
                 && changed_count.fetch_add(1, Ordering::Relaxed) < LINES_MAX
             {
                 info!(%partition, isr = %list(&changed.isr), "isr changed");

@@ -240,7 +240,12 @@ mod tests {
     async fn a_task_that_sleeps_without_a_timer_is_woken_by_a_new_high_watermark() {
         let (broker, follower) = (TestBroker::start().await, NodeId(2));
         let state = Arc::clone(&broker.state.replication);
-        let epoch = state.image().broker(follower).expect("registered").epoch;
+        let epoch = state
+            .core
+            .image()
+            .broker(follower)
+            .expect("registered")
+            .epoch;
         let (connector, connections) = in_process();
         let config = TransportConfig::bulk();
         let (listener, mut streams, _others) = listen(&config, connections);

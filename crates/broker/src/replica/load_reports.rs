@@ -39,7 +39,7 @@ pub(crate) async fn report_load(
 }
 
 async fn run(state: &Arc<ReplicationState>) -> Result<(), BrokerError> {
-    let mut offsets = state.metadata_cache.offsets();
+    let mut offsets = state.core.metadata_cache.offsets();
     let mut sampler = LoadSampler::default();
     loop {
         let schedule = ReportSchedule::of(state);
@@ -62,9 +62,9 @@ struct ReportSchedule {
 
 impl ReportSchedule {
     fn of(state: &ReplicationState) -> Self {
-        let image = state.image();
-        let own = image.broker(state.node_id());
-        let own = own.filter(|broker| broker.epoch == state.broker_epoch());
+        let image = state.core.image();
+        let own = image.broker(state.core.node_id());
+        let own = own.filter(|broker| broker.epoch == state.core.broker_epoch());
         Self {
             interval: balance_settings(state, &image).interval,
             registration: own.map(|broker| (broker.epoch, broker.fenced)),
@@ -74,7 +74,7 @@ impl ReportSchedule {
 }
 
 pub(super) fn balance_settings(state: &ReplicationState, image: &MetadataImage) -> BalanceSettings {
-    BalanceSettings::of(image, |key| state.config.properties.get(key))
+    BalanceSettings::of(image, |key| state.core.config.properties.get(key))
 }
 
 /// Sends a report, and then a full one if the controller requests it.
@@ -119,6 +119,7 @@ async fn send(
     let mut response = LoadReportResponse::default();
     for request in requests {
         response = state
+            .core
             .controllers
             .report_load(request, REQUEST_TIMEOUT)
             .await?;
@@ -150,19 +151,22 @@ struct BrokerActivity {
 impl LoadSampler {
     /// The requests of the next report. May wait for the disk.
     pub(crate) fn next_report(&mut self, state: &ReplicationState) -> Vec<BrokerLoadReport> {
-        let image = Arc::clone(&state.image());
-        let (settings, now) = (balance_settings(state, &image), state.clock.monotonic());
+        let image = Arc::clone(&state.core.image());
+        let (settings, now) = (
+            balance_settings(state, &image),
+            state.core.clock.monotonic(),
+        );
         let moves = directory_moves::ongoing(&state.directory_moves).into_iter();
         let moves: HashMap<_, _> = moves
             .map(|(key, target, copied)| (key, (target, copied)))
             .collect();
         let header = LoadReportHeader {
-            broker: state.node_id(),
-            broker_epoch: state.broker_epoch(),
-            is_disk_full: state.log_dirs.are_all_full(),
-            directories: directory_moves::directory_models(state),
+            broker: state.core.node_id(),
+            broker_epoch: state.core.broker_epoch(),
+            is_disk_full: state.core.log_dirs.are_all_full(),
+            directories: directory_moves::directory_models(&state.core),
         };
-        let traffic = state.partitions.traffic();
+        let traffic = state.core.partitions.traffic();
         let activity = BrokerActivity {
             metadata_offset: image.offset(),
             appended_bytes: traffic.appended_bytes(),
@@ -179,23 +183,28 @@ impl LoadSampler {
             .last_scan
             .is_some_and(|(at, before)| before == activity && now.saturating_sub(at) < age_max);
         if !(is_unchanged && self.tracker.is_idle()) {
-            let samples = state.partitions.all().into_iter().filter_map(|partition| {
-                let (key, name) = (partition.key(), partition.topic_partition());
-                let directory = state.log_dirs.directory_of(name)?;
-                // The locks of a log on a failed disk may never be released.
-                header
-                    .directories
-                    .iter()
-                    .find(|online| online.id == directory)?;
-                let registration = image.partition(key.0, key.1)?;
-                Some(ReplicaSample {
-                    directory,
-                    future: moves.get(&key).copied(),
-                    is_in_sync: registration.isr.contains(&header.broker),
-                    is_leader: registration.leader == Some(header.broker),
-                    ..partition.load_sample()
-                })
-            });
+            let samples = state
+                .core
+                .partitions
+                .all()
+                .into_iter()
+                .filter_map(|partition| {
+                    let (key, name) = (partition.key(), partition.topic_partition());
+                    let directory = state.core.log_dirs.directory_of(name)?;
+                    // The locks of a log on a failed disk may never be released.
+                    header
+                        .directories
+                        .iter()
+                        .find(|online| online.id == directory)?;
+                    let registration = image.partition(key.0, key.1)?;
+                    Some(ReplicaSample {
+                        directory,
+                        future: moves.get(&key).copied(),
+                        is_in_sync: registration.isr.contains(&header.broker),
+                        is_leader: registration.leader == Some(header.broker),
+                        ..partition.load_sample()
+                    })
+                });
             self.tracker.sample(samples, &settings, now);
             self.last_scan = Some((now, activity));
         }

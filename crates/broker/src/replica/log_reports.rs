@@ -32,7 +32,7 @@ pub(crate) async fn tell_logs(
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let reporting = async {
-        let mut metadata_cache = state.metadata_cache.offsets();
+        let mut metadata_cache = state.core.metadata_cache.offsets();
         loop {
             metadata_cache.mark_unchanged();
             let has_reported = report(&state).await;
@@ -57,9 +57,9 @@ async fn report(state: &Arc<ReplicationState>) -> bool {
     let reports = collecting.await.unwrap_or_default();
     let mut blockers = Vec::new();
     for report in &reports {
-        let (node, epoch) = (state.node_id(), state.broker_epoch());
+        let (node, epoch) = (state.core.node_id(), state.core.broker_epoch());
         let response =
-            (state.controllers).report_replica_logs(node, epoch, report, REQUEST_TIMEOUT);
+            (state.core.controllers).report_replica_logs(node, epoch, report, REQUEST_TIMEOUT);
         match response.await {
             Ok(reasons) => blockers = reasons,
             Err(error) => debug!(%error, "the logs cannot be reported to the controller"),
@@ -73,10 +73,10 @@ async fn report(state: &Arc<ReplicationState>) -> bool {
 fn collect(state: &ReplicationState) -> Vec<BrokerLogReport> {
     let image = {
         // An older image than the one that is being applied would remove the brokers that this one has added.
-        let _applying = state.applying.lock();
-        let image = Arc::clone(&state.image());
-        state.recovery.update(&state.log_dirs, |recovery| {
-            recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.node_id())
+        let _applying = state.core.applying.lock();
+        let image = Arc::clone(&state.core.image());
+        state.recovery.update(&state.core.log_dirs, |recovery| {
+            recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.core.node_id())
         });
         image
     };
@@ -86,7 +86,7 @@ fn collect(state: &ReplicationState) -> Vec<BrokerLogReport> {
         .collect();
     let mut logs = Vec::new();
     for of_topic in incomplete.chunk_by(|a, b| a.0.id() == b.0.id()) {
-        let is_durable = (state.topic_settings(&image, of_topic[0].0.name())).is_durable();
+        let is_durable = (state.core.topic_settings(&image, of_topic[0].0.name())).is_durable();
         logs.extend(of_topic.iter().map(|&(topic, index)| {
             let log = inspect_log(state, topic, index);
             ((topic.id(), index), LogReport { log, is_durable })
@@ -101,7 +101,7 @@ fn collect(state: &ReplicationState) -> Vec<BrokerLogReport> {
 
 fn inspect_log(state: &ReplicationState, topic: &TopicImage, index: PartitionIndex) -> ReportedLog {
     let name = TopicPartition::new(Arc::clone(topic.name()), index);
-    let log_dirs = &state.log_dirs;
+    let log_dirs = &state.core.log_dirs;
     let unopened = |high_watermark| {
         ReportedLog::Damaged(LogDamage {
             position: LogPosition::new(0, 0, high_watermark, &[]),
@@ -111,8 +111,8 @@ fn inspect_log(state: &ReplicationState, topic: &TopicImage, index: PartitionInd
     let key = (topic.id(), index);
     let (log, has_failed) = {
         // During a retry, a log that does not open is not among the failed partitions, and would be reported as empty.
-        let _applying = state.applying.lock();
-        (log_dirs.log(&name), state.failed_partitions.has(key))
+        let _applying = state.core.applying.lock();
+        (log_dirs.log(&name), state.core.failed_partitions.has(key))
     };
     let Some(log) = log.filter(|_| !log_dirs.is_on_failed_disk(&name)) else {
         if state.unclaimed.has(key) || log_dirs.status().iter().any(|dir| dir.offline.is_some()) {

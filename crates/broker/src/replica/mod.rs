@@ -41,7 +41,7 @@ use self::recovery::BrokerRecovery;
 use self::strays::StrayLogState;
 use self::suspects::SuspectFollowers;
 use self::throttle::ReplicationQuotaManager;
-use crate::broker_core::{BrokerCore, deref_to_core};
+use crate::broker_core::BrokerCore;
 use crate::directory_moves::DirectoryMoveManager;
 use crate::partition::TailBudget;
 use crate::partition::unclaimed::UnclaimedLogs;
@@ -62,7 +62,7 @@ pub(crate) use sender::send_to_followers;
 /// The state that the replication tasks of a broker share.
 #[derive(Debug)]
 pub(crate) struct ReplicationState {
-    core: Arc<BrokerCore>,
+    pub(crate) core: Arc<BrokerCore>,
     directory_moves: Arc<DirectoryMoveManager>,
     /// `None` if the broker has no bucket.
     bucket: Option<BucketClient>,
@@ -81,8 +81,6 @@ pub(crate) struct ReplicationState {
     move_inflow: AtomicU64,
     next_session: AtomicU64,
 }
-
-deref_to_core!(ReplicationState);
 
 impl ReplicationState {
     pub(crate) fn new(

@@ -117,8 +117,9 @@ async fn serve(state: Arc<ReplicationState>, stream: IncomingStream, stop: Cance
     if let Some(Ended::Broken(ReplicationStreamError::Failed(_))) = &ended {
         let state = stream.followed.state();
         state
+            .core
             .recently_lost
-            .on_broken(leader, state.clock.monotonic());
+            .on_broken(leader, state.core.clock.monotonic());
     }
     run_paced(stream.receiver.end(&mut stream.followed)).await;
     match ended {
@@ -168,7 +169,7 @@ struct FromLeader {
 
 impl FromLeader {
     async fn run(&mut self, acks: AckSender, mut frames: FrameReceiver) -> Ended {
-        let mut metadata_cache = self.followed.state().metadata_cache.offsets();
+        let mut metadata_cache = self.followed.state().core.metadata_cache.offsets();
         let late_acks = Arc::clone(&self.late_acks);
         let mut timer = LazyTimer::new();
         loop {

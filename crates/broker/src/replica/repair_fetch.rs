@@ -69,8 +69,8 @@ impl RepairFetcher<'_> {
         let (topic_id, partition) = self.partition.key();
         FetchRequest {
             replica_state: ReplicaState {
-                replica_id: self.state.node_id().0,
-                replica_epoch: self.state.broker_epoch().0,
+                replica_id: self.state.core.node_id().0,
+                replica_epoch: self.state.core.broker_epoch().0,
             },
             session_epoch: part,
             topics: vec![FetchTopic {
@@ -93,7 +93,7 @@ impl RepairFetcher<'_> {
         let (state, name) = (self.state, self.partition.topic_partition());
         let quota = &state.follower_throttle;
         loop {
-            while let Some(pause) = quota.pause(state, name, state.node_id()) {
+            while let Some(pause) = quota.pause(state, name, state.core.node_id()) {
                 self.signal.wait(pause).continue_value()?;
             }
             let mut response = self.call(source, request)?;
@@ -105,17 +105,18 @@ impl RepairFetcher<'_> {
             }
             let data = response.responses.pop()?.partitions.pop()?;
             if let Some(records) = &data.records {
-                quota.spend(state, name, state.node_id(), records.len());
+                quota.spend(state, name, state.core.node_id(), records.len());
             }
             return Some(data);
         }
     }
 
     fn call(&self, source: NodeId, request: &FetchRequest) -> Option<FetchResponse> {
-        let call = self
-            .state
-            .peers
-            .call(self.state.broker_epoch(), source, request, VERSION);
+        let call =
+            self.state
+                .core
+                .peers
+                .call(self.state.core.broker_epoch(), source, request, VERSION);
         // A timer of the runtime would not fire once the runtime has stopped.
         let (sender, receiver) = mpsc::sync_channel(1);
         let _task = AbortOnDropHandle::new(tokio::spawn(async move { sender.send(call.await) }));
@@ -138,6 +139,7 @@ async fn try_serve(state: &ReplicationState, request: &FetchRequest) -> Option<F
         .ok()?
         .checked_mul(PART_BYTES)?;
     if !state
+        .core
         .image()
         .partition(topic_id, wanted.partition)?
         .replicas
@@ -145,7 +147,7 @@ async fn try_serve(state: &ReplicationState, request: &FetchRequest) -> Option<F
     {
         return None;
     }
-    let partition = state.partitions.get(topic_id, wanted.partition)?;
+    let partition = state.core.partitions.get(topic_id, wanted.partition)?;
     let (quota, name) = (&state.leader_throttle, partition.topic_partition());
     if let Some(pause) = quota.pause(state, name, caller) {
         return Some(FetchResponse {
@@ -164,6 +166,7 @@ async fn try_serve(state: &ReplicationState, request: &FetchRequest) -> Option<F
     };
     let source = Arc::clone(&partition);
     let read = state
+        .core
         .workers
         .run_if_wanted(move |_| storage::read_for_repair(source.log(), wanted));
     let piece = read.ok()?.await.ok()?;

@@ -60,10 +60,10 @@ struct Target {
 impl Target {
     /// The follower as the image knows it.
     fn of(state: &ReplicationState, peer: &FollowerPeer) -> Option<Self> {
-        let image = state.image();
+        let image = state.core.image();
         let broker = image.broker(peer.follower)?;
         Some(Self {
-            address: address_of(broker, &state.config.listeners.inter_broker_name)?,
+            address: address_of(broker, &state.core.config.listeners.inter_broker_name)?,
             broker_epoch: broker.epoch,
             token: IncarnationToken::of(broker.incarnation),
         })
@@ -110,15 +110,15 @@ async fn connect_and_talk(
 ) {
     let (follower, lane) = (peer.follower, peer.lane);
     let hello = StreamHello {
-        cluster_id: state.cluster_id().to_owned(),
-        leader: state.node_id(),
-        leader_broker_epoch: state.broker_epoch(),
+        cluster_id: state.core.cluster_id().to_owned(),
+        leader: state.core.node_id(),
+        leader_broker_epoch: state.core.broker_epoch(),
         follower,
         follower_broker_epoch: target.broker_epoch,
         lane,
         token: Some(target.token),
     };
-    let connector = state.dialler.to(target.address.clone());
+    let connector = state.core.dialler.to(target.address.clone());
     let config = TransportConfig::bulk();
     peer.responses.expect_response();
     let (frames, acks) = match dial(&connector, &config, hello).await {
@@ -151,8 +151,9 @@ async fn connect_and_talk(
     let ended = conversation.run(frames, acks).await;
     if let LeaderStreamEnd::Broken(ReplicationStreamError::Failed(_)) = &ended {
         state
+            .core
             .recently_lost
-            .on_broken(follower, state.clock.monotonic());
+            .on_broken(follower, state.core.clock.monotonic());
     }
     conversation.end().await;
     if began.elapsed() > GOOD_AFTER || matches!(ended, LeaderStreamEnd::Done) {

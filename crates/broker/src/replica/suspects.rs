@@ -38,7 +38,7 @@ impl SuspectFollowers {
 impl ReplicationState {
     /// Notes the followers that have left an ISR, and checks the ISRs of a broker whose maintenance begins.
     pub(crate) fn review_followers(&self, before: &MetadataImage, delta: &MetadataDelta) {
-        let (image, now) = (self.image(), self.clock.monotonic());
+        let (image, now) = (self.core.image(), self.core.clock.monotonic());
         for (topic_id, index) in delta.partitions() {
             if let Some(former) = before.partition(topic_id, index)
                 && let Some(current) = image.partition(topic_id, index)
@@ -52,8 +52,8 @@ impl ReplicationState {
             }
         }
         if (delta.configs.values()).any(|keys| keys.contains(BROKER_MAINTENANCE)) {
-            for (topic, index, known) in image.partitions_of(self.node_id()) {
-                if known.leader == Some(self.node_id()) {
+            for (topic, index, known) in image.partitions_of(self.core.node_id()) {
+                if known.leader == Some(self.core.node_id()) {
                     self.isr.watch.add((topic.id(), index));
                 }
             }

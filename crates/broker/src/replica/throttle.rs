@@ -82,7 +82,7 @@ impl ReplicationQuotaManager {
             return None;
         }
         let pauses = self
-            .limits(state, state.node_id(), partition, follower)
+            .limits(state, state.core.node_id(), partition, follower)
             .filter_map(|(key, rate)| {
                 let debt = *self.debts.lock().get(&key)?;
                 time_for(debt.bytes, rate).checked_sub(debt.since.elapsed())
@@ -101,7 +101,7 @@ impl ReplicationQuotaManager {
         follower: NodeId,
         bytes: usize,
     ) {
-        for (key, rate) in self.limits(state, state.node_id(), partition, follower) {
+        for (key, rate) in self.limits(state, state.core.node_id(), partition, follower) {
             let mut debts = self.debts.lock();
             let now = Instant::now();
             let rest = debts.get(&key).map_or(0, |debt| debt.rest(rate, now));
@@ -128,7 +128,7 @@ impl ReplicationQuotaManager {
         partition: &TopicPartition,
         follower: NodeId,
     ) -> impl Iterator<Item = (ThrottleKey, u64)> {
-        let image = state.image();
+        let image = state.core.image();
         let inflow = state.move_inflow.load(Ordering::Relaxed);
         let topic = image.topic(&partition.topic);
         let registration = topic.and_then(|topic| topic.partition(partition.partition));

@@ -45,6 +45,7 @@ pub(super) async fn answer(
         None
     };
     let partition = state
+        .core
         .partitions
         .get_by_name(TOPIC, 0)
         .ok_or(RegistryCallError::NotNow)?;
@@ -73,7 +74,7 @@ pub(super) async fn answer(
     match done.await.as_deref() {
         Ok([AckOutcome::Committed]) => {
             for event in events {
-                state.events.record(event);
+                state.core.events.record(event);
             }
             // Replaying the change now spares a much later call from replaying the whole log.
             let state = Arc::clone(state);
@@ -107,11 +108,11 @@ fn decide(
         }
     };
     let elected_epoch = loaded.elected_epoch;
-    let is_sure = loaded.is_complete() && state.has_leader_lease(partition);
+    let is_sure = loaded.is_complete() && state.core.has_leader_lease(partition);
     if !is_sure && is_patient {
         return Err(RegistryCallError::NotNow);
     }
-    let image = Arc::clone(&state.image());
+    let image = Arc::clone(&state.core.image());
     let identity = question.user.as_ref().map(|(principal, host)| {
         ClientIdentity::new(
             Principal::parse(principal)
@@ -123,7 +124,7 @@ fn decide(
     });
     let authorizer = identity
         .as_ref()
-        .map_or(Authorizer::OPEN, |client| client.guard(state, &image));
+        .map_or(Authorizer::OPEN, |client| client.guard(&state.core, &image));
     let RegistryDecision {
         reply,
         records,
@@ -188,7 +189,7 @@ fn append(
 ) -> Result<PartitionAppendInfo, RegistryCallError> {
     let records = records.into_iter();
     let records = records.map(|record| Ok((record.key.into(), record.value.map(Into::into))));
-    let batch = batch_of(records, None, state.cluster_clock.now_ms())
+    let batch = batch_of(records, None, state.core.cluster_clock.now_ms())
         .map_err(|_too_large| RegistryCallError::NotNow)?;
     partition
         .append_own(batch, elected_epoch)

@@ -52,7 +52,7 @@ pub(crate) async fn for_validation(
     call: RegistryRequest,
     within: Duration,
 ) -> Option<Bytes> {
-    if state.image().topic(TOPIC).is_none() {
+    if state.core.image().topic(TOPIC).is_none() {
         return Some(refusal(40403, "There is no schema registry"));
     }
     let request = ForwardedRegistryRequest {
@@ -88,7 +88,7 @@ async fn ask(
         loop {
             let is_patient = start.elapsed() < TIMEOUT;
             let answer = match leader(state) {
-                Some(node) if node == state.node_id() => {
+                Some(node) if node == state.core.node_id() => {
                     lead::answer(state, Arc::clone(&question), is_patient).await
                 }
                 Some(node) => forward(state, node, &question, is_patient).await,
@@ -109,7 +109,7 @@ async fn ask(
 }
 
 fn leader(state: &BrokerState) -> Option<NodeId> {
-    let image = state.image();
+    let image = state.core.image();
     image.partition(image.topic(TOPIC)?.id(), 0)?.leader
 }
 
@@ -126,10 +126,13 @@ async fn forward(
         version: 0,
         body: body.into(),
     };
-    let call = state.peers.call_raw(state.broker_epoch(), node, request);
+    let call = state
+        .core
+        .peers
+        .call_raw(state.core.broker_epoch(), node, request);
     // A broker that hangs does not close its connections.
     let replaced = async {
-        let mut metadata_cache = state.metadata_cache.offsets();
+        let mut metadata_cache = state.core.metadata_cache.offsets();
         while leader(state) == Some(node) && metadata_cache.changed().await.is_ok() {}
     };
     tokio::select! {

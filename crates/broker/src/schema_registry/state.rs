@@ -57,7 +57,7 @@ impl SchemaRegistryLeader {
         partition: &Arc<Partition>,
         broker: &BrokerState,
     ) -> Result<&'s mut LoadedRegistry, ShardLoadError> {
-        let now = broker.clock.monotonic();
+        let now = broker.core.clock.monotonic();
         let mut loaded = match slot.take().filter(|loaded| loaded.is_current(partition)) {
             Some(loaded) => loaded,
             None => {
@@ -93,7 +93,7 @@ impl SchemaRegistryLeader {
 
 fn restored_ends(broker: &BrokerState) -> Vec<Offset> {
     // Unlike the published image, this one is never older than the election.
-    let image = broker.metadata_cache.coming();
+    let image = broker.core.metadata_cache.coming();
     let partition = (image.topic(registry::TOPIC)).and_then(|topic| topic.partition(0));
     let ends = partition.iter().flat_map(|found| &found.restored_ends);
     ends.map(|end| end.end_offset).collect()

@@ -21,7 +21,7 @@ const CONFIGS: [(&str, &str); 3] = [
 /// Sets its creation going, unless it is there. Brokers that are down get their replicas, too, and the controller adds
 /// more as brokers join.
 pub(super) fn create(state: &Arc<BrokerState>) {
-    let image = state.image();
+    let image = state.core.image();
     if image.topic(TOPIC).is_some() {
         return;
     }
@@ -47,7 +47,7 @@ pub(super) fn create(state: &Arc<BrokerState>) {
 
 /// Why the topic, which a user may have created, would lose schemas.
 pub(super) fn flaw(state: &BrokerState, image: &MetadataImage) -> Option<String> {
-    let config = state.topic_config(image, TOPIC);
+    let config = state.core.topic_config(image, TOPIC);
     if config.cleanup_delete {
         let remedy = format!("kcli config set topic/{TOPIC} cleanup.policy=compact");
         return Some(format!(

@@ -95,7 +95,7 @@ impl ChunkRead {
                 // The batches before the error are delivered. The fetch that starts there reports it.
                 Err(_) if !self.parts.is_empty() => false,
                 Err(ReadError::Storage(error)) => {
-                    return Err(state.on_failed_fetch(&self.partition, &error));
+                    return Err(state.core.on_failed_fetch(&self.partition, &error));
                 }
                 Err(_) => return Ok(None),
             };

@@ -123,12 +123,14 @@ pub(super) async fn write(
                 // Without sessions nothing else would notice that the group was deleted.
                 let mut phase = share.phase.lock();
                 if phase.session_count == 0 {
-                    phase.verification_wanted_at = state.clock.monotonic();
+                    phase.verification_wanted_at = state.core.clock.monotonic();
                 }
             }
             share.change(&state, |loaded| {
                 share.report_dead_letter_failure(&state, loaded, &error.to_string());
-                loaded.delivery.dead_letters_failed(state.clock.monotonic());
+                loaded
+                    .delivery
+                    .dead_letters_failed(state.core.clock.monotonic());
             });
         }
     }
@@ -145,10 +147,10 @@ async fn write_all(
         .as_deref()
         .ok_or(DeadLetterError::Missing)?;
     create_if_allowed(state, topic).await?;
-    check_target(state, &state.image(), topic)?;
+    check_target(state, &state.core.image(), topic)?;
     let (target, now_ms) = (
-        state.topic_config(&state.image(), topic),
-        state.cluster_clock.append_ms(),
+        state.core.topic_config(&state.core.image(), topic),
+        state.core.cluster_clock.append_ms(),
     );
     let mut builder = DeadLetterBuilder {
         state: Arc::clone(state),
@@ -164,6 +166,7 @@ async fn write_all(
     while !builder.ranges.is_empty() {
         builder.is_copy_denied = builder.copies_records && is_copy_denied(state, share, topic);
         let building = state
+            .core
             .client_workers
             .run_if_wanted(move |_| (builder.next_batch(), builder));
         let built;
@@ -208,10 +211,10 @@ async fn write_all(
 /// Whether a copy in `topic` might reach a client that is denied the source. This is decided for each batch, because
 /// subscriptions and ACLs change after a group is configured.
 fn is_copy_denied(state: &SharePartitionManager, share: &LedSharePartition, topic: &str) -> bool {
-    let Some(policy) = &state.config.access else {
+    let Some(policy) = &state.core.config.access else {
         return false;
     };
-    let (image, source) = (state.image(), share.partition.topic_partition());
+    let (image, source) = (state.core.image(), share.partition.topic_partition());
     let denial =
         image
             .acls()
@@ -235,7 +238,9 @@ fn check_target(
     image: &MetadataImage,
     topic: &str,
 ) -> Result<(), DeadLetterError> {
-    let prefix = state.with_broker_layers(image, |layers| layers.broker_value(PREFIX_KEY));
+    let prefix = state
+        .core
+        .with_broker_layers(image, |layers| layers.broker_value(PREFIX_KEY));
     let prefix = prefix.map(ConfigValue::into_text).unwrap_or_default();
     if topic.starts_with("__") || !topic.starts_with(&prefix) {
         return Err(DeadLetterError::Name);
@@ -248,13 +253,14 @@ fn check_target(
 
 /// Whether the topic is missing, and the first dead letter would create it.
 pub(crate) fn would_create(state: &SharePartitionManager, topic: &str) -> bool {
-    let image = state.image();
+    let image = state.core.image();
     let is_missing = matches!(
         check_target(state, &image, topic),
         Err(DeadLetterError::Missing)
     );
-    let is_allowed =
-        state.with_broker_layers(&image, |layers| layers.broker_value(AUTO_CREATE_KEY));
+    let is_allowed = state
+        .core
+        .with_broker_layers(&image, |layers| layers.broker_value(AUTO_CREATE_KEY));
     is_missing && is_allowed == Some(ConfigValue::Boolean(true))
 }
 
@@ -276,7 +282,7 @@ async fn create_if_allowed(
         }],
         ..CreatableTopic::default()
     };
-    let mut images = state.metadata_cache.offsets();
+    let mut images = state.core.metadata_cache.offsets();
     auto_create::begin(
         &state.coordinators.auto_create,
         vec![topic.into()],
@@ -284,11 +290,11 @@ async fn create_if_allowed(
         auto_create::as_broker,
     );
     let created = async {
-        while state.image().topic(topic).is_none() {
+        while state.core.image().topic(topic).is_none() {
             if let Some(reason) = state
                 .coordinators
                 .auto_create
-                .refusal(topic, state.clock.monotonic())
+                .refusal(topic, state.core.clock.monotonic())
             {
                 return Err(DeadLetterError::NotCreated(reason));
             }
@@ -306,7 +312,7 @@ async fn produce(
     source: PartitionIndex,
     batch: Bytes,
 ) -> Result<(), DeadLetterError> {
-    let image = Arc::clone(&state.image());
+    let image = Arc::clone(&state.core.image());
     check_target(state, &image, topic)?;
     let target = image.topic(topic).ok_or(DeadLetterError::Missing)?;
     let count = PartitionIndex::try_from(target.partition_count()).unwrap_or(PartitionIndex::MAX);
@@ -328,12 +334,14 @@ async fn produce(
             ..TopicProduceData::default()
         }],
     };
-    let response = if leader == state.node_id() {
+    let response = if leader == state.core.node_id() {
         Some(serve_produce(state, request).await)
     } else {
-        let call = state
-            .peers
-            .call(state.broker_epoch(), leader, &request, PRODUCE_VERSION);
+        let call =
+            state
+                .core
+                .peers
+                .call(state.core.broker_epoch(), leader, &request, PRODUCE_VERSION);
         timeout(2 * COMMIT_TIMEOUT, call).await.ok().flatten()
     };
     let code = response.and_then(|response| {
@@ -400,19 +408,25 @@ fn append(
     topic: &str,
     data: &PartitionProduceData,
 ) -> Result<oneshot::Receiver<Vec<AckOutcome>>, ErrorCode> {
-    match check_target(state, &state.image(), topic) {
+    match check_target(state, &state.core.image(), topic) {
         Ok(()) => {}
         Err(DeadLetterError::Missing) => return Err(ErrorCode::UnknownTopicOrPartition),
         Err(_) => return Err(ErrorCode::TopicAuthorizationFailed),
     }
-    let partition = state.partitions.get_by_name(topic, data.index);
+    let partition = state.core.partitions.get_by_name(topic, data.index);
     let partition = partition.ok_or(ErrorCode::NotLeaderOrFollower)?;
     let records = data
         .records
         .as_ref()
         .ok_or(ErrorCode::InvalidRecord)?
         .to_bytes();
-    let appended = partition.append(None, &records, true, true, state.cluster_clock.append_ms());
+    let appended = partition.append(
+        None,
+        &records,
+        true,
+        true,
+        state.core.cluster_clock.append_ms(),
+    );
     let appended = appended.map_err(|error| match error {
         PartitionAppendError::NotLeader => ErrorCode::NotLeaderOrFollower,
         PartitionAppendError::TooFewInSync => ErrorCode::NotEnoughReplicas,

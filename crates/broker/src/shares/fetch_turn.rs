@@ -175,7 +175,8 @@ impl FetchTurn {
                 .any(|other| !other.is_probe && !other.is_unverified);
         }
         let planned = plan.map(|plan| {
-            let (max_records, wall_ms) = (allowance.request.max_records, state.clock.wall_ms());
+            let (max_records, wall_ms) =
+                (allowance.request.max_records, state.core.clock.wall_ms());
             let cursor =
                 (loaded.delivery).read_cursor(member, plan, max_records, visible_end, wall_ms);
             (plan, cursor, loaded.estimate, loaded.kept.clone())
@@ -257,8 +258,8 @@ impl FetchTurn {
         let results = read.results(plan.keys_from);
         let (state, share, member) = (&self.state, &self.share, &self.session.key.member);
         let now = DeliveryTime {
-            monotonic: state.clock.monotonic(),
-            wall_ms: state.clock.wall_ms(),
+            monotonic: state.core.clock.monotonic(),
+            wall_ms: state.core.clock.wall_ms(),
         };
 
         let mut guard = share.phase.lock();

@@ -171,7 +171,7 @@ impl SessionAttachment {
                 unloaded: None,
                 waiters: HashMap::new(),
                 session_count: 1,
-                verified_at: state.clock.monotonic(),
+                verified_at: state.core.clock.monotonic(),
                 verification_wanted_at: Duration::ZERO,
                 is_verifying: false,
             }),
@@ -255,7 +255,7 @@ impl LedSharePartition {
         };
         loaded.refresh(state, &self.key.group);
         loaded.delivery.advance_log_start(view.log_start_offset);
-        let now = state.clock.monotonic();
+        let now = state.core.clock.monotonic();
         let outcome = loaded
             .delivery
             .acknowledge(member, batches, is_renew_ack, now);
@@ -379,9 +379,12 @@ impl LedSharePartition {
             return;
         };
         if loaded.timer.as_ref().is_none_or(|(due, _)| deadline < *due) {
-            let left = deadline.saturating_sub(state.clock.monotonic());
+            let left = deadline.saturating_sub(state.core.clock.monotonic());
             let timer = Arc::new(ShareTimer(Arc::downgrade(self)));
-            loaded.timer = Some((deadline, PurgatoryGuard::new(&state.timers, left, timer)));
+            loaded.timer = Some((
+                deadline,
+                PurgatoryGuard::new(&state.core.timers, left, timer),
+            ));
         }
     }
 
@@ -403,7 +406,7 @@ impl LedSharePartition {
     }
 
     async fn write(self: Arc<Self>, state: Arc<SharePartitionManager>, write: PartitionData) {
-        let (start_offset, began) = (write.start_offset, state.clock.monotonic());
+        let (start_offset, began) = (write.start_offset, state.core.clock.monotonic());
         match persister::write(&state.coordinators, &self.key, write).await {
             Ok(()) => {
                 let mut phase = self.phase.lock();
@@ -450,7 +453,7 @@ impl LedSharePartition {
         if let Some(loaded) = &phase.loaded {
             state
                 .lost_locks
-                .record(&self.key, loaded, state.clock.monotonic());
+                .record(&self.key, loaded, state.core.clock.monotonic());
         }
         phase.unloaded.get_or_insert(cause);
         let (loaded, waiters) = (phase.loaded.take(), std::mem::take(&mut phase.waiters));
@@ -491,7 +494,7 @@ impl DelayedOperation for ShareTimer {
             share.change(&state, |loaded| {
                 loaded.timer = None;
                 loaded.delivery.advance_log_start(view.log_start_offset);
-                loaded.delivery.on_time(state.clock.monotonic());
+                loaded.delivery.on_time(state.core.clock.monotonic());
             });
         }
     }

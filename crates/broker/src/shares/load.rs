@@ -54,7 +54,7 @@ async fn restore(
     let view = share.view(state).ok_or(ErrorCode::NotLeaderOrFollower)?;
     let config = settings.delivery_config();
     let mut delivery = SharePartition::restore(&stored, start_offset, config);
-    let now = state.clock.monotonic();
+    let now = state.core.clock.monotonic();
     state
         .lost_locks
         .apply(share, &mut delivery, read.state_epoch, now);
@@ -86,10 +86,10 @@ async fn reset_offset(
         ShareOffsetReset::ByDuration(age) => age,
     };
     let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
-    let timestamp = state.clock.wall_ms().saturating_sub(age_ms).max(0);
+    let timestamp = state.core.clock.wall_ms().saturating_sub(age_ms).max(0);
     let (end, reader) = (view.high_watermark, view.visible_reader());
-    let search =
-        (state.client_workers).run_if_wanted(move |_| reader.offset_for_timestamp(timestamp, end));
+    let search = (state.core.client_workers)
+        .run_if_wanted(move |_| reader.offset_for_timestamp(timestamp, end));
     let found = async { search.ok()?.await.ok()?.ok() }.await;
     let local = found.ok_or(ErrorCode::NotLeaderOrFollower)?;
     let deadlines =
@@ -140,7 +140,7 @@ pub(super) async fn verify(
     share: Arc<LedSharePartition>,
     (state_epoch, stored_start_offset): (i32, Offset),
 ) {
-    let began = state.clock.monotonic();
+    let began = state.core.clock.monotonic();
     let summary = persister::read_summary(&state.coordinators, &share.key).await;
     let mut phase = share.phase.lock();
     let Some(loaded) = &phase.loaded else {

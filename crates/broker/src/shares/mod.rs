@@ -35,7 +35,7 @@ use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use types::SharePartitionKey;
 
-use crate::broker_core::{BrokerCore, deref_to_core};
+use crate::broker_core::BrokerCore;
 use crate::coordinators::BrokerCoordinators;
 use crate::remote::RemoteDeps;
 
@@ -47,7 +47,7 @@ pub(crate) use sessions::{ShareSession, ShareSessions};
 
 /// The share partitions and share sessions of one broker.
 pub(crate) struct SharePartitionManager {
-    core: Arc<BrokerCore>,
+    pub(crate) core: Arc<BrokerCore>,
     coordinators: Arc<BrokerCoordinators>,
     remote: Arc<RemoteDeps>,
     pub(crate) sessions: ShareSessions,
@@ -69,8 +69,6 @@ pub(crate) struct ShareCounters {
     pub(crate) dead_letters: Counter,
     pub(crate) dead_letter_failures: Counter,
 }
-
-deref_to_core!(SharePartitionManager);
 
 impl SharePartitionManager {
     pub(crate) fn new(

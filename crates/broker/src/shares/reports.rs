@@ -55,7 +55,7 @@ impl LedSharePartition {
     ) {
         if count > 0 {
             state.counters.lost.add(count.unsigned_abs());
-            let (limiter, now) = (&mut loaded.events, state.clock.monotonic());
+            let (limiter, now) = (&mut loaded.events, state.core.clock.monotonic());
             limiter.unreported_loss += count;
             if now >= limiter.next_loss_event {
                 limiter.next_loss_event = now + EVENT_INTERVAL;
@@ -79,7 +79,7 @@ impl LedSharePartition {
         if !delivery.config().order_by_key || delivery.unfinished() < max_locks {
             return;
         }
-        let now = state.clock.monotonic();
+        let now = state.core.clock.monotonic();
         if now < limiter.next_hot_key_check {
             return;
         }
@@ -102,7 +102,7 @@ impl LedSharePartition {
 
     /// This is not an event, because those who may see events need not be allowed to describe ACLs.
     pub(super) fn report_denied_copy(&self, state: &SharePartitionManager, topic: &str, acl: &Acl) {
-        let now = state.clock.monotonic();
+        let now = state.core.clock.monotonic();
         if let Some(loaded) = &mut self.phase.lock().loaded
             && now >= loaded.events.next_denied_copy_warning
         {
@@ -161,7 +161,7 @@ impl LedSharePartition {
         details: Value,
     ) {
         let partition = self.partition.topic_partition();
-        (state.events).record(local_events::of_share_partition(
+        (state.core.events).record(local_events::of_share_partition(
             code,
             partition,
             &self.key.group,

@@ -102,7 +102,7 @@ impl ShareSessions {
             inner: Mutex::new(SessionState {
                 settings: CachedSettings::new(state, &key.group),
                 attached: HashMap::new(),
-                last_fetch_end: state.clock.monotonic(),
+                last_fetch_end: state.core.clock.monotonic(),
             }),
         });
         if let (Some(_), Some(entry)) = (&opened, &connection.entry) {
@@ -227,7 +227,7 @@ impl ShareSession {
         &self,
         state: &Arc<SharePartitionManager>,
     ) -> Vec<impl Future<Output = ()> + use<>> {
-        let since = state.clock.monotonic().saturating_sub(PAUSE);
+        let since = state.core.clock.monotonic().saturating_sub(PAUSE);
         let mut inner = self.inner.lock();
         if inner.last_fetch_end >= since {
             return Vec::new();
@@ -259,7 +259,7 @@ impl ShareSession {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(_) if self.is_closed() => return Err(ErrorCode::NotLeaderOrFollower),
             Entry::Vacant(entry) => {
-                let now = state.clock.monotonic();
+                let now = state.core.clock.monotonic();
                 entry.insert((
                     SessionAttachment::new(state, self.key_of(partition), find()?)?,
                     now,

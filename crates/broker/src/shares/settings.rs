@@ -18,7 +18,7 @@ pub(super) struct CachedSettings {
 
 impl CachedSettings {
     pub(super) fn new(state: &SharePartitionManager, group: &str) -> Self {
-        let image = state.image();
+        let image = state.core.image();
         Self {
             image_offset: image.offset(),
             current: Arc::new(resolve(state, &image, group)),
@@ -27,7 +27,7 @@ impl CachedSettings {
 
     /// Follows the newest image. Returns whether the settings have changed.
     pub(super) fn refresh(&mut self, state: &SharePartitionManager, group: &str) -> bool {
-        if state.image().offset() == self.image_offset {
+        if state.core.image().offset() == self.image_offset {
             return false;
         }
         let before = std::mem::replace(self, Self::new(state, group));
@@ -56,7 +56,7 @@ fn resolve(
     group: &str,
 ) -> ShareGroupSettings {
     let own = image.configs_of(ConfigResourceType::Group, group);
-    let mut settings = state.with_broker_layers(image, |layers| {
+    let mut settings = state.core.with_broker_layers(image, |layers| {
         ShareGroupSettings::of(&ConfigLayers {
             resource: Some(&|key| own.and_then(|set| set.get(key))),
             broker: Some(&|key| layers.broker.and_then(|get| get(key))),

@@ -21,9 +21,9 @@ async fn speak(
     let mut hello = StreamHello {
         cluster_id: "cluster".to_owned(),
         leader: NodeId(1),
-        leader_broker_epoch: pair.leader.state.broker_epoch(),
+        leader_broker_epoch: pair.leader.state.core.broker_epoch(),
         follower: NodeId(2),
-        follower_broker_epoch: pair.follower.state.broker_epoch(),
+        follower_broker_epoch: pair.follower.state.core.broker_epoch(),
         lane: ReplicationLane::Live,
         token,
     };
@@ -61,7 +61,7 @@ async fn a_broker_of_a_copied_cluster_has_the_token_but_may_send_no_request() {
     let pair = Pair::new().await;
     let handler = BrokerRpcHandler(Arc::clone(&pair.follower.state));
     let token = IncarnationToken::of(Uuid::from_bytes([2; 16]));
-    let registered = pair.leader.state.broker_epoch();
+    let registered = pair.leader.state.core.broker_epoch();
     for (broker_epoch, expected) in [(registered, true), (BrokerEpoch(registered.0 + 100), false)] {
         let origin = CallOrigin {
             node: NodeId(1),

@@ -98,7 +98,7 @@ async fn positions_tell_leaders_followers_and_strangers_apart() {
     assert_eq!((led.state, led.high_watermark), (ReplicaState::Leader, 10));
     assert_eq!(position(followed).state, ReplicaState::Follower);
     assert_eq!(position(topic_id("nope")).state, ReplicaState::Absent);
-    let led = broker.state.partitions.get(id, 0).expect("there");
+    let led = broker.state.core.partitions.get(id, 0).expect("there");
     assert!(led.try_stop(Duration::ZERO));
     assert_eq!(position(id).state, ReplicaState::Offline);
 }

@@ -72,7 +72,7 @@ async fn an_idle_broker_scans_its_replicas_only_for_every_thirtieth_load_report(
     let bytes = next_report(&broker, &mut sampler)[&0].bytes;
 
     // Only a scan can notice this change.
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     let third = storage::ValidatedBatch::new(&batch(&["c"])).expect("one batch");
     let appended = partition
         .log()

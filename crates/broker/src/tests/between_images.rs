@@ -38,7 +38,7 @@ impl HeldUp {
         topic: &str,
         records: &[MetadataRecord],
     ) -> Self {
-        let found = broker.state.partitions.get_by_name(topic, 0);
+        let found = broker.state.core.partitions.get_by_name(topic, 0);
         let locked = found.expect("there");
         let (go_on, held) = mpsc::channel();
         let (is_locked, locking) = tokio::sync::oneshot::channel();
@@ -91,7 +91,12 @@ async fn all_are_sent_to_the_new_leader(change: fn(TopicId) -> MetadataRecord, l
     produce.timeout_ms = 30_000;
     let produced = writer.connection.send(&produce, 13).expect("sent");
     let polled = reader.connection.send(&poll, 17).expect("sent");
-    let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
+    let partition = broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there");
     while partition.watcher_count() == 0 || partition.log().lock().log_end_offset() == 0 {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
@@ -130,6 +135,7 @@ async fn all_are_sent_to_the_new_leader(change: fn(TopicId) -> MetadataRecord, l
     let shown = || {
         broker
             .state
+            .core
             .image()
             .partition(id, 0)
             .and_then(|it| it.leader)
@@ -165,7 +171,7 @@ async fn active_partitions_of_a_wide_failover_do_not_wait_for_idle_ones() {
         ..v1::PartitionChange::default()
     });
     let elections: Vec<_> = elections.map(MetadataRecord::from).collect();
-    let cache = &broker.state.metadata_cache;
+    let cache = &broker.state.core.metadata_cache;
     let mut offsets = cache.offsets();
     let held_up = HeldUp::apply_with_locked_log(&broker, "wide", &elections).await;
 
@@ -173,7 +179,7 @@ async fn active_partitions_of_a_wide_failover_do_not_wait_for_idle_ones() {
     woken
         .expect("clients that wait for leaders are woken")
         .unwrap();
-    let active = broker.state.partitions.get(id, ACTIVE).expect("there");
+    let active = broker.state.core.partitions.get(id, ACTIVE).expect("there");
     assert!(active.epoch_end(LeaderEpoch(1), LeaderEpoch(1)).is_ok());
     let epoch_in = |image: &MetadataImage| image.partition(id, ACTIVE).unwrap().leader_epoch.0;
     assert_eq!(

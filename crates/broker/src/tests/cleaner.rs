@@ -76,7 +76,10 @@ impl TestBroker {
     pub(super) async fn compact(&self) -> bool {
         let state = Arc::clone(&self.state);
         let compacted = tokio::task::spawn_blocking(move || {
-            state.log_dirs.housekeep(state.clock.wall_ms(), &|_| None);
+            state
+                .core
+                .log_dirs
+                .housekeep(state.core.clock.wall_ms(), &|_| None);
             clean_once(&BackgroundDeps::new(&state))
         });
         compacted.await.expect("no panic")
@@ -192,7 +195,7 @@ async fn one_log_that_cannot_be_compacted_is_counted_and_does_not_stop_the_other
     *bytes.last_mut().expect("bytes") ^= 1;
     broker.disk.overwrite(&path, &bytes);
     broker.compact().await;
-    assert_eq!(broker.state.log_dirs.uncleanable_count(), 1);
+    assert_eq!(broker.state.core.log_dirs.uncleanable_count(), 1);
     assert_eq!(client.read_all("good").await.len(), 3);
     assert!(!broker.compact().await, "it is not tried again");
 }
@@ -203,7 +206,7 @@ async fn a_wrong_clock_removes_no_tombstone() {
 
     let broker = TestBroker::start().await;
     broker.create_compacted("c").await;
-    broker.state.cluster_clock.on_heartbeat(Some(START_MS));
+    broker.state.core.cluster_clock.on_heartbeat(Some(START_MS));
     let client = broker.client().await;
     client.produce("c", keyed(&["a1", "a-"])).await;
     // The first compaction sets the delete horizon, and the second compares it with the time.

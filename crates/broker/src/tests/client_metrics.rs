@@ -101,7 +101,7 @@ async fn push_about(client: &Client, topic: &str) -> i16 {
 async fn pushes_do_not_use_the_workers_of_fetches() {
     let broker = subscribed().await;
     let client = broker.client().await;
-    drop(broker.state.workers.stop());
+    drop(broker.state.core.workers.stop());
     assert_code(push_about(&client, "t").await, ErrorCode::None);
 }
 

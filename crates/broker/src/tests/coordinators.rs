@@ -82,7 +82,7 @@ async fn with_counters() -> (TestBroker, Counters) {
     let mut counters = None;
     let broker = TestBroker::start_changed(&[], |state| {
         let topic =
-            CoordinatorTopic::of::<CounterShard>(&state.config, KEY_TYPE, ResourceKind::Group);
+            CoordinatorTopic::of::<CounterShard>(&state.core.config, KEY_TYPE, ResourceKind::Group);
         let runtime = CoordinatorRuntime::new(&state.core, topic, (), CoordinatorHooks::default());
         state
             .coordinator_runtimes
@@ -184,6 +184,7 @@ async fn a_registry_leader_that_has_asked_to_be_replaced_does_not_report_a_schem
     assert_eq!(look_up_schema(&broker).await, Some(404));
     let partition = broker
         .state
+        .core
         .partitions
         .get_by_name(SCHEMAS, 0)
         .expect("created");

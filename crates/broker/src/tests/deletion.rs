@@ -82,7 +82,7 @@ impl Leader {
     }
 
     fn partition(&self) -> Arc<Partition> {
-        let partitions = &self.broker.state.partitions;
+        let partitions = &self.broker.state.core.partitions;
         partitions.get_by_name("t", 0).expect("a replica")
     }
 
@@ -107,7 +107,7 @@ impl Leader {
     }
 
     async fn fence(&self, node: i32) {
-        let image = Arc::clone(&self.broker.state.image());
+        let image = Arc::clone(&self.broker.state.core.image());
         let change = v1::BrokerChange {
             broker_id: node,
             broker_epoch: image.broker(NodeId(node)).expect("registered").epoch.0,

@@ -212,7 +212,10 @@ async fn a_restart_resumes_an_operators_move_and_never_recreates_a_moved_log_in_
     for (log_dirs, expected) in [(LOG_DIRS.1, Some(B)), ("/a", None)] {
         let state = restarted(&broker, log_dirs);
         assert_eq!(
-            state.log_dirs.directory_of(&TopicPartition::new("t", 0)),
+            state
+                .core
+                .log_dirs
+                .directory_of(&TopicPartition::new("t", 0)),
             expected
         );
         assert_eq!(reported(&state), [(B, false)]);

@@ -29,12 +29,12 @@ async fn housekeep(broker: &TestBroker) -> Option<i64> {
     let round = move || keep_directory(&state, &BrokerLifecycleState::new(), 0);
     let result = tokio::task::spawn_blocking(round).await.expect("no panic");
     result.expect("the disk works");
-    let partition = broker.state.partitions.get_by_name("t", 0)?;
+    let partition = broker.state.core.partitions.get_by_name("t", 0)?;
     Some(partition.log().lock().log_start_offset())
 }
 
 fn start_heartbeats(broker: &TestBroker) {
-    broker.state.cluster_clock.on_heartbeats_started();
+    broker.state.core.cluster_clock.on_heartbeats_started();
 }
 
 fn report_full_disk(broker: &TestBroker) {
@@ -54,9 +54,9 @@ fn has_deleted_entries(broker: &TestBroker, folder: &str) -> bool {
 #[tokio::test]
 async fn a_clock_that_jumps_ahead_expires_neither_records_nor_producers() {
     let (broker, client) = broker_with_record().await;
-    broker.state.cluster_clock.on_heartbeat(Some(START_MS));
+    broker.state.core.cluster_clock.on_heartbeat(Some(START_MS));
     broker.clock.set_wall_ms(START_MS + MONTH_MS);
-    broker.state.cluster_clock.on_heartbeat(None);
+    broker.state.core.cluster_clock.on_heartbeat(None);
     assert_eq!(housekeep(&broker).await, Some(0));
     let retried = client.produce("t", sequenced(7, 0, 0, &["a"])).await;
     assert_eq!((retried.error_code, retried.base_offset), (0, 0));
@@ -71,7 +71,7 @@ async fn after_a_start_records_expire_only_if_the_cluster_confirms_the_time() {
         broker.clock.set_wall_ms(START_MS + MONTH_MS);
         start_heartbeats(&broker);
         assert_eq!(housekeep(&broker).await, Some(0));
-        let clock = &broker.state.cluster_clock;
+        let clock = &broker.state.core.cluster_clock;
         clock.on_heartbeat(Some(cluster_time_ms));
         broker.clock.advance(Duration::from_mins(5));
         assert_eq!(housekeep(&broker).await, Some(start_offset));
@@ -83,9 +83,9 @@ async fn without_a_cluster_time_no_record_expires() {
     let (broker, _client) = broker_with_record().await;
     broker.clock.advance(MONTH);
     start_heartbeats(&broker);
-    assert!(!broker.state.cluster_clock.is_overdue());
+    assert!(!broker.state.core.cluster_clock.is_overdue());
     broker.clock.advance(MONTH);
-    assert!(broker.state.cluster_clock.is_overdue());
+    assert!(broker.state.core.cluster_clock.is_overdue());
     assert_eq!(housekeep(&broker).await, Some(0));
 }
 
@@ -131,7 +131,7 @@ async fn what_was_written_while_the_clock_was_behind_survives_its_correction() {
     broker
         .set_topic_config("t", "message.timestamp.type", "LogAppendTime")
         .await;
-    broker.state.cluster_clock.on_heartbeat(Some(START_MS));
+    broker.state.core.cluster_clock.on_heartbeat(Some(START_MS));
     broker.clock.set_wall_ms(START_MS - MONTH_MS);
     let produced = client.produce("t", sequenced(7, 0, 1, &["b"])).await;
     assert_eq!(produced.log_append_time_ms, START_MS);

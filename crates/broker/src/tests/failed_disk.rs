@@ -26,7 +26,7 @@ fn hang(broker: &TestBroker, id: TopicId) -> mpsc::Sender<()> {
         hangs.send(()).expect("awaited");
         held.recv().expect_err("dropped");
     });
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     thread::spawn(move || partition.append(None, &batch(&["a"]), false, true, START_MS));
     has_begun.recv().expect("hangs");
     release
@@ -34,7 +34,7 @@ fn hang(broker: &TestBroker, id: TopicId) -> mpsc::Sender<()> {
 
 /// The sync of another partition fails on the same disk.
 fn fail(broker: &TestBroker, id: TopicId) {
-    let partition = broker.state.partitions.get(id, 1).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 1).expect("a replica");
     let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("written");
     broker
@@ -77,7 +77,7 @@ async fn decisions_are_carried_out_while_somebody_waits_for_a_failed_disk() {
     };
     let applied = timeout(Duration::from_secs(20), decisions).await;
     applied.expect("without waiting for the disk");
-    assert!(broker.state.partitions.all().is_empty());
+    assert!(broker.state.core.partitions.all().is_empty());
 }
 
 #[tokio::test]
@@ -92,7 +92,7 @@ async fn a_partition_that_waits_for_a_failed_disk_keeps_no_other_from_being_stop
         &lifecycle_state,
         &ThreadFailureHandler::new(drop),
     );
-    let others = (1..PARTITION_COUNT).map(|index| broker.state.partitions.get(id, index));
+    let others = (1..PARTITION_COUNT).map(|index| broker.state.core.partitions.get(id, index));
     let others: Vec<_> = others.map(|it| it.expect("a replica")).collect();
     let stopped = async {
         while others.iter().any(|it| it.elected_epoch().is_some()) {
@@ -149,7 +149,7 @@ async fn of_two_logs_a_start_opens_the_one_in_the_directory_that_the_metadata_na
     options.log_dirs = Arc::new(open(0..2));
     let state = BrokerState::new(options, None);
     load(&state, image).expect("loaded");
-    assert_eq!(state.log_dirs.directory_of(&name), Some(ids[1]));
-    let log = state.log_dirs.log(&name).expect("open");
+    assert_eq!(state.core.log_dirs.directory_of(&name), Some(ids[1]));
+    let log = state.core.log_dirs.log(&name).expect("open");
     assert_eq!(log.lock().log_end_offset(), 2);
 }

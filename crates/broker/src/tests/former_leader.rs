@@ -20,7 +20,7 @@ async fn speak_as(pair: &Pair, process: BrokerEpoch) -> Result<Stream, DialError
         leader: NodeId(1),
         leader_broker_epoch: process,
         follower: NodeId(2),
-        follower_broker_epoch: pair.follower.state.broker_epoch(),
+        follower_broker_epoch: pair.follower.state.core.broker_epoch(),
         lane: ReplicationLane::Live,
         token: None,
     };
@@ -64,7 +64,7 @@ async fn a_follower_turns_away_a_process_that_is_not_registered_any_more() {
     pair.follower.receive();
     pair.leader.produce(&batch(&["a"]));
     pair.agrees_at(1).await;
-    let former = pair.leader.state.broker_epoch();
+    let former = pair.leader.state.core.broker_epoch();
     let mut stream = speak_as(&pair, former).await.expect("registered still");
     for records in replacement(&pair) {
         pair.follower.apply(&records).await;
@@ -91,7 +91,7 @@ async fn a_leader_that_does_not_tell_what_it_lacks_is_taken_to_have_everything()
     for records in replacement(&pair) {
         pair.follower.apply(&records).await;
     }
-    let process = pair.follower.state.image();
+    let process = pair.follower.state.core.image();
     let process = process.broker(NodeId(1)).expect("registered").epoch;
     let mut stream = speak_as(&pair, process).await.expect("registered");
     let answer = open(&mut stream, 2).await;
@@ -129,7 +129,7 @@ async fn a_leader_that_does_not_tell_what_it_lacks_is_taken_to_have_everything()
 async fn a_follower_lets_a_process_wait_whose_registration_it_has_not_heard_of() {
     let mut pair = Pair::new().await;
     pair.follower.receive();
-    let next = BrokerEpoch(pair.follower.state.image().offset() + 1);
+    let next = BrokerEpoch(pair.follower.state.core.image().offset() + 1);
     let mut stream = speak_as(&pair, next).await.expect("it may be registered");
     let replacement = replacement(&pair);
     let (answer, ()) = tokio::join!(open(&mut stream, 2), async {

@@ -166,7 +166,10 @@ async fn random_bytes_cost_a_connection_and_nothing_else() {
         // An answer, or a closed connection; a forwarded request finds no controller.
         let deadline = std::time::Duration::from_millis(50);
         let _answered = tokio::time::timeout(deadline, sent).await;
-        assert!(broker.state.partitions.all().len() == 1, "round {round}");
+        assert!(
+            broker.state.core.partitions.all().len() == 1,
+            "round {round}"
+        );
     }
     let client = broker.client().await;
     assert_code(

@@ -37,13 +37,13 @@ fn report_free_mib(broker: &TestBroker, free: [u64; 2]) {
             usable_bytes: mib << 20,
         })
     });
-    let directories = broker.state.log_dirs.status().into_iter();
+    let directories = broker.state.core.log_dirs.status().into_iter();
     let spaces: Vec<_> = directories.zip(spaces).collect();
     broker.state.disk_space.look(&spaces);
 }
 
 fn replica(broker: &TestBroker, id: TopicId) -> Arc<Partition> {
-    broker.state.partitions.get(id, 0).expect("a replica")
+    broker.state.core.partitions.get(id, 0).expect("a replica")
 }
 
 fn follows_two(broker: &TestBroker, id: TopicId, epoch: i32) -> bool {
@@ -120,7 +120,13 @@ async fn a_leader_in_a_full_directory_stays_at_the_min_isr_unless_a_demoted_brok
     broker.state.replication.isr.give_up((id, 0));
     assert!(broker.ask(rejected).await.is_empty());
 
-    let epoch = broker.state.image().broker(NodeId(3)).expect("known").epoch;
+    let epoch = broker
+        .state
+        .core
+        .image()
+        .broker(NodeId(3))
+        .expect("known")
+        .epoch;
     let demotion = v1::BrokerChange {
         broker_id: 3,
         broker_epoch: epoch.0,

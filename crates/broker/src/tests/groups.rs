@@ -61,7 +61,7 @@ impl TestBroker {
     }
 
     fn ack(&self, follower: i32, epoch: i32, end: i64) {
-        let partition = self.state.partitions.get_by_name(OFFSETS_TOPIC, 0);
+        let partition = self.state.core.partitions.get_by_name(OFFSETS_TOPIC, 0);
         let partition = partition.expect("there");
         partition
             .on_follower_ack(NodeId(follower), LeaderEpoch(epoch), end)
@@ -70,7 +70,7 @@ impl TestBroker {
 
     /// Waits until the log of the groups ends there.
     async fn has_written(&self, end: i64) {
-        let partition = self.state.partitions.get_by_name(OFFSETS_TOPIC, 0);
+        let partition = self.state.core.partitions.get_by_name(OFFSETS_TOPIC, 0);
         let partition = partition.expect("there");
         let written = async {
             while partition.log().lock().log_end_offset() < end {
@@ -81,7 +81,7 @@ impl TestBroker {
     }
 
     fn log_end(&self) -> i64 {
-        let partition = self.state.partitions.get_by_name(OFFSETS_TOPIC, 0);
+        let partition = self.state.core.partitions.get_by_name(OFFSETS_TOPIC, 0);
         partition.expect("there").log().lock().log_end_offset()
     }
 
@@ -294,7 +294,7 @@ async fn a_leadership_that_is_lost_before_its_log_was_read_is_over() {
     assert_eq!(client.commit(1).await, ErrorCode::NotCoordinator.to_wire());
     // All threads are busy: the log waits for its turn to be read.
     let (release, _) = tokio::sync::broadcast::channel::<()>(1);
-    while let Ok(_done) = broker.state.workers.run({
+    while let Ok(_done) = broker.state.core.workers.run({
         let mut released = release.subscribe();
         move || drop(released.blocking_recv())
     }) {}
@@ -383,7 +383,7 @@ async fn the_topic_of_offsets_stays_small_and_keeps_the_last_commit() {
         broker.set_topic_config(OFFSETS_TOPIC, key, value).await;
     }
     let client = broker.client().await;
-    let partition = broker.state.partitions.get_by_name(OFFSETS_TOPIC, 0);
+    let partition = broker.state.core.partitions.get_by_name(OFFSETS_TOPIC, 0);
     let log = Arc::clone(partition.expect("there").log());
     for offset in 0..200 {
         let sent = client.connection.send(&commit_request(offset), 9);

@@ -62,7 +62,7 @@ async fn a_broker_that_could_not_begin_to_lead_does_so_once_it_can() {
     client.produce_at(13, "t", 1, batch(&["a"])).await;
     broker.disk.plan(None, 0, 1, NO_DESCRIPTORS);
     broker.apply(vec![elect(id, 1, 1)]).await;
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     assert!(partition.is_waiting_to_lead() && !broker.state.disk_space.is_full());
     let lifecycle_state = Arc::new(BrokerLifecycleState::new());
     let thread = HousekeepingThreads::start(
@@ -94,7 +94,7 @@ async fn only_the_last_in_sync_replica_leads_without_space_for_its_epoch() {
         let no_space = DiskFault::Error(std::io::ErrorKind::StorageFull);
         broker.disk.plan(None, 0, 100, no_space);
         broker.apply(vec![elect(id, 1, 1)]).await;
-        let replica = broker.state.partitions.get(id, 0).expect("a replica");
+        let replica = broker.state.core.partitions.get(id, 0).expect("a replica");
         assert!(broker.state.disk_space.is_full());
         assert_eq!(replica.elected_epoch().is_some(), leads, "{isr:?}");
         assert_eq!(replica.is_waiting_to_lead(), !leads, "{isr:?}");
@@ -134,7 +134,7 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
     broker.disk.plan(None, 0, 1, NO_DESCRIPTORS);
     let (state, tried) = (Arc::clone(&broker.state), Arc::new(Mutex::new(None)));
     let (disk, trying) = (broker.disk.clone(), Arc::clone(&tried));
-    let first = state.partitions.get(id, 0).expect("a replica");
+    let first = state.core.partitions.get(id, 0).expect("a replica");
     let try_now = move || {
         *trying.lock() = Some(std::thread::spawn(move || state.retry_failed_partitions()));
         // Without the lock it would lead the first partition now.
@@ -156,7 +156,12 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
         .expect("waited for")
         .expect("no panic");
     for index in [0, 1] {
-        let partition = broker.state.partitions.get(id, index).expect("a replica");
+        let partition = broker
+            .state
+            .core
+            .partitions
+            .get(id, index)
+            .expect("a replica");
         let appended = partition.append(None, &batch(&["b"]), false, true, START_MS);
         let appended = appended.expect("leads");
         assert!(

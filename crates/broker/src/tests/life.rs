@@ -86,7 +86,7 @@ async fn a_process_that_is_not_registered_any_more_stops_without_waiting_for_a_h
     let test = TestBroker::start().await;
     let epoch = |image: &MetadataImage| image.broker(NodeId(1)).expect("registered").epoch;
     let image = test.image.lock().clone();
-    test.state.set_broker_epoch(epoch(&image));
+    test.state.core.set_broker_epoch(epoch(&image));
     assert!(test.state.check_registration(&image).is_ok());
     let v1_again = v1::RegisterBroker {
         broker_id: 1,
@@ -132,7 +132,7 @@ async fn a_broker_trusts_what_it_knows_for_no_longer_than_the_controller_waits_f
         cluster_time_ms: None,
     };
     for (theirs, holds) in [(Some(Duration::from_secs(1)), false), (None, true)] {
-        let sent = broker.state.clock.uptime();
+        let sent = broker.state.core.clock.uptime();
         renew_lease(&broker.state, sent, &heard(theirs));
         assert!(broker.is_valid());
         broker.clock.advance(Duration::from_secs(2));

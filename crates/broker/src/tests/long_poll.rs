@@ -159,7 +159,12 @@ async fn a_client_that_goes_away_leaves_no_watch_behind() {
     let client = broker.client().await;
     let request = poll_request(&client, 0, 1, 30_000);
     let _polled = client.connection.send(&request, 17).expect("sent");
-    let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
+    let partition = broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there");
     eventually_async(testkit::TIMEOUT, async || {
         ok_if(partition.watcher_count() > 0, "no watcher")
     })
@@ -193,7 +198,12 @@ async fn an_idle_partition_of_a_session_ends_a_poll_with_its_records_or_its_dele
         reader.call(&incremental(1, 0), 17).await;
         let request = incremental(2, 1);
         let polled = reader.connection.send(&request, 17).expect("sent");
-        let busy = broker.state.partitions.get_by_name("t", 0).expect("there");
+        let busy = broker
+            .state
+            .core
+            .partitions
+            .get_by_name("t", 0)
+            .expect("there");
         eventually_async(testkit::TIMEOUT, async || {
             ok_if(busy.watcher_count() > 0, "no watcher")
         })

@@ -185,7 +185,12 @@ async fn replicas_that_fall_behind_leave_and_come_back_show() {
         .await
         .produce_at(13, "t", 1, batch(&["a", "b", "c"]))
         .await;
-    let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
+    let partition = broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there");
     for (follower, end) in [(2, 3), (3, 1)] {
         let acked = partition.on_follower_ack(NodeId(follower), LeaderEpoch(0), end);
         acked.expect("counts");

@@ -127,7 +127,12 @@ async fn send(state: &Arc<BrokerState>, append: MirrorAppendPartition) -> Append
 }
 
 fn replica(broker: &TestBroker) -> Arc<Partition> {
-    broker.state.partitions.get_by_name("t", 0).expect("there")
+    broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there")
 }
 
 fn end_of(broker: &TestBroker) -> Offset {
@@ -473,7 +478,7 @@ async fn compaction_keeps_the_source_epoch_and_the_last_batch() {
     replica(&broker).log().lock().flush().expect("flushed");
     let state = Arc::clone(&broker.state);
     let compacted = tokio::task::spawn_blocking(move || {
-        state.log_dirs.housekeep(START_MS, &|_| None);
+        state.core.log_dirs.housekeep(START_MS, &|_| None);
         clean_once(&BackgroundDeps::new(&state))
     });
     assert!(compacted.await.expect("no panic"));

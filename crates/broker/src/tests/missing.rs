@@ -138,7 +138,7 @@ async fn a_file_that_goes_while_the_broker_runs_is_missed_once_a_read_has_not_fo
     let broker = TestBroker::start().await;
     leave_log(&broker.disk, &[]);
     let id = broker.create_replicated("t", &[1]).await;
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     // Everything is synced, and unused files are closed.
     broker.keep_house(130).await;
     lose(&broker.disk, Path::new("/data/t-0"), 2);
@@ -166,10 +166,10 @@ async fn a_leader_with_a_damaged_segment_asks_for_another_leader() {
     let broker = TestBroker::start().await;
     leave_damaged_log(&broker.disk, 2);
     let id = broker.create_replicated("t", &[1, 2, 3]).await;
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     let reader = partition.log().lock().reader();
     reader.read(2 * EACH, 1, END, true).expect_err("damaged");
-    broker.state.report_damage(&partition);
+    broker.state.core.report_damage(&partition);
     broker.keep_house(1).await;
     assert_eq!(broker.state.replication.isr.take_given_up(), [(id, 0)]);
 }
@@ -181,10 +181,10 @@ async fn the_scrubber_finds_damage_that_no_client_reads_unless_it_is_disabled() 
         leave_damaged_log(&broker.disk, 2);
         broker.create_replicated("t", &[1, 2, 3]).await;
         let state = &broker.state;
-        let throttler = IoThrottler::new(Arc::clone(&state.clock));
-        scrub_if_due(state, &throttler, &mut state.log_dirs.scrub_progress());
+        let throttler = IoThrottler::new(Arc::clone(&state.core.clock));
+        scrub_if_due(state, &throttler, &mut state.core.log_dirs.scrub_progress());
         assert_eq!(
-            state.log_dirs.scrub_progress().completed_ms > 0,
+            state.core.log_dirs.scrub_progress().completed_ms > 0,
             rate != "0"
         );
         broker.keep_house(1).await;
@@ -198,11 +198,11 @@ async fn the_scrubber_resumes_from_its_checkpoint_and_pauses_after_a_complete_pa
     leave_damaged_log(&broker.disk, 2);
     let id = broker.create_replicated("t", &[1]).await;
     let state = &broker.state;
-    let stopped = IoThrottler::new(Arc::clone(&state.clock));
+    let stopped = IoThrottler::new(Arc::clone(&state.core.clock));
     stopped.stop();
     let restart_for_one_read = || {
-        scrub_if_due(state, &stopped, &mut state.log_dirs.scrub_progress());
-        let stored = state.log_dirs.scrub_progress();
+        scrub_if_due(state, &stopped, &mut state.core.log_dirs.scrub_progress());
+        let stored = state.core.log_dirs.scrub_progress();
         (stored.completed_ms, stored.position)
     };
     for segment in 1..=COUNT {
@@ -294,7 +294,13 @@ async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
             leader: Some(2),
             ..v1::Partition::default()
         };
-        let epoch = broker.state.image().broker(NodeId(2)).expect("known").epoch;
+        let epoch = broker
+            .state
+            .core
+            .image()
+            .broker(NodeId(2))
+            .expect("known")
+            .epoch;
         let change = v1::BrokerChange {
             broker_id: 2,
             broker_epoch: epoch.0,
@@ -306,9 +312,9 @@ async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
         broker
             .set_topic_config("t", "min.insync.replicas", "1")
             .await;
-        let partition = broker.state.partitions.get(id, 0).expect("a replica");
+        let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
         assert_eq!(
-            broker.state.must_repair_before_following(&partition),
+            broker.state.core.must_repair_before_following(&partition),
             stays_out,
             "{demotion:?}"
         );
@@ -329,7 +335,14 @@ async fn a_log_that_does_not_open_is_set_aside_and_rebuilt_once_it_cannot_be_ele
             .expect("removed");
     })
     .await;
-    assert!(pair.follower.state.partitions.get_by_name("t", 0).is_none());
+    assert!(
+        pair.follower
+            .state
+            .core
+            .partitions
+            .get_by_name("t", 0)
+            .is_none()
+    );
     pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
     pair.follower.receive();
     pair.agrees_at(END).await;
@@ -456,7 +469,7 @@ async fn a_leader_with_missing_records_serves_until_another_replica_is_in_sync()
         let (state, record) = led_by_two(id);
         let asked = broker.ask(|| Ok(state)).await;
         assert_eq!(asked.len(), asked_count);
-        let partition = broker.state.partitions.get(id, 0).expect("a replica");
+        let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
         let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
         assert_eq!(appended.is_ok(), asked.is_empty());
         if asked_count == 1 {
@@ -475,7 +488,7 @@ async fn a_leader_with_missing_records_leads_on_if_the_controller_wants_it() {
     broker.keep_house(1).await;
     let asked = broker.ask(|| Err(AlterPartitionError::Invalid)).await;
     assert_eq!(asked.len(), 1);
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("appended");
     let mut asked = Vec::new();
@@ -503,7 +516,7 @@ async fn a_leader_with_missing_records_asks_no_more_once_another_leader_has_lack
     broker.apply(vec![record]).await;
     broker.keep_house(1).await;
     // The other one lacks them as well, and the leadership comes back.
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     partition.on_missing_at_leader(&partition.missing());
     broker
         .apply(vec![change(2, &[1, 2, 3], &[1, 2, 3], Some(1))])
@@ -528,7 +541,7 @@ async fn a_new_leader_lacks_nothing_of_what_it_writes_where_its_former_leader_la
     let id = broker.create_replicated("t", &[1, 2]).await;
     let (_, led_by_two) = led_by_two(id);
     broker.apply(vec![led_by_two]).await;
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     partition.on_missing_at_leader(std::slice::from_ref(&(2..5)));
     broker
         .apply(vec![change(2, &[1, 2, 3], &[1, 2], Some(1))])
@@ -546,7 +559,7 @@ async fn files_that_are_put_back_end_the_alarm_while_the_broker_runs() {
     let contents = broker.disk.contents(&path).expect("is there");
     lose(&broker.disk, Path::new("/data/t-0"), 2);
     let id = broker.create_replicated("t", &[1]).await;
-    let partition = broker.state.partitions.get(id, 0).expect("a replica");
+    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
     assert_eq!(partition.missing(), [of(2..3)]);
     // Half of it is copied by now.
     let half = &contents[..contents.len() / 2];
@@ -559,7 +572,7 @@ async fn files_that_are_put_back_end_the_alarm_while_the_broker_runs() {
         .expect("written");
     broker.keep_house(61).await;
     assert_eq!(partition.missing(), []);
-    assert!(broker.state.failed_partitions.is_empty());
+    assert!(broker.state.core.failed_partitions.is_empty());
     let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("appended");
 }

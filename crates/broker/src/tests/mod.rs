@@ -133,7 +133,7 @@ impl TestBroker {
         tokio::spawn(server.serve(listener, stop.clone()));
         tokio::spawn({
             let (state, stop) = (Arc::clone(&state), stop.clone());
-            async move { state.timers.get().run(stop).await }
+            async move { state.core.timers.get().run(stop).await }
         });
         for coordinator in state.coordinator_runtimes.clone() {
             tokio::spawn(coordinator.run(Arc::clone(&state.coordinators), stop.clone()));
@@ -194,13 +194,14 @@ impl TestBroker {
             is_fenced: false,
             proven_offset: Some(0),
         };
-        self.state.lease.on_answer(heard, 0);
+        self.state.core.lease.on_answer(heard, 0);
     }
 
     fn is_valid(&self) -> bool {
         self.state
+            .core
             .lease
-            .is_valid(&*self.state.clock, &self.state.metadata_cache)
+            .is_valid(&*self.state.core.clock, &self.state.core.metadata_cache)
     }
 
     fn wants_fencing(&self) -> bool {

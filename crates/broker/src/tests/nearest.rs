@@ -46,7 +46,12 @@ async fn led_here(properties: &[(&str, &str)], isr: &[i32]) -> TestBroker {
 }
 
 fn partition_of(broker: &TestBroker) -> Arc<Partition> {
-    broker.state.partitions.get_by_name("t", 0).expect("there")
+    broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there")
 }
 
 fn ack(broker: &TestBroker, follower: i32, end: i64) {
@@ -280,7 +285,7 @@ async fn an_inferred_rack_redirects_a_consumer_until_it_turns_out_to_ignore_that
         );
     }
     assert_eq!(replicas, [-1, -1, 2, 2, -1]);
-    let bytes = broker.state.zones.traffic.fetch.bytes();
+    let bytes = broker.state.core.zones.traffic.fetch.bytes();
     assert!(
         bytes.same == 0 && bytes.other > 0 && bytes.other == bytes.unknown,
         "{bytes:?}"
@@ -317,10 +322,10 @@ async fn a_lagging_follower_serves_what_it_has_and_then_sends_the_consumer_to_th
                 ..v1::PartitionChange::default()
             };
             if disk_hangs {
-                let image = broker.state.image();
+                let image = broker.state.core.image();
                 let replayed = replay(&image, image.offset() + 1, &[change.into()]);
                 let newer = Arc::new(replayed.expect("replays").0);
-                broker.state.metadata_cache.set_read_ahead(Some(newer));
+                broker.state.core.metadata_cache.set_read_ahead(Some(newer));
             } else {
                 broker.apply(vec![change.into()]).await;
             }

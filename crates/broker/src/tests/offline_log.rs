@@ -23,7 +23,7 @@ const ALWAYS: u64 = 1_000_000;
 
 impl TestBroker {
     fn replica(&self, id: TopicId) -> Arc<Partition> {
-        self.state.partitions.get(id, 0).expect("a replica")
+        self.state.core.partitions.get(id, 0).expect("a replica")
     }
 
     /// What housekeeping does in so many seconds.
@@ -139,7 +139,7 @@ async fn a_leader_whose_log_stays_offline_gives_up_and_follows_once_it_opens() {
 
     broker.apply(vec![record]).await;
     broker.open(id, 2, 1).expect("follows");
-    assert!(broker.state.failed_partitions.is_empty());
+    assert!(broker.state.core.failed_partitions.is_empty());
 }
 
 #[tokio::test]
@@ -221,7 +221,7 @@ async fn a_leader_that_can_write_nothing_gives_up_although_its_log_is_online() {
     assert!(matches!(&asked.await[..], [update] if update.stays_eligible));
     broker.disk.heal();
     broker.keep_house(1).await;
-    assert!(broker.state.failed_partitions.is_empty());
+    assert!(broker.state.core.failed_partitions.is_empty());
     append(&broker, id).expect("appended");
 }
 
@@ -256,16 +256,16 @@ async fn a_log_that_could_not_be_opened_at_all_is_given_up_and_opened_later() {
     disk.create_dir(&folder).expect("created");
     broker.disk.plan(None, 0, ALWAYS, NO_DESCRIPTORS);
     let id = broker.create_replicated("t", &[1, 2]).await;
-    assert!(broker.state.partitions.get(id, 0).is_none());
+    assert!(broker.state.core.partitions.get(id, 0).is_none());
     broker.keep_house(6).await;
     let (state, record) = led_by_two(id);
     assert_eq!(broker.ask(|| Ok(state)).await.len(), 1);
     broker.apply(vec![record]).await;
-    assert!(broker.state.partitions.get(id, 0).is_none());
+    assert!(broker.state.core.partitions.get(id, 0).is_none());
     broker.disk.heal();
     broker.keep_house(20).await;
     broker.open(id, 2, 1).expect("follows");
-    assert!(broker.state.failed_partitions.is_empty());
+    assert!(broker.state.core.failed_partitions.is_empty());
 }
 
 #[tokio::test]
@@ -274,10 +274,20 @@ async fn an_idle_follower_whose_log_goes_offline_is_no_longer_in_sync() {
     pair.follower.receive();
     pair.leader.produce(&batch(&["a"]));
     pair.agrees_at(1).await;
-    let find = |state: &BrokerState| state.partitions.get_by_name("t", 0).expect("a replica");
+    let find = |state: &BrokerState| {
+        state
+            .core
+            .partitions
+            .get_by_name("t", 0)
+            .expect("a replica")
+    };
     let follower = find(&pair.follower.state);
     follower.log().lock().close().expect("closed");
-    pair.follower.state.failed_partitions.add(follower.key());
+    pair.follower
+        .state
+        .core
+        .failed_partitions
+        .add(follower.key());
     let state = Arc::clone(&pair.follower.state);
     let tended = tokio::task::spawn_blocking(move || state.retry_failed_partitions());
     tended.await.expect("no panic");

@@ -115,7 +115,7 @@ async fn an_epoch_from_the_future_has_no_end() {
     assert_eq!(ask(1).await, (0, -1, -1));
 
     // Without a lease, the broker may have a successor that has begun that epoch.
-    broker.state.lease.end();
+    broker.state.core.lease.end();
     assert_eq!(ask(0).await, (0, 0, 1));
     assert_code(ask(1).await.0, ErrorCode::NotLeaderOrFollower);
 }

@@ -46,7 +46,7 @@ impl Node {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
         let flusher = LogFlusherThreads::start(
             &BackgroundDeps::new(&state),
-            &state.sync_queues,
+            &state.core.sync_queues,
             &ThreadFailureHandler::new(|error| panic!("{error}")),
         );
         Self {
@@ -80,7 +80,7 @@ impl Node {
             stop.clone(),
         ));
         let (state, stopped) = (Arc::clone(&self.state), self.stop.clone());
-        tokio::spawn(async move { state.timers.get().run(stopped).await });
+        tokio::spawn(async move { state.core.timers.get().run(stopped).await });
         let stopped = stop.clone();
         tokio::spawn(async move { listener.run(&stopped).await });
         let kafka = Arc::new(KafkaService::new(Arc::clone(&self.state)));
@@ -97,8 +97,8 @@ impl Node {
             *image = newer.clone();
             (newer, delta)
         };
-        if let Some(own) = image.broker(self.state.node_id()) {
-            self.state.set_broker_epoch(own.epoch);
+        if let Some(own) = image.broker(self.state.core.node_id()) {
+            self.state.core.set_broker_epoch(own.epoch);
         }
         let state = Arc::clone(&self.state);
         let applied = tokio::task::spawn_blocking(move || state.apply(image, &delta));
@@ -106,7 +106,7 @@ impl Node {
     }
 
     pub(super) fn partition(&self) -> Arc<Partition> {
-        let partitions = &self.state.partitions;
+        let partitions = &self.state.core.partitions;
         partitions.get_by_name("t", 0).expect("a replica")
     }
 
@@ -332,7 +332,7 @@ async fn other_tasks_run_while_a_follower_gets_a_record_of_very_many_partitions(
     let (mut pair, id) = (Pair::new().await, topic_id("t"));
     let more = (1..COUNT).map(|index| partition(id, index, &[1, 2], &[1, 2], 1));
     pair.apply(&Vec::from_iter(more)).await;
-    for partition in pair.leader.state.partitions.all() {
+    for partition in pair.leader.state.core.partitions.all() {
         let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
         appended.expect("appended");
     }
@@ -346,7 +346,7 @@ async fn other_tasks_run_while_a_follower_gets_a_record_of_very_many_partitions(
     });
     pair.apply(&Vec::from_iter(elected.map(Into::into))).await;
     pair.follower.receive();
-    let (disk, followed) = (&pair.leader.disk, pair.follower.state.partitions.all());
+    let (disk, followed) = (&pair.leader.disk, pair.follower.state.core.partitions.all());
     let (first, mut most) = (disk.calls(), 0);
     let lacks_record = |it: &Arc<Partition>| it.log().lock().log_end_offset() == 0;
     let copied = async {
@@ -401,9 +401,9 @@ async fn another_process_of_the_follower_gets_a_stream_of_its_own() {
     pair.follower.receive();
     pair.leader.produce(&batch(&["a"]));
     pair.agrees_at(1).await;
-    let before = pair.follower.state.broker_epoch();
+    let before = pair.follower.state.core.broker_epoch();
     pair.apply(&[pair.registration(2, 3)]).await;
-    assert!(pair.follower.state.broker_epoch() > before);
+    assert!(pair.follower.state.core.broker_epoch() > before);
     pair.leader.produce(&batch(&["b"]));
     pair.agrees_at(2).await;
     let partition = pair.leader.partition();
@@ -477,7 +477,7 @@ async fn a_follower_copies_a_compacted_log_from_within_a_gap() {
     }
     let state = Arc::clone(&pair.leader.state);
     let compacted = tokio::task::spawn_blocking(move || {
-        state.log_dirs.housekeep(START_MS, &|_| None);
+        state.core.log_dirs.housekeep(START_MS, &|_| None);
         clean_once(&BackgroundDeps::new(&state))
     });
     assert!(compacted.await.expect("no panic"));

@@ -71,7 +71,7 @@ async fn a_forced_codec_compresses_at_the_level_of_the_topic() {
             // Version 3 may not carry zstd, but the broker may store it.
             let answer = client.produce_at(3, &topic, -1, batch(&[&value])).await;
             assert_code(answer.error_code, ErrorCode::None);
-            let partition = broker.state.partitions.get_by_name(&topic, 0);
+            let partition = broker.state.core.partitions.get_by_name(&topic, 0);
             let reader = partition.expect("a replica").log().lock().reader();
             sizes.push(
                 reader
@@ -106,7 +106,7 @@ async fn batches_that_grow_are_not_all_held_in_memory_at_a_custom_level() {
     for (offset, answer) in (0..).zip(&response.responses[0].partition_responses) {
         assert_eq!((answer.error_code, answer.base_offset), (0, offset));
     }
-    let partition = broker.state.partitions.get_by_name("t", 0);
+    let partition = broker.state.core.partitions.get_by_name("t", 0);
     let reader = partition.expect("a replica").log().lock().reader();
     let sizes = [0, 23].map(|offset| {
         let read = reader.read(offset, 1, 24, true);

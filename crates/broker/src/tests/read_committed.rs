@@ -37,7 +37,12 @@ pub(super) fn marker(producer: i64, outcome: Outcome) -> Bytes {
 }
 
 fn partition_of(broker: &TestBroker) -> Arc<Partition> {
-    broker.state.partitions.get_by_name("t", 0).expect("there")
+    broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there")
 }
 
 async fn led_alone() -> (TestBroker, Arc<Partition>, Client) {

@@ -24,7 +24,12 @@ pub(super) fn elect(id: TopicId, leader: i32, partition_epoch: i32) -> MetadataR
 }
 
 fn ack(broker: &TestBroker, follower: i32, epoch: i32, end: i64) {
-    let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
+    let partition = broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there");
     partition
         .on_follower_ack(NodeId(follower), LeaderEpoch(epoch), end)
         .expect("counts");
@@ -53,7 +58,12 @@ async fn acks_all_waits_for_every_in_sync_replica() {
 async fn the_controller_is_told_of_an_eligible_replica_that_came_back_with_too_little() {
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2]).await;
-    let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
+    let partition = broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there");
     let appended = partition.append(None, &batch(&["a", "b"]), false, true, START_MS);
     appended.expect("appended");
     ack(&broker, 2, 0, 2);
@@ -67,7 +77,7 @@ async fn the_controller_is_told_of_an_eligible_replica_that_came_back_with_too_l
     };
     broker.apply(vec![change.into()]).await;
     let unfit = || {
-        let image = broker.state.image();
+        let image = broker.state.core.image();
         let known = image.partition(id, 0).expect("there");
         unfit_heirs(&partition, known).map(|update| (update.isr.len(), update.incomplete))
     };
@@ -219,7 +229,7 @@ async fn a_broker_without_a_replica_says_who_leads() {
 async fn a_replica_that_moves_away_is_dropped() {
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2, 3]).await;
-    assert!(broker.state.partitions.get(id, 0).is_some());
+    assert!(broker.state.core.partitions.get(id, 0).is_some());
     let moved = v1::PartitionChange {
         topic_id: id.0.as_bytes().to_vec().into(),
         index: 0,
@@ -230,6 +240,6 @@ async fn a_replica_that_moves_away_is_dropped() {
         ..v1::PartitionChange::default()
     };
     broker.apply(vec![moved.into()]).await;
-    assert!(broker.state.partitions.get(id, 0).is_none());
-    assert!(broker.state.partitions.get_by_name("t", 0).is_none());
+    assert!(broker.state.core.partitions.get(id, 0).is_none());
+    assert!(broker.state.core.partitions.get_by_name("t", 0).is_none());
 }

@@ -44,7 +44,7 @@ async fn producers_are_forgotten_when_it_is_set_at_run_time() {
     let broker = TestBroker::start_with(&[("producer.id.expiration.ms", "7")]).await;
     broker.create_topic("t", 1).await;
     let expiration = || {
-        let partition = broker.state.partitions.get_by_name("t", 0);
+        let partition = broker.state.core.partitions.get_by_name("t", 0);
         let settings = Arc::clone(&partition.expect("led here").settings());
         settings.log.producer_id_expiration_ms
     };

@@ -140,7 +140,7 @@ async fn a_snapshot_of_several_frames_arrives_between_those_of_other_partitions(
     for index in 1..4 {
         pair.apply(&[partition(topic_id("t"), index, &[1, 2], &[1], 1)])
             .await;
-        let other = pair.leader.state.partitions.get_by_name("t", index);
+        let other = pair.leader.state.core.partitions.get_by_name("t", index);
         other
             .expect("a replica")
             .append_unchecked(&sequenced(1, 0, 0, &["a"]));
@@ -151,7 +151,7 @@ async fn a_snapshot_of_several_frames_arrives_between_those_of_other_partitions(
     pair.ends_at(COUNT).await;
     assert!(start_and_producers(&pair.follower) == (COUNT, Vec::from_iter(0..COUNT)));
     let others = async {
-        for other in pair.follower.state.partitions.all() {
+        for other in pair.follower.state.core.partitions.all() {
             while other.log().lock().producer_count() == 0 {
                 tokio::time::sleep(Duration::from_millis(2)).await;
             }
@@ -205,6 +205,7 @@ async fn a_follower_above_its_leaders_start_stays_in_sync_over_elections_and_rep
     assert!(
         pair.follower
             .state
+            .core
             .log_dirs
             .discarded()
             .expect("listed")

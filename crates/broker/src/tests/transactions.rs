@@ -75,12 +75,22 @@ impl TestBroker {
     }
 
     fn end_of(&self, topic: &str) -> i64 {
-        let partition = self.state.partitions.get_by_name(topic, 0).expect("there");
+        let partition = self
+            .state
+            .core
+            .partitions
+            .get_by_name(topic, 0)
+            .expect("there");
         partition.log().lock().log_end_offset()
     }
 
     fn stable_end(&self) -> i64 {
-        let partition = self.state.partitions.get_by_name("t", 0).expect("there");
+        let partition = self
+            .state
+            .core
+            .partitions
+            .get_by_name("t", 0)
+            .expect("there");
         let high_watermark = partition.high_watermark();
         partition.log().lock().last_stable_offset(high_watermark)
     }
@@ -90,6 +100,7 @@ impl TestBroker {
         until(async || self.end_of(TRANSACTIONS_TOPIC) >= end).await;
         let partition = self
             .state
+            .core
             .partitions
             .get_by_name(TRANSACTIONS_TOPIC, 0)
             .expect("there");
@@ -296,7 +307,7 @@ async fn a_verified_batch_that_the_log_refuses_is_not_overtaken() {
 #[tokio::test]
 async fn a_coordinator_that_may_be_deposed_lists_nothing() {
     let (broker, client) = TestBroker::with_transactions(false).await;
-    broker.state.lease.end();
+    broker.state.core.lease.end();
     assert_eq!(client.states().await, None);
 }
 
@@ -322,7 +333,12 @@ async fn records_whose_transaction_ends_while_they_are_verified_do_not_begin_ano
     let (broker, client) = TestBroker::with_transactions(true).await;
     tokio::join!(client.init(), broker.follow_to(1));
     tokio::join!(client.add(&["t"]), broker.follow_to(2));
-    let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
+    let partition = broker
+        .state
+        .core
+        .partitions
+        .get_by_name("t", 0)
+        .expect("there");
     let producer = types::ProducerIdAndEpoch::new(7, 0);
     let unverified = partition.start_verification(producer).expect("not open");
     tokio::join!(client.end(FIRST, 0, false), broker.follow_to(3));

@@ -21,14 +21,14 @@ async fn validating(schema: &Value) -> TestBroker {
     });
     let (bundle, now) = (
         serde_json::from_value(bundle).unwrap(),
-        broker.state.clock.monotonic(),
+        broker.state.core.clock.monotonic(),
     );
     broker.state.validator.remember(1, bundle, now);
     broker
 }
 
 fn sent(broker: &TestBroker, records: Bytes) -> BatchToValidate {
-    let partition = broker.state.partitions.get_by_name("t", 0).unwrap();
+    let partition = broker.state.core.partitions.get_by_name("t", 0).unwrap();
     BatchToValidate {
         topic: "t".into(),
         settings: Arc::clone(&partition.settings()),
@@ -75,7 +75,7 @@ async fn a_record_that_exceeds_its_own_limit_is_refused_whatever_its_neighbours_
 async fn a_batch_that_is_not_checked_in_time_is_neither_appended_nor_called_invalid() {
     let broker = validating(&json!({})).await;
     let sent = sent(&broker, batch(&[&format!("{PREFIX}1")]));
-    let now = broker.state.clock.monotonic();
+    let now = broker.state.core.clock.monotonic();
     let result = validation::in_full(&broker.state, sent, &mut true, now).await;
     assert!(
         matches!(result, Err(SchemaValidationError::TimedOut)),

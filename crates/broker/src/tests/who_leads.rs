@@ -34,6 +34,7 @@ async fn a_client_that_has_only_come_is_told_at_once_and_an_older_one_once_news_
 
     broker
         .state
+        .core
         .recently_lost
         .on_broken(NodeId(2), Duration::ZERO);
     assert!(

@@ -16,19 +16,19 @@ pub(super) fn answer(asking: &Asking) -> Value {
     let may_describe = asking
         .with_guard(|guard| guard.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER));
     json!({
-        "nodeId": state.node_id().0,
+        "nodeId": state.core.node_id().0,
         "version": env!("CARGO_PKG_VERSION"),
-        "isDraining": may_know.then(|| state.image().is_draining(state.node_id())),
-        "consoles": consoles(&state.config),
+        "isDraining": may_know.then(|| state.core.image().is_draining(state.core.node_id())),
+        "consoles": consoles(&state.core.config),
         "condition": may_describe.then(|| condition(asking)),
-        "groupsClaims": may_describe.then(|| state.config.groups_claims()),
+        "groupsClaims": may_describe.then(|| state.core.config.groups_claims()),
     })
 }
 
 /// The input of health checks. It needs the same permission as `DescribeLogDirs`.
 fn condition(asking: &Asking) -> Value {
     let state = &asking.state;
-    let image = state.image();
+    let image = state.core.image();
     let demoted: Vec<_> = image
         .demoted()
         .map(|(broker, cause)| json!({ "broker": broker.0, "reason": cause.to_string() }))
@@ -39,19 +39,20 @@ fn condition(asking: &Asking) -> Value {
     let in_maintenance: Vec<_> = in_maintenance.collect();
     let fenced = image.brokers().filter(|broker| broker.fenced);
     let fenced: Vec<_> = fenced.map(|broker| broker.id.0).collect();
-    let full = state.log_dirs.full_directories().into_iter();
+    let full = state.core.log_dirs.full_directories().into_iter();
     let full: Vec<_> = full.map(|path| path.display().to_string()).collect();
     let stalling: Vec<_> = state.stalling_peers.lock().iter().map(|id| id.0).collect();
-    let sync_lag = state.log_dirs.sync_lag();
-    let own = image.broker(state.node_id());
-    let address = own.and_then(|own| address_of(own, &state.config.listeners.inter_broker_name));
+    let sync_lag = state.core.log_dirs.sync_lag();
+    let own = image.broker(state.core.node_id());
+    let address =
+        own.and_then(|own| address_of(own, &state.core.config.listeners.inter_broker_name));
     json!({
         "interBrokerAddress": address.as_deref().map(host_and_port),
         "stallingPeers": stalling,
         "diskLatencySeconds": state.disk_latency().unwrap_or_default().as_secs_f64(),
         "syncLagSeconds": sync_lag.is_behind.then_some(sync_lag.duration.as_secs_f64()),
-        "wallMs": state.clock.wall_ms(),
-        "isClockUnconfirmed": state.cluster_clock.is_overdue(),
+        "wallMs": state.core.clock.wall_ms(),
+        "isClockUnconfirmed": state.core.cluster_clock.is_overdue(),
         "isDiskFull": state.disk_space.is_full(),
         "fullLogDirs": full,
         "metadataOffset": image.offset(),
@@ -59,14 +60,14 @@ fn condition(asking: &Asking) -> Value {
         "inMaintenance": in_maintenance,
         "fenced": fenced,
         "blockedShareGroups": share_blocked::answer(asking),
-        "tlsWarnings": net::tls::file_warnings(state.clock.wall_ms()),
+        "tlsWarnings": net::tls::file_warnings(state.core.clock.wall_ms()),
         "producerIds": producer_ids(asking),
         "strayLogs": stray_logs(asking),
     })
 }
 
 fn producer_ids(asking: &Asking) -> Value {
-    let limit = asking.state.log_dirs.producer_limit();
+    let limit = asking.state.core.log_dirs.producer_limit();
     let top = asking
         .state
         .producer_clients

@@ -27,7 +27,7 @@ pub(super) fn require(
     let (state, (operation, resource, name)) = (&asking.state, permission);
     asking.require(operation, resource, name).map_err(|denied| {
         state.audit.denied(
-            state.clock.monotonic(),
+            state.core.clock.monotonic(),
             asking.identity.named(),
             api,
             permission,
@@ -38,9 +38,9 @@ pub(super) fn require(
 
 pub(super) fn audit(asking: &Asking, api: ApiKey, resources: &[&str], message: &str) {
     let state = &asking.state;
-    if state.config.access.is_some() {
+    if state.core.config.access.is_some() {
         state.audit.changed(
-            state.clock.monotonic(),
+            state.core.clock.monotonic(),
             asking.identity.named(),
             api,
             &resources,

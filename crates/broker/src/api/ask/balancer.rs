@@ -60,8 +60,9 @@ async fn forward(
     let invalid_json =
         |error: serde_json::Error| Refused::new(ErrorCode::UnknownServerError, error.to_string());
     let json = serde_json::to_vec(&request).map_err(invalid_json)?;
-    let timeout = state.config.sockets.request_timeout;
+    let timeout = state.core.config.sockets.request_timeout;
     match state
+        .core
         .controllers
         .query_balancer(subject, json.into(), cause(asking), timeout)
         .await

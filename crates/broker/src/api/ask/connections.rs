@@ -10,7 +10,7 @@ use crate::executor::workers::run_blocking;
 /// Requires Describe on the cluster, like `DescribeAcls`, which also reveals principals and hosts.
 pub(super) async fn answer(asking: Asking) -> Result<ConnectionListing, Refused> {
     asking.require(Operation::Describe, ResourceKind::Cluster, CLUSTER)?;
-    let node_id = asking.state.node_id().0;
+    let node_id = asking.state.core.node_id().0;
     let tables = asking.state.metrics.listeners.connection_tables();
     run_blocking(move || ConnectionListing::of(node_id, &tables))
         .await

@@ -22,6 +22,7 @@ pub(super) async fn events(asking: Asking, query: EventQuery) -> Result<EventPag
     let sight = move |event| viewer.with_guard(|authorizer| as_seen_by(authorizer, event));
     let found = asking
         .state
+        .core
         .events
         .events(user.as_str(), query, sight)
         .await;
@@ -39,6 +40,7 @@ pub(super) async fn history(
         .with_guard(|authorizer| authorizer.authorize(Operation::DescribeConfigs, kind, name));
     let mut known = asking
         .state
+        .core
         .events
         .topic_at(question)
         .await

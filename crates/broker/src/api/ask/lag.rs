@@ -47,11 +47,11 @@ pub(super) async fn answer(
 ) -> Result<Option<LagHistoryResponse>, Refused> {
     let (state, id) = (&asking.state, &*query.group);
     asking.require(Operation::Describe, ResourceKind::Group, id)?;
-    let coordinator = partition_of(&state.image(), id).and_then(|(_, it)| it.leader);
-    if coordinator != Some(state.node_id()) {
+    let coordinator = partition_of(&state.core.image(), id).and_then(|(_, it)| it.leader);
+    if coordinator != Some(state.core.node_id()) {
         return Ok(None);
     }
-    let (lags, now) = (&state.metrics.lags, state.clock.monotonic());
+    let (lags, now) = (&state.metrics.lags, state.core.clock.monotonic());
     // A group may be newer than the measurement. One that is beyond the limits would not be in the next one either.
     let will_do = |it: &Arc<LagMeasurement>| it.group(id).is_some() || it.groups_left_out > 0;
     let measurement = match lags.fresh(now).filter(will_do) {
@@ -77,7 +77,7 @@ pub(super) async fn answer(
             &of_topic[0].position.topic,
         )?;
     }
-    let (image, mut silent_leaders) = (state.image(), BTreeSet::new());
+    let (image, mut silent_leaders) = (state.core.image(), BTreeSet::new());
     for unknown in offsets.iter().filter(|it| it.lag().is_none()) {
         let position = &unknown.position;
         let partition = image.partition(position.topic_id, position.partition);

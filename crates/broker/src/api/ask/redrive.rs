@@ -11,7 +11,10 @@ pub(super) fn bypasses_deny(
 ) -> Result<bool, Refused> {
     asking.require(Operation::Describe, ResourceKind::Topic, source)?;
     asking.require(Operation::Read, ResourceKind::Topic, dead_letters)?;
-    let (image, policy) = (asking.state.image(), asking.state.config.access.as_ref());
+    let (image, policy) = (
+        asking.state.core.image(),
+        asking.state.core.config.access.as_ref(),
+    );
     let acls = image.acls();
     let denial = policy.and_then(|policy| {
         acls.denial_bypassed_by_copy(policy, Operation::Write, source, dead_letters)

@@ -10,7 +10,7 @@ use crate::schema_registry;
 const QUESTION_BYTES_MAX: usize = 2 * BODY_BYTES_MAX;
 
 pub(super) fn answer(asking: Asking, question: &[u8]) -> Result<Answering, Refused> {
-    if asking.state.config.http.registry.is_empty() {
+    if asking.state.core.config.http.registry.is_empty() {
         let message = "this broker has no schema.registry.listeners";
         return Err(Refused::new(ErrorCode::UnsupportedVersion, message));
     }

@@ -28,7 +28,7 @@ pub(super) fn manager(state: &BrokerState) -> Result<&RemoteLogManager, Refused>
 /// Starts the uploads of `kcli remote flush`, and returns its time. Requires Alter on the cluster.
 pub(super) fn flush(asking: &Asking) -> Result<TimestampMs, Refused> {
     asking.require(Operation::Alter, ResourceKind::Cluster, CLUSTER)?;
-    let now_ms = asking.state.cluster_clock.now_ms();
+    let now_ms = asking.state.core.cluster_clock.now_ms();
     manager(&asking.state)?.flush(now_ms);
     Ok(now_ms)
 }
@@ -67,7 +67,7 @@ pub(super) async fn on_worker<T: Send + 'static>(
     state: &BrokerState,
     job: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Refused> {
-    let result = state.client_workers.run(job).map_err(|_busy| {
+    let result = state.core.client_workers.run(job).map_err(|_busy| {
         Refused::new(
             ErrorCode::ThrottlingQuotaExceeded,
             "the broker is overloaded",

@@ -26,8 +26,8 @@ pub(super) fn list(
 ) -> Result<Vec<RestorableTopic>, Refused> {
     let delay = manager(&asking.state)?.config.purge_delay;
     let delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
-    let image = asking.state.image();
-    let authorizer = asking.identity.guard(&asking.state, &image);
+    let image = asking.state.core.image();
+    let authorizer = asking.identity.guard(&asking.state.core, &image);
     let visible = image.deleted_remote_topics().filter(|topic| {
         query
             .topic
@@ -144,7 +144,7 @@ fn authorize_restore(asking: &Asking, query: &TopicRestoreQuery) -> Result<(), R
 
 /// Finds the deleted topic. An ID only selects among the deletions of the name that was authorized.
 fn find(asking: &Asking, query: &TopicRestoreQuery) -> Result<Arc<DeletedRemoteTopic>, Refused> {
-    let image = asking.state.image();
+    let image = asking.state.core.image();
     let candidates = image.deleted_remote_topics().filter(|topic| {
         *topic.name == *query.topic
             && query
@@ -171,7 +171,7 @@ fn find(asking: &Asking, query: &TopicRestoreQuery) -> Result<Arc<DeletedRemoteT
 
 /// Predicts the controller's verdict for a dry run, which does not reach the controller.
 fn check_policy(asking: &Asking, deleted: &DeletedRemoteTopic, name: &str) -> Result<(), Refused> {
-    let image = asking.state.image();
+    let image = asking.state.core.image();
     let cluster = |key: &str| image.config(ConfigResourceType::Broker, "", key);
     let Some(policy) = TopicPolicy::read(cluster) else {
         return Ok(());
@@ -180,7 +180,7 @@ fn check_policy(asking: &Asking, deleted: &DeletedRemoteTopic, name: &str) -> Re
         resource: Some(&|key| deleted.configs.get(key)),
         broker: None,
         cluster: Some(&cluster),
-        file: Some(&|key| asking.state.config.properties.get(key)),
+        file: Some(&|key| asking.state.core.config.properties.get(key)),
     });
     let [count, factor] = [deleted.partition_count, deleted.replication_factor]
         .map(|number| usize::try_from(number).unwrap_or_default());

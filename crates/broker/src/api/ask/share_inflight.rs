@@ -54,7 +54,7 @@ struct RangeListing {
 /// Lists the ranges that were delivered at least once. Topics that the client may not describe are left out.
 pub(super) fn answer(asking: &Asking, query: &InFlightQuery) -> Result<InFlightResponse, Refused> {
     asking.require(Operation::Describe, ResourceKind::Group, &query.group)?;
-    let (state, now) = (&*asking.state, asking.state.clock.monotonic());
+    let (state, now) = (&*asking.state, asking.state.core.clock.monotonic());
     let (mut response, mut room) = (InFlightResponse::default(), RANGES_MAX);
     for share in state
         .shares

@@ -30,7 +30,7 @@ pub(super) async fn answer(
 
 /// Visits all replicas, and queries the file systems.
 fn measure(state: &BrokerState, window: Duration) -> BrokerUsage {
-    let image = Arc::clone(&state.image());
+    let image = Arc::clone(&state.core.image());
     let racks: BTreeSet<_> = image
         .brokers()
         .filter_map(|broker| broker.rack.as_ref())
@@ -40,18 +40,18 @@ fn measure(state: &BrokerState, window: Duration) -> BrokerUsage {
         zone_count: racks.len() as u64,
         window_ms: u64::try_from(window.as_millis()).unwrap_or(u64::MAX),
         counters,
-        disk_bytes: capacity_bytes(&directory_models(state)),
-        has_rack_selector: has_rack_selector(&state.config),
-        resolves_client_racks: state.zones.client_racks.uses_dns(),
+        disk_bytes: capacity_bytes(&directory_models(&state.core)),
+        has_rack_selector: has_rack_selector(&state.core.config),
+        resolves_client_racks: state.core.zones.client_racks.uses_dns(),
         ..BrokerUsage::default()
     };
-    let now_ms = state.cluster_clock.now_ms();
-    for (topic, index, known) in image.partitions_of(state.node_id()) {
-        let partition = state.partitions.get(topic.id(), index);
-        let Some(partition) = partition.filter(|local| !state.is_on_failed_disk(local)) else {
+    let now_ms = state.core.cluster_clock.now_ms();
+    for (topic, index, known) in image.partitions_of(state.core.node_id()) {
+        let partition = state.core.partitions.get(topic.id(), index);
+        let Some(partition) = partition.filter(|local| !state.core.is_on_failed_disk(local)) else {
             continue;
         };
-        let is_leader = known.leader == Some(state.node_id());
+        let is_leader = known.leader == Some(state.core.node_id());
         if is_leader {
             usage.bucket_bytes += partition.tiered_state().map_or(0, |pointer| pointer.bytes);
         }

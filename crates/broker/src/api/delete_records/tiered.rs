@@ -31,7 +31,7 @@ pub(super) async fn delete_before(
     before: Offset,
 ) -> Result<(), ErrorCode> {
     let code_of = |failure| super::code_of(partition, failure);
-    while needs_commit(&state.image(), partition) {
+    while needs_commit(&state.core.image(), partition) {
         let view = partition
             .readable(LeaderEpoch::NONE)
             .map_err(lookup::code_of)?;

@@ -351,13 +351,13 @@ impl Look<'_> {
         };
         let wanted = (Operation::Read, ResourceKind::Topic, name);
         if identity
-            .guard(self.state, image)
+            .guard(&self.state.core, image)
             .authorize(wanted.0, wanted.1, name)
         {
             self.last_authorized.replace(Some(key.clone()));
             return Ok(());
         }
-        let now = self.state.clock.monotonic();
+        let now = self.state.core.clock.monotonic();
         self.state
             .audit
             .denied(now, identity.named(), ApiKey::Fetch, wanted);
@@ -372,11 +372,11 @@ impl Look<'_> {
         readable: &PartitionReadView,
     ) -> Option<NodeId> {
         let rack = self.params.rack.as_deref()?;
-        let (leader, offset) = (self.state.node_id(), requested_partition.fetch_offset);
+        let (leader, offset) = (self.state.core.node_id(), requested_partition.fetch_offset);
         let replica = nearest::replica(self.view, partition, readable, leader, rack, offset)?;
         // Without records to read, a consumer that comes back at the same offset would prove nothing.
         let is_allowed = self.params.inferred_for.is_none_or(|connection| {
-            let redirects = &self.state.zones.redirects;
+            let redirects = &self.state.core.zones.redirects;
             offset < self.up_to(readable) && redirects.allows((connection, partition.key()), offset)
         });
         is_allowed.then_some(replica)
@@ -393,13 +393,14 @@ impl Look<'_> {
         let (topic_id, index) = partition.key();
         let is_out_of_sync = || {
             // The published image stays behind while the disk hangs, which is also when replication stops.
-            let image = self.state.metadata_cache.routing();
+            let image = self.state.core.metadata_cache.routing();
             let known = image.partition(topic_id, index);
-            known.is_some_and(|known| !known.isr.contains(&self.state.node_id()))
+            known.is_some_and(|known| !known.isr.contains(&self.state.core.node_id()))
         };
         !readable.is_leader
             && (self.params.rack.is_some()
-                || (nearest::has_rack_selector(&self.state.config) && !self.params.is_one_shot))
+                || (nearest::has_rack_selector(&self.state.core.config)
+                    && !self.params.is_one_shot))
             && offset >= self.up_to(readable)
             && (readable.is_disconnected || is_out_of_sync())
     }
@@ -460,8 +461,9 @@ impl Look<'_> {
     fn out_of_range(self) -> ErrorCode {
         match self
             .state
+            .core
             .lease
-            .is_valid(&*self.state.clock, &self.state.metadata_cache)
+            .is_valid(&*self.state.core.clock, &self.state.core.metadata_cache)
         {
             true => ErrorCode::OffsetOutOfRange,
             false => ErrorCode::NotLeaderOrFollower,
@@ -543,7 +545,7 @@ impl Look<'_> {
             Err(ReadError::OffsetOutOfRange { .. }) => Err(self.out_of_range().into()),
             Err(ReadError::Changed) => Err(Refusal::Changed),
             Err(ReadError::Storage(error)) => {
-                Err(self.state.on_failed_fetch(partition, &error).into())
+                Err(self.state.core.on_failed_fetch(partition, &error).into())
             }
         }
     }

@@ -73,9 +73,9 @@ impl DelayedFetch {
         reading: FetchReadMode,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Found, PageCacheMiss> {
-        let image = self.state.image();
+        let image = self.state.core.image();
         let mut hints =
-            ResponseLeaderHints::new(&self.state.metadata_cache, &image, &self.listener);
+            ResponseLeaderHints::new(&self.state.core.metadata_cache, &image, &self.listener);
         let requested_partitions = &self.plan.requested_partitions;
         let round = FetchPass::run(
             &self.state,
@@ -112,7 +112,7 @@ impl DelayedFetch {
     /// A round where waiting for the disk is allowed. `None` if too many wait already.
     fn read_on_worker(self) -> Option<tokio::sync::oneshot::Receiver<(Self, Found)>> {
         let state = Arc::clone(&self.state);
-        let queued = state.client_workers.run_if_wanted(move |is_wanted| {
+        let queued = state.core.client_workers.run_if_wanted(move |is_wanted| {
             let found = self.round(FetchReadMode::Blocking, is_wanted);
             (
                 self,
@@ -172,7 +172,8 @@ impl DelayedFetch {
                 .deadline(awaits_bucket, record_bytes)
                 .unwrap_or(self.due);
             let left = due.saturating_duration_since(Instant::now());
-            let deadline = PurgatoryGuard::new(&self.state.timers, left, watching.wait.clone());
+            let deadline =
+                PurgatoryGuard::new(&self.state.core.timers, left, watching.wait.clone());
             // The sender lives as long as `watching`.
             woken.await.ok()?;
             self.responder.timed.on_woken();
@@ -220,7 +221,7 @@ impl DelayedFetch {
     fn finish(self, (round, node_endpoints): Found) -> Option<ResponseFrame> {
         let idle = self.watch_idle(&round);
         self.responder.count_fetched(round.record_bytes);
-        let zones = &self.state.zones;
+        let zones = &self.state.core.zones;
         zones
             .traffic
             .fetch
@@ -239,7 +240,7 @@ impl DelayedFetch {
         for seen in &round.seen {
             seen.partition.on_fetched(seen.record_bytes);
         }
-        let now = self.state.clock.monotonic();
+        let now = self.state.core.clock.monotonic();
         let sessions = &self.state.fetch_sessions;
         let (session_id, answers) = sessions.finish(self.plan, round.answers, idle, now, random);
         let response = FetchResponse {

@@ -37,8 +37,8 @@ pub(crate) fn handle(
         .into_iter()
         .map(GroupRequest::ConsumerDescribe);
     respond_all(ctx, requests, move |answers| {
-        let image = state.image();
-        let authorizer = identity.guard(&state, &image);
+        let image = state.core.image();
+        let authorizer = identity.guard(&state.core, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
             GroupResponse::ConsumerDescribe(group) if reads_hidden_topics(&group, authorizer) => {
                 Some(without_members(group))

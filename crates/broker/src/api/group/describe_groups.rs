@@ -19,8 +19,8 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeGroupsRequest) -
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     let requests = request.groups.into_iter().map(GroupRequest::Describe);
     respond_all(ctx, requests, move |answers| {
-        let image = state.image();
-        let authorizer = identity.guard(&state, &image);
+        let image = state.core.image();
+        let authorizer = identity.guard(&state.core, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
             GroupResponse::Describe(group) => {
                 let allowed = operations::with_group(is_asked, authorizer, &group.group_id);

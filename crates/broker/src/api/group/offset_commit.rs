@@ -70,7 +70,7 @@ fn non_member_auditor(
         let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         if partitions.any(|partition| partition.error_code == ErrorCode::None.to_wire())
             && state.audit.is_new_committer(
-                state.clock.monotonic(),
+                state.core.clock.monotonic(),
                 (identity.named(), &client_id, &group, &topics),
             )
         {

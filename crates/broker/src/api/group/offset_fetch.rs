@@ -51,8 +51,8 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> S
     }
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     respond_all(ctx, asked.into_iter(), move |answers| {
-        let image = state.image();
-        let authorizer = identity.guard(&state, &image);
+        let image = state.core.image();
+        let authorizer = identity.guard(&state.core, &image);
         let answers = answers.into_iter().filter_map(|answer| match answer {
             GroupResponse::OffsetFetch(group) => Some(visible(group, authorizer)),
             _ => None,
@@ -197,9 +197,9 @@ fn single(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply
         if group.error_code != ErrorCode::None.to_wire() && version < FIRST_VERSION_WITH_CODE {
             return Some(refused_everywhere(named, group.error_code));
         }
-        let image = state.image();
+        let image = state.core.image();
         let group = merged(
-            visible(group, identity.guard(&state, &image)),
+            visible(group, identity.guard(&state.core, &image)),
             denied,
             retries,
         );

@@ -69,8 +69,8 @@ pub(crate) fn describe(
         ctx,
         ids.map(GroupRequest::ShareDescribe),
         move |responses| {
-            let image = state.image();
-            let authorizer = identity.guard(&state, &image);
+            let image = state.core.image();
+            let authorizer = identity.guard(&state.core, &image);
             let groups = responses.into_iter().filter_map(|response| match response {
                 GroupResponse::ShareDescribe(group)
                     if group.error_code != ErrorCode::None.to_wire() =>

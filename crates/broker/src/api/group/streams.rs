@@ -36,6 +36,7 @@ const NAMED_TOPICS_MAX: usize = 3;
 fn is_enabled(ctx: &RequestContext<'_>) -> bool {
     let protocols = &ctx
         .state
+        .core
         .config
         .groups
         .group_coordinator_rebalance_protocols;
@@ -139,7 +140,7 @@ fn create_internal_topics(
             return Some(format!("Unauthorized to CREATE on topics {denied}."));
         }
     }
-    let now = ctx.state.clock.monotonic();
+    let now = ctx.state.core.clock.monotonic();
     let (mut topics, mut refusals) = (Vec::new(), Vec::new());
     for topic in result.missing_topics.iter() {
         match ctx.state.auto_create.refusal(&topic.name, now) {
@@ -177,8 +178,8 @@ pub(crate) fn describe(
         ctx,
         ids.map(GroupRequest::StreamsDescribe),
         move |responses| {
-            let image = state.image();
-            let authorizer = identity.guard(&state, &image);
+            let image = state.core.image();
+            let authorizer = identity.guard(&state.core, &image);
             describe_response(responses.into_iter().filter_map(|response| {
             let GroupResponse::StreamsDescribe(mut group) = response else {
                 return None;

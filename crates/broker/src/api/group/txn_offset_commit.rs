@@ -94,7 +94,7 @@ fn partition_to_write(
             .authorize(Operation::Read, ResourceKind::Group, &commit.group_id);
     let (index, _) =
         partition_of(&image, &commit.group_id).filter(|_| may_read && !commit.topics.is_empty())?;
-    ctx.state.partitions.get_by_name(OFFSETS_TOPIC, index)
+    ctx.state.core.partitions.get_by_name(OFFSETS_TOPIC, index)
 }
 
 fn respond(

@@ -34,9 +34,9 @@ pub(super) fn append(
     let mut appender = BatchAppender {
         ctx,
         acks,
-        now_ms: ctx.state.cluster_clock.append_ms(),
+        now_ms: ctx.state.core.cluster_clock.append_ms(),
         hints: ResponseLeaderHints::new(
-            &ctx.state.metadata_cache,
+            &ctx.state.core.metadata_cache,
             &image,
             &ctx.connection.listener,
         ),
@@ -63,7 +63,7 @@ pub(super) fn append(
         node_endpoints: endpoints(&appender.hints),
         ..ProduceResponse::default()
     };
-    let zones = &ctx.state.zones;
+    let zones = &ctx.state.core.zones;
     let zone = zones.relation_to_client(ctx.connection.peer.ip());
     zones.traffic.produce.add(zone, appender.record_bytes);
     if acks == 0 {
@@ -123,7 +123,7 @@ impl BatchAppender<'_> {
     ) -> Result<PartitionAppendInfo, ProducePartitionError> {
         let (partition, records, version) = (batch.partition, batch.records, self.ctx.version());
         // Validation may have been turned on since the request arrived.
-        if self.ctx.state.has_validating_topic() {
+        if self.ctx.state.core.has_validating_topic() {
             schema_validation::confirm(batch.validation, &partition, &records)
                 .map_err(|error| failure::of_schema_validation(&partition, error))?;
         }
@@ -174,7 +174,7 @@ impl BatchAppender<'_> {
     fn on_new_producer(&self, is_rejected: bool) {
         let (ctx, state) = (self.ctx, self.ctx.state);
         let (principal, host) = (ctx.principal().as_str(), ctx.connection.peer.ip());
-        let count = state.log_dirs.producer_limit().count();
+        let count = state.core.log_dirs.producer_limit().count();
         // The retries of a rejected producer must not make it look like the cause.
         if !is_rejected || !state.producer_clients.covers(count) {
             let client = || ProducerClient::new(ctx.client_id(), principal, host);

@@ -17,7 +17,10 @@ const GROWTH_BYTES_MAX: usize = 16 << 20;
 
 /// Whether a topic on this broker has ever had a custom compression level.
 pub(super) fn is_needed(state: &BrokerState) -> bool {
-    state.has_custom_compression_level.load(Ordering::Acquire)
+    state
+        .core
+        .has_custom_compression_level
+        .load(Ordering::Acquire)
 }
 
 /// A batch that gets no result here is validated when it is appended, and compressed at the default level.
@@ -39,7 +42,7 @@ pub(super) fn recompress(
             if growth_bytes > GROWTH_BYTES_MAX || !needs_recompression(batch) {
                 continue;
             }
-            let (records, now_ms) = (batch.records.clone(), state.cluster_clock.append_ms());
+            let (records, now_ms) = (batch.records.clone(), state.core.cluster_clock.append_ms());
             let rules = batch.partition.settings().rules(is_zstd_allowed, now_ms);
             let job = state
                 .compressors

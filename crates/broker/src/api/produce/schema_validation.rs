@@ -24,7 +24,7 @@ pub(super) fn validate_schemas(
     _request: &ProduceRequest,
     mut batches: ResolvedBatches,
 ) -> StageOutcome {
-    if !ctx.state.has_validating_topic() {
+    if !ctx.state.core.has_validating_topic() {
         return StageOutcome::Ready(batches);
     }
     let (mut budget, mut deferred) = (WorkBudget::new(INLINE_STEPS), Vec::new());
@@ -48,7 +48,7 @@ pub(super) fn validate_schemas(
         return StageOutcome::Ready(batches);
     }
     let state = Arc::clone(ctx.state);
-    let deadline = state.clock.monotonic() + CHECK_WITHIN;
+    let deadline = state.core.clock.monotonic() + CHECK_WITHIN;
     StageOutcome::Deferred(Box::pin(async move {
         let mut is_registry_responding = true;
         for (index, input) in deferred {

@@ -52,7 +52,7 @@ pub(super) fn respond_when_acknowledged(
         waiting.push((one.position, one.partition.topic_id()));
     }
     let timeout = Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0));
-    let deadline = PurgatoryGuard::new(&ctx.state.timers, timeout, pending);
+    let deadline = PurgatoryGuard::new(&ctx.state.core.timers, timeout, pending);
     let responder = ctx.responder();
     let (state, listener) = (Arc::clone(ctx.state), Arc::clone(&ctx.connection.listener));
     let mut held_bytes = 0;
@@ -67,8 +67,8 @@ pub(super) fn respond_when_acknowledged(
         // The partitions go away only with the broker.
         let outcomes = done.await.ok()?;
         drop(deadline);
-        let image = state.image();
-        let mut hints = ResponseLeaderHints::new(&state.metadata_cache, &image, &listener);
+        let image = state.core.image();
+        let mut hints = ResponseLeaderHints::new(&state.core.metadata_cache, &image, &listener);
         for (((topic, partition), topic_id), outcome) in waiting.into_iter().zip(outcomes) {
             let topic = response.responses.get_mut(topic)?;
             let partition = topic.partition_responses.get_mut(partition)?;

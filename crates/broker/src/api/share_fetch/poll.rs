@@ -104,7 +104,7 @@ impl DelayedShareFetch {
                     .iter_mut()
                     .filter_map(|partition| partition.turn.as_mut());
                 turns.for_each(FetchTurn::watch_log);
-                let _deadline = PurgatoryGuard::new(&self.state.timers, left, wait);
+                let _deadline = PurgatoryGuard::new(&self.state.core.timers, left, wait);
                 // The purgatory keeps the sender.
                 let _never_closed = woken.await;
                 timer.on_woken();
@@ -113,7 +113,8 @@ impl DelayedShareFetch {
         for partition in &mut self.partitions {
             partition.turn = None;
         }
-        self.session.on_fetch_ended(self.state.clock.monotonic());
+        self.session
+            .on_fetch_ended(self.state.core.clock.monotonic());
         self.partitions
     }
 
@@ -192,6 +193,7 @@ impl DelayedShareFetch {
         let state = Arc::clone(&self.state);
         let reading = self
             .state
+            .core
             .client_workers
             .run_if_wanted(move |_| read.run_blocking(&state.shares));
         let result = async { reading.ok()?.await.ok() }.await;
@@ -212,7 +214,7 @@ fn turn_of<'a>(
 ) -> Result<&'a mut FetchTurn, ErrorCode> {
     let (topic_id, index) = partition.id;
     // The mirror sets the start offsets of share groups, which acknowledgements must not move.
-    let replica = state.partitions.get(topic_id, index);
+    let replica = state.core.partitions.get(topic_id, index);
     if replica.is_some_and(|replica| replica.is_mirrored()) {
         return Err(ErrorCode::InvalidTopicException);
     }
@@ -220,7 +222,8 @@ fn turn_of<'a>(
         Some(turn) => Ok(turn),
         vacant => {
             let turn = session.begin_turn(&state.shares, (topic_id, index), || {
-                let replica = lookup::find(state, &state.image(), TopicRef::Id(topic_id), index)?;
+                let replica =
+                    lookup::find(state, &state.core.image(), TopicRef::Id(topic_id), index)?;
                 replica
                     .readable(LeaderEpoch::NONE)
                     .map_err(lookup::code_of)?;

@@ -103,9 +103,9 @@ impl ShareResponder {
             }
         }
 
-        let image = self.state.image();
+        let image = self.state.core.image();
         let mut hints =
-            ResponseLeaderHints::new(&self.state.metadata_cache, &image, &self.listener);
+            ResponseLeaderHints::new(&self.state.core.metadata_cache, &image, &self.listener);
         let mut responses: Vec<share_fetch::ShareFetchableTopicResponse> = Vec::new();
         for (id, mut data) in partitions {
             data.partition_index = id.1;
@@ -122,8 +122,8 @@ impl ShareResponder {
             }
         }
         self.encoder.count_fetched(record_bytes);
-        let zone = self.state.zones.relation_to_client(self.address);
-        self.state.zones.traffic.fetch.add(zone, record_bytes);
+        let zone = self.state.core.zones.relation_to_client(self.address);
+        self.state.core.zones.traffic.fetch.add(zone, record_bytes);
         self.encoder.encode(&share_fetch::ShareFetchResponse {
             acquisition_lock_timeout_ms: self.lock_duration_ms(),
             responses,
@@ -136,9 +136,9 @@ impl ShareResponder {
         &self,
         acknowledged: Vec<(SessionPartition, AcknowledgeError)>,
     ) -> Option<ResponseFrame> {
-        let image = self.state.image();
+        let image = self.state.core.image();
         let mut hints =
-            ResponseLeaderHints::new(&self.state.metadata_cache, &image, &self.listener);
+            ResponseLeaderHints::new(&self.state.core.metadata_cache, &image, &self.listener);
         let mut response = share_acknowledge::ShareAcknowledgeResponse::default();
         for (id, outcome) in acknowledged {
             let mut data = share_acknowledge::PartitionData {

@@ -119,7 +119,7 @@ fn partition_of_group(
         return Err(ErrorCode::GroupAuthorizationFailed);
     }
     let Some(index) = partition_of(&ctx.image(), group_id).map(|(index, _)| index) else {
-        group::topic(&ctx.state.config).start_creation(&ctx.state.auto_create);
+        group::topic(&ctx.state.core.config).start_creation(&ctx.state.auto_create);
         return Err(ErrorCode::CoordinatorLoadInProgress);
     };
     Ok(TopicPartition::new(OFFSETS_TOPIC, index))

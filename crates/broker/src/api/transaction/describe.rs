@@ -52,8 +52,8 @@ pub(crate) fn describe(
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     ctx.respond_later(async move {
         let answers = asked.await;
-        let image = state.image();
-        let authorizer = identity.guard(&state, &image);
+        let image = state.core.image();
+        let authorizer = identity.guard(&state.core, &image);
         let states = ids
             .into_iter()
             .zip(answers)
@@ -118,6 +118,7 @@ pub(crate) fn list(ctx: &RequestContext<'_>, mut request: ListTransactionsReques
     let invalid = |_reason| ErrorCode::InvalidRegularExpression;
     let matched = ctx
         .state
+        .core
         .client_workers
         .run_if_wanted(move |_| matching(listed?, &pattern, MATCH_STEPS).map_err(invalid));
     let busy = Err(ErrorCode::CoordinatorNotAvailable);
@@ -135,7 +136,7 @@ const MATCH_STEPS: usize = 20_000_000;
 type Listed = Result<Vec<list_transactions::TransactionState>, ErrorCode>;
 
 fn listed(ctx: &RequestContext<'_>, request: &ListTransactionsRequest) -> Listed {
-    let filter = ListTransactionsFilter::new(request, ctx.state.clock.wall_ms());
+    let filter = ListTransactionsFilter::new(request, ctx.state.core.clock.wall_ms());
     let image = ctx.image();
     let authorizer = ctx.guard(&image);
     let mut states = Vec::new();

@@ -102,7 +102,7 @@ fn write_and_record(ctx: &RequestContext<'_>, request: WriteTxnMarkersRequest) -
                     if partition.error_code == ErrorCode::None.to_wire() {
                         let about = EventSubject::Partition(&topic.name, partition.partition_index);
                         let event = local_events::marker_written(about, id, is_commit, by.clone());
-                        state.events.record(event);
+                        state.core.events.record(event);
                     }
                 }
             }

@@ -115,7 +115,7 @@ impl Priority {
 
 /// Collects the committed offsets, and reuses the timestamps of `before`. Takes each shard's lock twice.
 pub(super) fn gather(state: &BrokerState, before: Option<&LagMeasurement>) -> LagMeasurement {
-    let image = Arc::clone(&state.image());
+    let image = Arc::clone(&state.core.image());
     let mut measurement = LagMeasurement::default();
     let chosen = choose(state, &image, &mut measurement);
     let timestamps = before.map(timestamps).unwrap_or_default();
@@ -173,7 +173,7 @@ fn choose(
     image: &MetadataImage,
     measurement: &mut LagMeasurement,
 ) -> BTreeMap<GroupId, (Priority, usize)> {
-    let groups_max = limit(state.config.metrics.groups_max);
+    let groups_max = limit(state.core.config.metrics.groups_max);
     let mut ranked = BTreeMap::<(Priority, GroupId), usize>::new();
     let states = &mut measurement.states;
     measurement.loading_count = state
@@ -194,7 +194,7 @@ fn choose(
             }
         });
     measurement.groups_left_out = measurement.states.values().sum::<usize>() - ranked.len();
-    let mut room = limit(state.config.metrics.offsets_max);
+    let mut room = limit(state.core.config.metrics.offsets_max);
     let mut chosen = BTreeMap::new();
     for ((priority, id), count) in ranked {
         let measured_count = room.min(count);

@@ -33,7 +33,12 @@ impl PartitionEndSource for LeaderLagService {
         token: IncarnationToken,
         positions: Vec<LagPosition>,
     ) -> Option<PartitionEndsFuture> {
-        let own = self.0.image().broker(self.0.node_id())?.incarnation;
+        let own = self
+            .0
+            .core
+            .image()
+            .broker(self.0.core.node_id())?
+            .incarnation;
         let ends = ends(Arc::clone(&self.0), positions);
         (token == IncarnationToken::of(own)).then(|| Box::pin(ends) as PartitionEndsFuture)
     }
@@ -60,8 +65,8 @@ pub(super) async fn ends(state: Arc<BrokerState>, positions: Vec<LagPosition>) -
         return ends;
     }
     let (clock, until) = (
-        Arc::clone(&state.clock),
-        state.clock.monotonic() + READING_MAX,
+        Arc::clone(&state.core.clock),
+        state.core.clock.monotonic() + READING_MAX,
     );
     let read = on_thread(&lags.reading, move || {
         let in_time = wanted.iter().take_while(|_| clock.monotonic() <= until);
@@ -99,9 +104,12 @@ fn high_watermarks(state: &BrokerState, positions: &[LagPosition]) -> (Vec<End>,
         let end = seen
             .entry((position.topic_id, position.partition))
             .or_insert_with(|| {
-                let partition = state.partitions.get(position.topic_id, position.partition);
+                let partition = state
+                    .core
+                    .partitions
+                    .get(position.topic_id, position.partition);
                 let partition =
-                    partition.filter(|partition| !state.is_on_failed_disk(partition))?;
+                    partition.filter(|partition| !state.core.is_on_failed_disk(partition))?;
                 Some((partition.led_end()?, partition.tiered_pointer()))
             });
         let Some(((high_watermark, reader), pointer)) = end else {

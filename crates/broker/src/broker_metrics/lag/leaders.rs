@@ -68,13 +68,14 @@ async fn ends(
     leader: NodeId,
     positions: Vec<LagPosition>,
 ) -> Result<Vec<End>, String> {
-    if leader == state.node_id() {
+    if leader == state.core.node_id() {
         return Ok(leader::ends(Arc::clone(state), positions).await);
     }
-    let broker = state.image().broker(leader).cloned();
+    let broker = state.core.image().broker(leader).cloned();
     let broker = broker.ok_or("it is not registered")?;
-    let address = address_of(&broker, &state.config.listeners.inter_broker_name);
+    let address = address_of(&broker, &state.core.config.listeners.inter_broker_name);
     let connector = state
+        .core
         .dialler
         .to(address.ok_or("it has no inter-broker listener")?);
     rpc::lag::ask(

@@ -53,7 +53,7 @@ pub(crate) async fn keep_history(state: Arc<BrokerState>, stop: CancellationToke
 pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<LagMeasurement>> {
     let lags = &state.metrics.lags;
     let turn = Arc::clone(&lags.turn).acquire_owned().await.ok()?;
-    let (before, now) = (lags.newest(), state.clock.monotonic());
+    let (before, now) = (lags.newest(), state.core.clock.monotonic());
     if before
         .as_ref()
         .is_some_and(|it| now < it.finished + PAUSE_MIN)
@@ -73,7 +73,8 @@ pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<LagMeasureme
     let share_lags = shares::measure(state, std::mem::take(&mut measurement.share_groups));
     let (share_lags, ()) = tokio::join!(share_lags, leaders::ask(state, &mut measurement));
     measurement.share_lags = share_lags;
-    (measurement.finished, measurement.at_ms) = (state.clock.monotonic(), state.clock.wall_ms());
+    (measurement.finished, measurement.at_ms) =
+        (state.core.clock.monotonic(), state.core.clock.wall_ms());
     let measurement = Arc::new(measurement);
     lags.add(Arc::clone(&measurement));
     Some(measurement)

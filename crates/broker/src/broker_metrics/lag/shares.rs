@@ -38,7 +38,7 @@ pub(super) async fn measure(
     }
     let reads = stream::iter(groups).map(|(group, partitions)| async move {
         let lags = share_lag::read(&state.coordinators, &group, &partitions).await;
-        let image = state.image();
+        let image = state.core.image();
         let known = partitions
             .into_iter()
             .zip(lags)

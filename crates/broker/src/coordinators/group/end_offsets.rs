@@ -43,7 +43,7 @@ async fn fetch_at(
     partitions: impl Iterator<Item = (TopicId, PartitionIndex)>,
     timestamp: i64,
 ) -> HashMap<(TopicId, PartitionIndex), Offset> {
-    let image = arc_swap::Guard::into_inner(state.image());
+    let image = arc_swap::Guard::into_inner(state.core.image());
     let mut by_leader = BTreeMap::<NodeId, BTreeMap<&str, Vec<ListOffsetsPartition>>>::new();
     for (topic_id, partition_index) in partitions {
         if let Some(topic) = image.topic_by_id(topic_id)
@@ -101,12 +101,13 @@ async fn call(
     leader: NodeId,
     request: ListOffsetsRequest,
 ) -> Option<ListOffsetsResponse> {
-    if leader == state.node_id() {
+    if leader == state.core.node_id() {
         return Some(serve_list_offsets(state, &request));
     }
     let response = state
+        .core
         .peers
-        .call(state.broker_epoch(), leader, &request, VERSION);
+        .call(state.core.broker_epoch(), leader, &request, VERSION);
     timeout(TIMEOUT, response).await.ok()?
 }
 
@@ -115,7 +116,7 @@ pub(crate) fn serve_list_offsets(
     state: &BrokerCoordinators,
     request: &ListOffsetsRequest,
 ) -> ListOffsetsResponse {
-    let image = state.image();
+    let image = state.core.image();
     let find = |topic: &str, wanted: &ListOffsetsPartition| {
         if ![EARLIEST, LATEST].contains(&wanted.timestamp) {
             return Err(ErrorCode::InvalidRequest);
@@ -123,7 +124,10 @@ pub(crate) fn serve_list_offsets(
         let topic = image
             .topic(topic)
             .ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let partition = state.partitions.get(topic.id(), wanted.partition_index);
+        let partition = state
+            .core
+            .partitions
+            .get(topic.id(), wanted.partition_index);
         let readable = partition.and_then(|partition| partition.readable(LeaderEpoch::NONE).ok());
         let readable = readable.ok_or(ErrorCode::NotLeaderOrFollower)?;
         if wanted.timestamp == EARLIEST {

@@ -170,11 +170,11 @@ impl ShareOperationTask<'_> {
         self.check_lease()?;
         // State epoch 0 replaces nothing, so a stale summary or a concurrent reset is harmless.
         persister::initialize(state, key, 0, start_offset).await?;
-        if let Some(topic) = state.image().topic_by_id(key.topic_id) {
+        if let Some(topic) = state.core.image().topic_by_id(key.topic_id) {
             let partition = TopicPartition::new(&**topic.name(), key.partition);
             warn!(group = ?key.group, %partition, start_offset, "the state of a share partition was lost");
             let event = local_events::share_state_lost(&partition, &key.group, start_offset);
-            state.events.record(event);
+            state.core.events.record(event);
         }
         Ok(())
     }

@@ -22,7 +22,11 @@ impl CoordinatorTopic {
             name: name.into(),
             value: Some(value.into()),
         };
-        let configured = state.config.properties.get(self.replication_factor_key);
+        let configured = state
+            .core
+            .config
+            .properties
+            .get(self.replication_factor_key);
         let is_unreplicated = configured.is_some_and(|factor| factor.trim().parse() == Ok(1));
         let creatable = |name: &Str| CreatableTopic {
             name: name.clone(),

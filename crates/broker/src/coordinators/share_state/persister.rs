@@ -45,10 +45,10 @@ pub(crate) async fn read(
 ) -> Result<read_share_group_state::PartitionResult, ErrorCode> {
     let summary = call(state, key, ShareStateRequest::ReadSummary).await?;
     if summary.leader_epoch < leader_epoch {
-        let partition = state.partitions.get(key.topic_id, key.partition);
+        let partition = state.core.partitions.get(key.topic_id, key.partition);
         let partition = partition.ok_or(ErrorCode::NotLeaderOrFollower)?;
         let mut covered_epoch = summary.leader_epoch;
-        if covered_epoch >= 0 && may_be_kafkas(&state.image(), &summary) {
+        if covered_epoch >= 0 && may_be_kafkas(&state.core.image(), &summary) {
             // It is only certain that Kafka has delivered none of the records that this leader has appended.
             let elected = partition.elected_epoch();
             covered_epoch = covered_epoch.max(elected.ok_or(ErrorCode::NotLeaderOrFollower)?.0 - 1);
@@ -64,6 +64,7 @@ pub(crate) async fn read(
         call(state, key, ShareStateRequest::Truncate(truncation)).await?;
         if summary.start_offset > end_offset {
             state
+                .core
                 .events
                 .record(local_events::share_start_offset_lowered(
                     partition.topic_partition(),
@@ -101,7 +102,7 @@ fn epoch_end(
 
 /// Where the restores since `stored_epoch` have cut the partition. The local log may start later, and so not show that.
 fn restored_end(state: &BrokerCoordinators, key: &SharePartitionKey, stored_epoch: i32) -> Offset {
-    let image = state.metadata_cache.coming();
+    let image = state.core.metadata_cache.coming();
     let partition = image.partition(key.topic_id, key.partition);
     (partition.iter().flat_map(|found| &found.restored_ends))
         .filter(|end| (0..end.leader_epoch.0).contains(&stored_epoch))
@@ -164,7 +165,7 @@ async fn call(
     let mut backoff = BACKOFF_MIN;
     loop {
         let response = match coordinator_of(state, &name) {
-            Some(node) if node == state.node_id() => {
+            Some(node) if node == state.core.node_id() => {
                 state.share_state.handle(&name, key, &request).await
             }
             Some(node) => {
@@ -196,12 +197,12 @@ async fn call(
 }
 
 fn coordinator_of(state: &BrokerCoordinators, name: &str) -> Option<NodeId> {
-    let (topic, image) = (state.share_state.runtime.topic(), state.image());
+    let (topic, image) = (state.share_state.runtime.topic(), state.core.image());
     topic.leader_for(&image, name)
 }
 
 fn create_topic_if_missing(state: &Arc<BrokerCoordinators>) -> Result<(), ErrorCode> {
-    let (topic, image) = (state.share_state.runtime.topic(), state.image());
+    let (topic, image) = (state.share_state.runtime.topic(), state.core.image());
     if image.topic(SHARE_STATE_TOPIC).is_none() {
         topic.start_creation(&state.auto_create);
     }
@@ -215,7 +216,7 @@ fn is_retriable(state: &BrokerCoordinators, key: &SharePartitionKey, code: Error
         | ErrorCode::CoordinatorLoadInProgress => true,
         // The coordinator may not have heard of a new partition yet.
         ErrorCode::UnknownTopicOrPartition => {
-            let image = state.metadata_cache.coming();
+            let image = state.core.metadata_cache.coming();
             image.partition(key.topic_id, key.partition).is_some()
         }
         _ => false,

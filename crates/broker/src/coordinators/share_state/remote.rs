@@ -35,7 +35,7 @@ pub(super) async fn call(
                     partitions: vec![$data],
                 }],
             };
-            let sent = (state.peers).call(state.broker_epoch(), node, &request, $version);
+            let sent = (state.core.peers).call(state.core.broker_epoch(), node, &request, $version);
             let topic = sent.await.and_then(|mut response| response.results.pop());
             let result = topic.and_then(|mut topic| topic.partitions.pop());
             let result = result.ok_or(ErrorCode::CoordinatorNotAvailable)?;

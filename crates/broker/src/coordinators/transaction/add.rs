@@ -111,7 +111,7 @@ impl AddPartitionsParams {
         state: &BrokerCoordinators,
         find: TopicResolver<'_>,
     ) -> Result<Vec<TopicPartition>, Vec<ErrorCode>> {
-        let image = state.image();
+        let image = state.core.image();
         let unknown = ErrorCode::UnknownTopicOrPartition;
         let mut found = Vec::new();
         for topic in &self.topics {

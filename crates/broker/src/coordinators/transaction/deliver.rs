@@ -100,10 +100,10 @@ fn send(
         body: request(markers),
         leader_epochs: markers.leader_epochs.clone(),
     };
-    let sent = match markers.leader == state.node_id() {
+    let sent = match markers.leader == state.core.node_id() {
         true => Either::Left(write_requested(state, request.body, &request.leader_epochs)),
-        false => Either::Right(state.peers.call(
-            state.broker_epoch(),
+        false => Either::Right(state.core.peers.call(
+            state.core.broker_epoch(),
             markers.leader,
             &request,
             VERSION,

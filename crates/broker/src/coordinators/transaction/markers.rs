@@ -99,7 +99,7 @@ fn append(
     index: PartitionIndex,
     leader_epoch: Option<LeaderEpoch>,
 ) -> Written {
-    let partition = state.partitions.get_by_name(topic, index);
+    let partition = state.core.partitions.get_by_name(topic, index);
     let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if !marker.producer.id.is_known() || !marker.producer.epoch.is_known() {
         return Err(ErrorCode::InvalidRequest);
@@ -115,7 +115,7 @@ fn append(
             .append_marker(&partition, marker, elected_epoch),
         // No transaction has records there, and only its shard appends to it.
         TRANSACTIONS_TOPIC => Err(ErrorCode::InvalidTopicException),
-        _ => partition.append_marker(marker, elected_epoch, state.cluster_clock.now_ms()),
+        _ => partition.append_marker(marker, elected_epoch, state.core.cluster_clock.now_ms()),
     };
     Ok((partition, appended?))
 }
@@ -131,7 +131,7 @@ fn wait_for_commits(
         }
     }
     let has_waits = written.iter().any(Result::is_ok);
-    let deadline = has_waits.then(|| PurgatoryGuard::new(&state.timers, COMMIT_MAX, pending));
+    let deadline = has_waits.then(|| PurgatoryGuard::new(&state.core.timers, COMMIT_MAX, pending));
     async move {
         let outcomes = match deadline {
             Some(_deadline) => done.await.unwrap_or_default(),

@@ -121,12 +121,13 @@ impl PendingVerification {
     /// Returns `None` after a retriable error.
     async fn try_verify(&self, state: &BrokerCoordinators) -> Option<Vec<ErrorCode>> {
         let (coordinator, request) = (self.coordinator(state)?, self.request());
-        let response = match coordinator == state.node_id() {
+        let response = match coordinator == state.core.node_id() {
             true => add_batched(state, request, &find_by_id).await,
             false => {
                 state
+                    .core
                     .peers
-                    .call(state.broker_epoch(), coordinator, &request, VERSION)
+                    .call(state.core.broker_epoch(), coordinator, &request, VERSION)
                     .await?
             }
         };
@@ -149,7 +150,7 @@ impl PendingVerification {
 
     /// `None` also if a marker shows that there is a newer coordinator than this broker knows of.
     fn coordinator(&self, state: &BrokerCoordinators) -> Option<NodeId> {
-        let image = state.image();
+        let image = state.core.image();
         let partition = registration_of(&image, &self.id)?;
         let is_newest = |(_, unverified): &(_, UnverifiedPartition)| {
             unverified.coordinator_epoch <= partition.leader_epoch

@@ -33,11 +33,11 @@ pub(in crate::remote) async fn run(state: &RemoteDeps) {
             "remote.log.reader.threads",
             "remote.log.manager.fetch.max.bytes.per.second",
         ]
-        .map(|key| setting(&state.config, &state.image(), key));
+        .map(|key| setting(&state.core.config, &state.core.image(), key));
         while (running.len() as u64) < running_max {
             if let Some(download) = reader.indexes.admit().or_else(|| reader.manifests.admit()) {
                 running.spawn(download.run);
-            } else if rate.allows(bytes_per_second, state.clock.monotonic())
+            } else if rate.allows(bytes_per_second, state.core.clock.monotonic())
                 && let Some(download) = reader.chunks.admit()
             {
                 rate.debt_bytes += metrics::real(download.bytes as u64);
@@ -120,7 +120,7 @@ impl FailureLog {
         }
         self.logged_at = Some(Instant::now());
         let failure_count = std::mem::take(&mut self.unlogged_count);
-        let image = state.image();
+        let image = state.core.image();
         let topic = image
             .topic_by_id(key.folder)
             .map(|topic| topic.name().to_string());

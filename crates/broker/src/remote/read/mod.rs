@@ -111,8 +111,8 @@ pub(crate) fn release(state: &RemoteDeps, chunks: impl IntoIterator<Item = Remot
 /// How long a request waits for the bucket if it can also be answered without.
 pub(crate) fn fetch_max_wait(state: &RemoteDeps) -> Duration {
     Duration::from_millis(setting(
-        &state.config,
-        &state.image(),
+        &state.core.config,
+        &state.core.image(),
         "remote.fetch.max.wait.ms",
     ))
 }
@@ -120,5 +120,5 @@ pub(crate) fn fetch_max_wait(state: &RemoteDeps) -> Duration {
 /// How long a search waits for the bucket, unless its request has a timeout.
 pub(crate) fn search_timeout(state: &RemoteDeps) -> Duration {
     let key = "remote.list.offsets.request.timeout.ms";
-    Duration::from_millis(setting(&state.config, &state.image(), key))
+    Duration::from_millis(setting(&state.core.config, &state.core.image(), key))
 }

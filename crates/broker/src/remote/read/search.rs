@@ -210,6 +210,7 @@ impl TimestampSearch {
                 .release(objects.key(segment.log(), chunk.positions.start));
             let search = self.clone();
             let job = state
+                .core
                 .client_workers
                 .run_if_wanted(move |_| search.search_chunk(&batches));
             let found = async { job.ok()?.await.ok()?.ok() }.await;

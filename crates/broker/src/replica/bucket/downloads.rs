@@ -90,7 +90,12 @@ async fn download(
 ) -> Result<Bytes, DownloadError> {
     let (bucket, objects) = (state.bucket.as_ref(), state.objects.as_ref());
     let (bucket, objects) = bucket.zip(objects).ok_or(DownloadError::NoBucket)?;
-    let name = replication_object_name(state.cluster_id(), object.generation, leader, object.id);
+    let name = replication_object_name(
+        state.core.cluster_id(),
+        object.generation,
+        leader,
+        object.id,
+    );
     let read = async {
         let memory = objects.reserve_download(object.bytes).await;
         let buffer = BudgetedBuffer {

@@ -37,7 +37,7 @@ pub(super) fn live_lane(
         && partition.settings().config.remote.replication_enable
         && zone != ZoneRelation::Same
         && partition.has_in_isr(follower)
-        && !state.image().is_sick(follower);
+        && !state.core.image().is_sick(follower);
     if uses_bucket {
         ReplicationLane::Bucket
     } else {
@@ -46,7 +46,7 @@ pub(super) fn live_lane(
 }
 
 pub(super) fn zone_of(state: &ReplicationState, broker: NodeId) -> ZoneRelation {
-    let image = state.image();
+    let image = state.core.image();
     let rack = image.broker(broker).and_then(|known| known.rack.as_deref());
-    state.zones.relation_to(rack)
+    state.core.zones.relation_to(rack)
 }

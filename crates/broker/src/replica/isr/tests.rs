@@ -14,7 +14,7 @@ async fn proposals_for(broker: &TestBroker, names: &[&str]) -> Vec<Asked> {
     let mut asked = Vec::new();
     for name in names {
         broker.create_replicated(name, &[1]).await;
-        let partition = broker.state.partitions.get_by_name(name, 0);
+        let partition = broker.state.core.partitions.get_by_name(name, 0);
         let partition = partition.expect("a replica");
         let joined = partition.on_follower_ack(NodeId(2), types::LeaderEpoch(0), 0);
         assert!(joined.expect("counts"), "2 may join");
@@ -75,7 +75,7 @@ async fn a_rejected_isr_expansion_is_retried_only_at_the_next_periodic_check() {
         .state
         .replication
         .isr
-        .turn(&broker.state.partitions, now, 1);
+        .turn(&broker.state.core.partitions, now, 1);
     assert!(due.iter().any(|due| Arc::ptr_eq(due, &asked.partition)));
     assert!(asked.partition.begin_isr_check(now));
     assert!(asked.partition.queue_isr());

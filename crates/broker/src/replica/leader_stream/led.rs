@@ -76,6 +76,7 @@ impl StreamLeaderPartitions {
     /// Counts the records of a frame that goes to the follower.
     pub(super) fn on_frame(&self, frame: &LeaderFrame) {
         self.state
+            .core
             .zones
             .traffic
             .replication
@@ -88,7 +89,7 @@ impl StreamLeaderPartitions {
 
     /// Whether the follower is still the process that the connection was made to.
     pub(super) fn is_same_process(&self) -> bool {
-        let image = self.state.image();
+        let image = self.state.core.image();
         let broker = image.broker(self.connection.follower);
         broker.is_some_and(|broker| broker.epoch == self.connection.broker_epoch)
     }
@@ -132,7 +133,7 @@ impl StreamLeaderPartitions {
         let log_end_offset = reader.log_end_offset();
         let read =
             move || gaps.checked_read(from, || reader.read(from, bytes_max, log_end_offset, true));
-        let Ok(result) = self.state.workers.run(read) else {
+        let Ok(result) = self.state.core.workers.run(read) else {
             // The threads have too much to do.
             return OutboundData::Unreadable(ReadBackoff::LogChanged);
         };
@@ -159,7 +160,7 @@ impl StreamLeaderPartitions {
         Poll::Ready(match result {
             Some(Ok(result)) if !result.bytes.is_empty() => self.on_read(&read, result),
             Some(Err(error)) => {
-                self.state.report_damage(&read.partition);
+                self.state.core.report_damage(&read.partition);
                 unreadable(&read.partition, &error)
             }
             Some(Ok(_)) | None => OutboundData::Unreadable(ReadBackoff::LogChanged),
@@ -286,9 +287,10 @@ impl LedPartitions for StreamLeaderPartitions {
     ) -> Option<Offset> {
         let tiered = partition.tiered_state();
         let tiered = tiered.filter(|tiered| tiered.mode == TieringMode::Tiered)?;
-        let (state, image) = (&self.state, self.state.image());
-        let value =
-            state.with_broker_layers(&image, |layers| layers.broker_value(SKIPS_UPLOADED_KEY));
+        let (state, image) = (&self.state, self.state.core.image());
+        let value = state
+            .core
+            .with_broker_layers(&image, |layers| layers.broker_value(SKIPS_UPLOADED_KEY));
         // Tiering is switched off only when all replicas start at the same offset.
         let skips_uploaded = value == Some(ConfigValue::Boolean(true))
             && partition.settings().tiering_mode != Some(TieringMode::Disabled);
@@ -303,7 +305,7 @@ impl LedPartitions for StreamLeaderPartitions {
     ) -> Result<(), ReadBackoff> {
         let job = partition.follower_snapshot_job(session, offset);
         let (job, partition) = (job.ok_or(ReadBackoff::LogChanged)?, Arc::clone(partition));
-        let result = self.state.workers.run_if_wanted(move |_is_wanted| {
+        let result = self.state.core.workers.run_if_wanted(move |_is_wanted| {
             let snapshot = job.run().map(Vec::from);
             snapshot.map_err(|error| backoff_after(&partition, &error))
         });
@@ -439,7 +441,7 @@ impl LedPartitions for StreamLeaderPartitions {
             return None;
         }
         let quotas = [
-            (&state.leader_throttle, state.node_id()),
+            (&state.leader_throttle, state.core.node_id()),
             (&state.follower_throttle, follower),
         ];
         let name = partition.topic_partition();

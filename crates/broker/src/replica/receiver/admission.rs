@@ -47,19 +47,19 @@ pub(super) fn check(
     hello: &StreamHello,
     stream_count: usize,
 ) -> Result<(), StreamAdmissionError> {
-    if hello.cluster_id != state.cluster_id() {
+    if hello.cluster_id != state.core.cluster_id() {
         return Err(StreamAdmissionError::OtherCluster(hello.cluster_id.clone()));
     }
-    if hello.follower != state.node_id() {
+    if hello.follower != state.core.node_id() {
         return Err(StreamAdmissionError::OtherBroker(hello.follower));
     }
-    if hello.follower_broker_epoch != state.broker_epoch() {
+    if hello.follower_broker_epoch != state.core.broker_epoch() {
         return Err(StreamAdmissionError::OtherProcess(
             hello.follower_broker_epoch,
         ));
     }
-    let image = state.image();
-    let Some(own) = image.broker(state.node_id()) else {
+    let image = state.core.image();
+    let Some(own) = image.broker(state.core.node_id()) else {
         // The cluster has forgotten this broker.
         return Err(StreamAdmissionError::OtherProcess(
             hello.follower_broker_epoch,

@@ -76,8 +76,8 @@ impl FollowedPartitions for StreamFollowerPartitions {
         index: PartitionIndex,
     ) -> PartitionLookup<Arc<Partition>> {
         // The image first: a replica is there before an image shows it.
-        let image = self.state.image();
-        let own = self.state.node_id();
+        let image = self.state.core.image();
+        let own = self.state.core.node_id();
         let known = image.partition(topic_id, index);
         PartitionLookup {
             leader: standing(&image, self.leader, self.leader_broker_epoch),
@@ -85,7 +85,7 @@ impl FollowedPartitions for StreamFollowerPartitions {
                 leader_epoch: known.leader_epoch,
                 is_replica: known.replicas.contains(&own),
             }),
-            partition: self.state.partitions.get(topic_id, index),
+            partition: self.state.core.partitions.get(topic_id, index),
         }
     }
 
@@ -95,7 +95,7 @@ impl FollowedPartitions for StreamFollowerPartitions {
         handle: u32,
         leader_epoch: LeaderEpoch,
     ) -> Result<(SessionId, LogExtent), OpenFailure> {
-        if self.state.must_repair_before_following(partition) {
+        if self.state.core.must_repair_before_following(partition) {
             // The repair may not be scheduled yet.
             partition.on_failed_read();
             return Err(OpenFailure::Refused(FollowerRejection::Storage));
@@ -139,9 +139,9 @@ impl FollowedPartitions for StreamFollowerPartitions {
         partition: &Arc<Partition>,
         bytes: usize,
     ) -> Result<(), Duration> {
-        let (state, node) = (&self.state, self.state.node_id());
+        let (state, node) = (&self.state, self.state.core.node_id());
         let (topic_id, index) = partition.key();
-        let image = state.metadata_cache.newest();
+        let image = state.core.metadata_cache.newest();
         let known = image.partition(topic_id, index);
         if let Some(known) =
             known.filter(|it| it.replicas.contains(&node) && !it.isr.contains(&node))

@@ -106,7 +106,7 @@ pub(crate) async fn run(
         let mut watched = Arc::default();
         loop {
             let delay = delay(&state);
-            if state.log_dirs.may_have_strays() {
+            if state.core.log_dirs.may_have_strays() {
                 let next = round(&state, Arc::clone(&watched), delay).await;
                 watched = Arc::new(next.unwrap_or_default());
             } else {
@@ -122,14 +122,16 @@ pub(crate) async fn run(
 
 /// `None` if no stray is to be deleted.
 fn delay(state: &ReplicationState) -> Option<Duration> {
-    let value = state.with_broker_layers(&state.image(), |layers| {
-        DELAY_KEYS
-            .iter()
-            .find_map(|key| match layers.broker_value(key) {
-                Some(ConfigValue::Whole(ms)) => Some(ms),
-                _ => None,
-            })
-    });
+    let value = state
+        .core
+        .with_broker_layers(&state.core.image(), |layers| {
+            DELAY_KEYS
+                .iter()
+                .find_map(|key| match layers.broker_value(key) {
+                    Some(ConfigValue::Whole(ms)) => Some(ms),
+                    _ => None,
+                })
+        });
     Some(Duration::from_millis(u64::try_from(value?).ok()?))
 }
 
@@ -139,10 +141,10 @@ async fn round(
     earlier: Arc<WatchedStrays>,
     delay: Option<Duration>,
 ) -> Option<WatchedStrays> {
-    let (log_dirs, known) = (Arc::clone(&state.log_dirs), Arc::clone(&earlier));
+    let (log_dirs, known) = (Arc::clone(&state.core.log_dirs), Arc::clone(&earlier));
     let read = move || log_dirs.strays(&|path| known.get(path).map(|stray| &stray.log));
-    let strays = state.workers.run(read).ok()?.await.ok()?;
-    let image = Arc::clone(&state.image());
+    let strays = state.core.workers.run(read).ok()?.await.ok()?;
+    let image = Arc::clone(&state.core.image());
     let evidence = query::gather(state, &image, &strays).await;
     let judged = strays.into_iter().zip(evidence).map(|(stray, evidence)| {
         let verdict = verdict::judge(stray.contents, evidence, || {
@@ -152,15 +154,19 @@ async fn round(
     });
     let (judged, shared): (Vec<_>, _) = (judged.collect(), Arc::clone(state));
     let act = move || carry_out(&shared, judged, &earlier, delay);
-    state.workers.run(act).ok()?.await.ok()
+    state.core.workers.run(act).ok()?.await.ok()
 }
 
 /// The time before which the records of the stray's topic have outlived `retention.ms`.
 fn expired_before_ms(state: &ReplicationState, stray: &StrayLog) -> Option<types::TimestampMs> {
-    let image = state.image();
+    let image = state.core.image();
     let topic = image.topic_by_id(stray.topic_id?)?;
-    let config = &state.topic_settings(&image, topic.name()).log;
-    let now_ms = state.cluster_clock.expiry_ms()?.min(state.clock.wall_ms());
+    let config = &state.core.topic_settings(&image, topic.name()).log;
+    let now_ms = state
+        .core
+        .cluster_clock
+        .expiry_ms()?
+        .min(state.core.clock.wall_ms());
     Some(now_ms.saturating_sub(config.retention_ms.filter(|_| config.delete)?))
 }
 
@@ -171,7 +177,7 @@ fn carry_out(
     earlier: &WatchedStrays,
     delay: Option<Duration>,
 ) -> WatchedStrays {
-    let now = state.clock.monotonic();
+    let now = state.core.clock.monotonic();
     let (mut left, mut report) = (WatchedStrays::new(), StrayLogReport::default());
     for (log, verdict) in judged {
         let (obsolete_since, reason) = match (verdict, delay) {
@@ -190,7 +196,7 @@ fn carry_out(
         // The leader's retention will remove what shows the difference.
         if reason == Some(StrayKeepReason::Unique)
             && log.contents != StrayContents::Unique
-            && let Err(error) = state.log_dirs.keep_stray(&log.path)
+            && let Err(error) = state.core.log_dirs.keep_stray(&log.path)
         {
             warn!(%error, "cannot mark a stray log");
         }
@@ -219,7 +225,7 @@ fn carry_out(
 
 fn try_to_delete(state: &ReplicationState, stray: &StrayLog, proof: &str) -> bool {
     let (path, size_bytes) = (stray.path.display(), stray.size_bytes);
-    let deleted = state.log_dirs.delete_stray(stray);
+    let deleted = state.core.log_dirs.delete_stray(stray);
     match &deleted {
         Ok(true) => info!(%path, size_bytes, reason = proof, "stray log deleted"),
         Ok(false) => {}

@@ -46,7 +46,7 @@ pub(super) async fn gather(
         let nodes: Vec<_> = if let Some(topic) = image.topic_by_id(*topic_id) {
             Vec::from_iter(topic.partition(*index).and_then(|it| it.leader))
         } else if state.strays.has_seen_deletion_of(*topic_id) {
-            vec![state.node_id()]
+            vec![state.core.node_id()]
         } else {
             let live = image.brokers().filter(|broker| broker.is_live());
             live.map(|broker| broker.id).collect()
@@ -114,12 +114,13 @@ async fn ask(
     let mut responses = Vec::new();
     for subjects in subjects.chunks(LOGS_PER_REQUEST) {
         let request = request(subjects);
-        let response = if node == state.node_id() {
+        let response = if node == state.core.node_id() {
             serve(state, &request)
         } else {
             let call = state
+                .core
                 .peers
-                .call(state.broker_epoch(), node, &request, VERSION);
+                .call(state.core.broker_epoch(), node, &request, VERSION);
             tokio::time::timeout(TIMEOUT, call).await.ok().flatten()
         };
         let Some(response) = response.filter(|it| it.topics.len() == subjects.len()) else {
@@ -189,17 +190,20 @@ fn describe_epoch(
     state: &ReplicationState,
     (topic_id, index, epoch): Subject,
 ) -> Option<ListOffsetsPartitionResponse> {
-    let image = state.image();
+    let image = state.core.image();
     let registration = image.partition(topic_id, index)?;
-    let partition = state.partitions.get(topic_id, index)?;
+    let partition = state.core.partitions.get(topic_id, index)?;
     // Such a restore skips the damaged objects of the bucket, and the log does not show that.
     let may_have_skipped = image.tiered_state(topic_id, index).is_some()
         && (image.remote_generation()).is_some_and(|it| it.accepts_data_loss);
     let is_replicated = registration.isr.len() == registration.replicas.len()
         && registration.isr.len() >= 2
         && !may_have_skipped
-        && state.lease.is_valid(&*state.clock, &state.metadata_cache)
-        && !state.is_on_failed_disk(&partition)
+        && state
+            .core
+            .lease
+            .is_valid(&*state.core.clock, &state.core.metadata_cache)
+        && !state.core.is_on_failed_disk(&partition)
         && partition.has_all_records();
     if !is_replicated {
         return None;

@@ -113,7 +113,7 @@ async fn check(
     for (workers, steps) in attempts {
         let lookup = Arc::clone(&lookup);
         let attempt = on_workers(workers, state, sent, move |state, sent, is_wanted| {
-            let is_over = || !is_wanted() || state.clock.monotonic() >= deadline;
+            let is_over = || !is_wanted() || state.core.clock.monotonic() >= deadline;
             // A budget ends the attempt soon enough, and reading the clock takes as long as checking a small record.
             let is_cancelled = || steps == usize::MAX && is_over();
             let (known, mut budget) = (|id| lookup(state, sent, id), WorkBudget::new(steps));
@@ -135,7 +135,7 @@ fn fresh(
     id: SchemaId,
 ) -> Option<Arc<CachedValidationSchema>> {
     let schema = state.validator.get(sent.context(), id);
-    schema.filter(|it| state.clock.monotonic() < it.asked_at + FRESH_FOR)
+    schema.filter(|it| state.core.clock.monotonic() < it.asked_at + FRESH_FOR)
 }
 
 /// Asks the registry. `None`: it has no such schema.
@@ -172,8 +172,14 @@ async fn fetch(
                     .bundle,
             )),
         };
-        let schema =
-            bundle.map(|it| Arc::new(learn(id, it, former.as_deref(), state.clock.monotonic())));
+        let schema = bundle.map(|it| {
+            Arc::new(learn(
+                id,
+                it,
+                former.as_deref(),
+                state.core.clock.monotonic(),
+            ))
+        });
         state.validator.set(sent.context(), id, schema.clone());
         Ok((schema, is_answered))
     });

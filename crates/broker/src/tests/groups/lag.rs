@@ -134,11 +134,11 @@ async fn lag_is_measured_only_while_it_may_change_or_is_looked_at() {
         let mut count = 0;
         for _ in 0..120 {
             broker.clock.advance(Duration::from_secs(1));
-            let appended_bytes = state.partitions.traffic().appended_bytes();
+            let appended_bytes = state.core.partitions.traffic().appended_bytes();
             if state
                 .metrics
                 .lags
-                .maybe_wake(state.clock.monotonic(), appended_bytes)
+                .maybe_wake(state.core.clock.monotonic(), appended_bytes)
             {
                 measure(state).await;
                 count += 1;
@@ -150,7 +150,12 @@ async fn lag_is_measured_only_while_it_may_change_or_is_looked_at() {
     commit(&client, "g", 0).await;
     assert_eq!(measurements().await, 2, "the change, and that it is over");
     assert_eq!(measurements().await, 0);
-    let look = || state.metrics.lags.look_at("g", 0, state.clock.monotonic());
+    let look = || {
+        state
+            .metrics
+            .lags
+            .look_at("g", 0, state.core.clock.monotonic())
+    };
     assert_eq!(look().len(), 2);
     assert_eq!(measurements().await, 6);
     client.produce("t", stamped(0)).await;

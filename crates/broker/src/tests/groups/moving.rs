@@ -73,7 +73,7 @@ impl Client {
 impl TestBroker {
     /// Records in each partition of `__consumer_offsets`.
     fn written_to(&self) -> Vec<i64> {
-        let partitions = (0..5).map(|i| self.state.partitions.get_by_name(OFFSETS_TOPIC, i));
+        let partitions = (0..5).map(|i| self.state.core.partitions.get_by_name(OFFSETS_TOPIC, i));
         let ends = partitions.map(|it| it.expect("there").log().lock().log_end_offset());
         ends.collect()
     }

@@ -6,7 +6,7 @@ use crate::tests::expiry::MONTH_MS;
 #[tokio::test]
 async fn a_coordinator_with_a_wrong_clock_uses_the_cluster_time() {
     let broker = TestBroker::with_groups().await;
-    broker.state.cluster_clock.on_heartbeat(Some(START_MS));
+    broker.state.core.cluster_clock.on_heartbeat(Some(START_MS));
     let client = broker.client().await;
     for error_ms in [-MONTH_MS, MONTH_MS] {
         broker.clock.set_wall_ms(START_MS + error_ms);

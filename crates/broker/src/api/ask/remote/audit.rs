@@ -34,7 +34,10 @@ pub(in crate::api::ask) async fn answer(
     asking.require(Operation::Read, ResourceKind::Topic, &query.topic)?;
     let state = &*asking.state;
     let bucket = &manager(state)?.bucket;
-    let partition = state.partitions.get_by_name(&query.topic, query.partition);
+    let partition = state
+        .core
+        .partitions
+        .get_by_name(&query.topic, query.partition);
     let partition = partition.ok_or_else(not_leader)?;
     let pointer = current_pointer(state, &partition)?;
     let audit = ObjectAudit {
@@ -61,11 +64,11 @@ fn not_leader() -> Refused {
 }
 
 fn current_pointer(state: &BrokerState, partition: &Partition) -> Result<TieredState, Refused> {
-    let (image, (topic_id, index)) = (state.image(), partition.key());
+    let (image, (topic_id, index)) = (state.core.image(), partition.key());
     let registration = image
         .topic_by_id(topic_id)
         .and_then(|topic| topic.partition(index));
-    if registration.and_then(|registration| registration.leader) != Some(state.node_id()) {
+    if registration.and_then(|registration| registration.leader) != Some(state.core.node_id()) {
         return Err(not_leader());
     }
     Ok(image
@@ -188,7 +191,7 @@ impl ObjectAudit<'_> {
     /// A restore takes the newest manifest, even if it is not committed or has no records.
     async fn audit_newest_manifest(&self) -> Result<(), AuditStop> {
         let (bucket, folder, mut problems) = (self.bucket, &self.folder, Vec::new());
-        let generation = self.state.image().remote_generation().cloned();
+        let generation = self.state.core.image().remote_generation().cloned();
         let generation = generation.unwrap_or_default().current;
         let ids = bucket.manifest_ids(folder, generation, self.pointer.manifest);
         let ids = ids.await.map_err(failed)?;

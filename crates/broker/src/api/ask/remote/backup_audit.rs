@@ -23,10 +23,10 @@ pub(in crate::api::ask) async fn answer(asking: Asking) -> Result<MetadataBackup
 async fn audit(asking: &Asking) -> Result<MetadataBackupAudit, Refused> {
     let (state, remote) = (&*asking.state, manager(&asking.state)?);
     // Both are read before the bucket, which therefore cannot be behind them because of a concurrent backup.
-    let (status, image) = (remote.backup_status(), Arc::clone(&state.image()));
+    let (status, image) = (remote.backup_status(), Arc::clone(&state.core.image()));
     let due_after = remote.config.backup_interval + UPLOAD_TIME_MAX;
     let is_overdue = status.outdated_after.is_some_and(|since_ms| {
-        let waited_ms = state.cluster_clock.now_ms().saturating_sub(since_ms);
+        let waited_ms = state.core.cluster_clock.now_ms().saturating_sub(since_ms);
         Duration::from_millis(waited_ms.max(0).unsigned_abs()) > due_after
     });
     let lockout = remote.lockout(&image);
@@ -37,7 +37,7 @@ async fn audit(asking: &Asking) -> Result<MetadataBackupAudit, Refused> {
     let generation = image.remote_generation().map_or(0, |own| own.current);
 
     let mut damaged = Vec::new();
-    let found = (remote.bucket).newest_backup(state.cluster_id(), generation, &mut damaged);
+    let found = (remote.bucket).newest_backup(state.core.cluster_id(), generation, &mut damaged);
     let found = found.await.map_err(storage_error)?;
     let skipped = |problem| format!("a restore would skip the backup {problem}");
     let mut findings = Vec::from_iter(damaged.into_iter().map(skipped));
@@ -74,7 +74,7 @@ fn lost_metadata(asking: &Asking, backup: &MetadataImage, image: &MetadataImage)
     if !is_outdated(backup, image) {
         return None;
     }
-    let authorizer = asking.identity.guard(&asking.state, image);
+    let authorizer = asking.identity.guard(&asking.state.core, image);
     let names = (image.topics())
         .filter(|topic| backup.topic_by_id(topic.id()).is_none())
         .map(|topic| &**topic.name())

@@ -26,9 +26,9 @@ async fn run_phase(
     bucket: &BucketClient,
     query: RemoteCheckQuery,
 ) -> Result<RemoteCheckResponse, bucket::Error> {
-    let folder = format!("{}/check/", state.cluster_id());
+    let folder = format!("{}/check/", state.core.cluster_id());
     let prefix = format!("{folder}{}-", query.token);
-    let marker = format!("{prefix}{}", state.node_id());
+    let marker = format!("{prefix}{}", state.core.node_id());
     let mut response = RemoteCheckResponse::default();
     match query.phase {
         RemoteCheckPhase::Probe => {

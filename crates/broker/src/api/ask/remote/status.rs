@@ -25,7 +25,7 @@ const REPAIRING: &str = "unavailable until the leader has repaired its log from 
 pub(in crate::api::ask) async fn of_broker(asking: Asking) -> Result<RemoteBrokerStatus, Refused> {
     asking.require(Operation::Describe, ResourceKind::Cluster, CLUSTER)?;
     if asking.state.remote.manager.is_none() {
-        let image = asking.state.image();
+        let image = asking.state.core.image();
         let wants_bucket = image.remote_generation().is_some()
             && image.topics().any(|topic| {
                 let value =
@@ -62,8 +62,8 @@ fn page(asking: &Asking, query: &RemotePartitionQuery) -> Result<RemotePartition
     let archives: HashMap<_, _> = archives
         .map(|(partition, status)| (partition.key(), status))
         .collect();
-    let image = Arc::clone(&state.image());
-    let authorizer = asking.identity.guard(state, &image);
+    let image = Arc::clone(&state.core.image());
+    let authorizer = asking.identity.guard(&state.core, &image);
     let from = (query.from.0.as_str(), query.from.1);
     let mut page = RemotePartitionPage::default();
     for topic in image.topics_from(query.topic.as_deref().unwrap_or(from.0)) {
@@ -75,17 +75,17 @@ fn page(asking: &Asking, query: &RemotePartitionQuery) -> Result<RemotePartition
             continue;
         }
         for (index, registration) in topic.partitions() {
-            if registration.leader != Some(state.node_id()) || (name, index) < from {
+            if registration.leader != Some(state.core.node_id()) || (name, index) < from {
                 continue;
             }
             if page.partitions.len() == PAGE_PARTITIONS_MAX {
                 page.next = Some((name.to_owned(), index));
                 return Ok(page);
             }
-            if let Some(partition) = state.partitions.get(topic.id(), index) {
+            if let Some(partition) = state.core.partitions.get(topic.id(), index) {
                 let archive = archives.get(&partition.key());
                 page.partitions
-                    .push(describe(&partition, state.node_id().0, archive));
+                    .push(describe(&partition, state.core.node_id().0, archive));
             }
         }
     }

@@ -112,8 +112,8 @@ fn visible_topics(
     identity: &ClientIdentity,
     initialized: &[(TopicId, PartitionIndex)],
 ) -> Vec<ResponseTopic> {
-    let image = state.image();
-    let authorizer = identity.guard(state, &image);
+    let image = state.core.image();
+    let authorizer = identity.guard(&state.core, &image);
     let topics = initialized
         .chunk_by(|a, b| a.0 == b.0)
         .filter_map(|partitions| {
