@@ -253,8 +253,10 @@ faults: quick ## the outages of real clients while one node is sick; FILTER=isol
 	tests/faults/run target/quick $(FILTER)
 
 .PHONY: upgrade
-upgrade: server ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again
+upgrade: server ## upgrades a cluster of the latest release node by node under load, rolls it back, upgrades it again, and migrates an older one
+	$(CARGO) build --locked --workspace --bin kcli --examples
 	RAUDAL_FORMER=$$(tests/former); export RAUDAL_FORMER; \
+	tests/upgrade/run "$$RAUDAL_FORMER" "$${CARGO_TARGET_DIR:-target}/debug"; \
 	$(NEXTEST) run --locked --workspace --test scenarios --no-capture raudal::a_cluster_is_upgraded
 
 .PHONY: buckets
