@@ -7,8 +7,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::text::BYTE_ORDER_MARK;
-
 /// Values by key as the operator has set them, before they are checked.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Properties {
@@ -55,7 +53,7 @@ impl Properties {
         let mut lines = lines(text).zip(1..);
         while let Some((line, number)) = lines.next() {
             // Files that were joined may have a byte order mark in the middle.
-            let line = line.trim_start_matches(BYTE_ORDER_MARK);
+            let line = line.trim_start_matches('\u{feff}');
             let mut logical = line.trim_start_matches(is_space).to_owned();
             if logical.is_empty() || logical.starts_with(['#', '!']) {
                 continue;

@@ -77,7 +77,8 @@ fn read(path: &Path) -> Result<Properties, FatalError> {
     let failure = |what: String| FatalError::Config(format!("{}: {what}", path.display()));
     let bytes =
         host_environment::read(path).map_err(|why| failure(format!("cannot be read: {why}")))?;
-    let text = config::text::decode(&bytes).map_err(|error| failure(error.to_string()))?;
+    let text =
+        config::text::decode_properties(&bytes).map_err(|error| failure(error.to_string()))?;
     Properties::parse(&text).map_err(|error| failure(error.to_string()))
 }
 

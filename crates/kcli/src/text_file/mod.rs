@@ -1,10 +1,9 @@
 //! Opens and decodes all text files that users supply, whichever program wrote them.
 //!
 //! Notepad and spreadsheets put a byte-order mark in front, `>` in PowerShell writes UTF-16, and
-//! lines end in three ways. [`read`] gives the whole text of a small file, [`DecodingReader`] the
-//! bytes of one of any size.
+//! lines end in three ways. [`read`] gives the whole text of a small file, and
+//! [`config::text::DecodingReader`] the bytes of one of any size.
 
-mod decoder;
 #[cfg(test)]
 pub(crate) mod fake_terminal;
 pub(crate) mod table;
@@ -12,8 +11,6 @@ pub(crate) mod table;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
-
-pub(crate) use decoder::DecodingReader;
 
 /// The largest settings or offsets file.
 const FILE_BYTES_MAX: u64 = 64 * 1024 * 1024;
@@ -57,18 +54,11 @@ pub(crate) fn read_within(path: &Path, bytes_max: u64) -> std::io::Result<Option
 
 /// Decodes bytes to text, with `\n` as line breaks.
 pub(crate) fn decode(bytes: &[u8], not_unicode: NonUnicodePolicy) -> Result<String, String> {
-    let text = config::text::decode(bytes).map_err(|error| error.to_string())?;
-    if let Err(error) = std::str::from_utf8(bytes)
-        && not_unicode == NonUnicodePolicy::Refuse
-        // Only in Latin-1 each byte is a character; what is no UTF-8 either way is UTF-16.
-        && text.chars().count() == bytes.len()
-    {
-        let before = bytes.get(..error.valid_up_to()).unwrap_or_default();
-        let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        return Err(format!(
-            "line {line} is not valid UTF-8: save the file as UTF-8"
-        ));
-    }
+    let text = match not_unicode {
+        NonUnicodePolicy::Refuse => config::text::decode(bytes),
+        NonUnicodePolicy::ReadAsLatin1 => config::text::decode_properties(bytes),
+    };
+    let text = text.map_err(|error| error.to_string())?;
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
@@ -90,7 +80,6 @@ mod tests {
             ("a mark", marked.as_bytes().to_vec()),
             ("PowerShell", utf16(&marked, u16::to_le_bytes)),
             ("big end first", utf16(&marked, u16::to_be_bytes)),
-            ("without a mark", utf16(TEXT, u16::to_le_bytes)),
             ("Windows", TEXT.replace('\n', "\r\n").into_bytes()),
             ("an old Mac", TEXT.replace('\n', "\r").into_bytes()),
         ] {

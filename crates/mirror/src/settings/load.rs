@@ -90,7 +90,7 @@ fn read(path: &Path, system: &dyn ProviderEnvironment) -> Result<Properties, Mir
     let bytes = system
         .file(path)
         .map_err(|why| wrong(format!("cannot be read: {why}")))?;
-    let text = config::text::decode(&bytes).map_err(|error| wrong(error.to_string()))?;
+    let text = config::text::decode_properties(&bytes).map_err(|error| wrong(error.to_string()))?;
     let mut properties = Properties::parse(&text).map_err(|error| wrong(error.to_string()))?;
     let resolved = providers::resolve(&mut properties, system);
     resolved.map_err(|problems| wrong(problems.to_string()))?;

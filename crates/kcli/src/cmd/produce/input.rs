@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use config::text::DecodingReader;
 use tokio::sync::mpsc;
 
 use super::foreign;
@@ -18,7 +19,7 @@ use super::record_builder::LineRecordBuilder;
 use super::source_lines::SourceLine;
 use crate::failure::{CommandFailure, Result};
 use crate::output::note;
-use crate::text_file::{self, DecodingReader};
+use crate::text_file;
 
 /// The largest number of chunks that are read ahead of the producer.
 const CHUNKS_AHEAD: usize = 16;
@@ -136,8 +137,7 @@ pub(super) fn start(
 }
 
 fn decoded(file: &File) -> BufReader<impl Read> {
-    let bytes = BufReader::with_capacity(READ_BYTES, file);
-    BufReader::with_capacity(READ_BYTES, DecodingReader::new(bytes))
+    BufReader::with_capacity(READ_BYTES, DecodingReader::new(file))
 }
 
 impl InputOptions {

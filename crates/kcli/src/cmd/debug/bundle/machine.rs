@@ -187,7 +187,7 @@ fn config(folder: &str, path: &Path) -> BundleItem {
 
 fn read_text(path: &Path) -> Result<String, String> {
     let bytes = end_of(path, FACT_BYTES_MAX)?;
-    config::text::decode(&bytes).map_err(|error| format!("{}: {error}", path.display()))
+    config::text::decode_properties(&bytes).map_err(|error| format!("{}: {error}", path.display()))
 }
 
 fn log(name: &str, path: &Path) -> BundleItem {
