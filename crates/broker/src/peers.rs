@@ -12,7 +12,7 @@ use rpc::requests::{self, CallOrigin, IncarnationToken, InterBrokerClient, Inter
 use rpc::transport::NodeDialler;
 use rpc::transport::address;
 use tracing::debug;
-use types::{BrokerEpoch, NodeId};
+use types::{BrokerEpoch, HostPort, NodeId};
 
 use crate::gauges::ResponseWatch;
 use crate::metadata_cache::MetadataCache;
@@ -181,10 +181,6 @@ const fn is_response(result: &Result<Bytes, InterBrokerError>) -> bool {
 /// The address of a broker's listener, in the form that a [`NodeDialler`] takes.
 pub(crate) fn address_of(broker: &BrokerRegistration, listener_name: &str) -> Option<String> {
     let listener = broker.listener(listener_name)?;
-    let host_and_port = if listener.host.contains(':') {
-        format!("[{}]:{}", listener.host, listener.port)
-    } else {
-        format!("{}:{}", listener.host, listener.port)
-    };
+    let host_and_port = HostPort::join(&listener.host, listener.port);
     Some(address(&host_and_port, listener.security_protocol))
 }

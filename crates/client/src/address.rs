@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use types::HostPort;
+
 /// Kafka's default port.
 pub const DEFAULT_PORT: u16 = 9092;
 
@@ -43,11 +45,7 @@ impl Address {
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.host.contains(':') {
-            write!(f, "[{}]:{}", self.host, self.port)
-        } else {
-            write!(f, "{}:{}", self.host, self.port)
-        }
+        f.write_str(&HostPort::join(&self.host, self.port))
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use config::server::{HostAndPort, QuorumVoters, ServerConfig};
+use config::server::{QuorumVoters, ServerConfig};
 use futures_util::FutureExt as _;
 use metadata::MetadataImage;
 use metrics::MetricsSource;
@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tonic::service::Routes;
-use types::{Clock, DirectoryId, NodeId, Uuid};
+use types::{Clock, DirectoryId, HostPort, NodeId, Uuid};
 
 use crate::Error;
 use crate::active::{
@@ -502,7 +502,7 @@ fn joining(options: &ControllerOptions) -> AutoJoinPolicy {
 /// The configured controllers, unless they are the first voters.
 fn observed(options: &ControllerOptions) -> Vec<PeerConnector> {
     let config = &*options.config;
-    let to = |endpoint: &HostAndPort| {
+    let to = |endpoint: &HostPort| {
         options
             .dialler
             .to(controller_address(config, &endpoint.to_string()))

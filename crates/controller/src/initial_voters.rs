@@ -3,7 +3,7 @@
 use config::server::{self, QuorumVoters, ServerConfig};
 use metadata::SecurityProtocol;
 use rpc::transport::address;
-use types::{DirectoryId, NodeId};
+use types::{DirectoryId, HostPort, NodeId};
 
 /// One of the first voters of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -84,11 +84,11 @@ pub(crate) fn own_address(config: &ServerConfig) -> String {
 /// The addresses of the controller listeners after the first, with the host by which the other controllers know this node.
 pub(crate) fn other_own_addresses(config: &ServerConfig) -> Vec<String> {
     let own = own_address(config);
-    let host = own.rsplit_once(':').map_or("", |(host, _port)| host);
+    let host = HostPort::split(&own).map_or("", |(host, _port)| host);
     let listeners = config.listeners.controller.iter();
     let others = listeners.skip(1).map(|listener| {
         address(
-            &format!("{host}:{}", listener.bind.port),
+            &HostPort::join(host, listener.bind.port),
             security_protocol_of(listener.protocol),
         )
     });

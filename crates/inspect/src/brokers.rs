@@ -7,8 +7,8 @@ use std::time::Duration;
 use client::admin::{ClusterDescription, Resource};
 use client::metadata::{Broker, Cluster, Topic};
 use client::{Address, Admin};
-use config::server::HostAndPort;
 use serde::Deserialize;
+use types::HostPort;
 
 /// How long a broker may take to describe its configs. A hanging broker must not delay a command that works without it.
 pub const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -137,7 +137,7 @@ impl Console {
     fn url(&self, host: &str) -> Option<String> {
         let is_loopback = |host: &str| {
             let (host, port) = (host.to_owned(), self.port);
-            HostAndPort { host, port }.is_loopback()
+            HostPort { host, port }.is_loopback()
         };
         let is_local = self.host.as_deref().is_some_and(is_loopback);
         let is_web = matches!(&*self.scheme, "http" | "https");

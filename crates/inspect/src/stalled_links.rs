@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use config::server::HostAndPort;
+use types::HostPort;
 
 use crate::reasons::HealthReason;
 use crate::{ClusterSnapshot, broker_conditions, brokers, racks};
@@ -94,7 +94,7 @@ fn remedy(snapshot: &ClusterSnapshot, ends: &BTreeSet<i32>) -> String {
             .any(|other| other.stalling_peers.contains(id))
     };
     let awaited = addresses(snapshot).filter(|(id, _)| ends.contains(id) && is_awaited(id));
-    let is_loopback = |address| HostAndPort::parse(address).is_some_and(|it| it.is_loopback());
+    let is_loopback = |address| HostPort::parse(address).is_some_and(|it| it.is_loopback());
     let (loopback, others): (Vec<_>, Vec<_>) =
         awaited.partition(|(_, address)| is_loopback(address));
     let list = |addresses: &[(i32, &str)]| {

@@ -3,7 +3,7 @@
 
 use config::server::{QuorumVoters, ServerConfig};
 use controller::InitialVoter;
-use types::{DirectoryId, NodeId};
+use types::{DirectoryId, HostPort, NodeId};
 
 use crate::args::InitialVoterArgs;
 use crate::failure::FatalError;
@@ -25,7 +25,7 @@ pub(crate) fn to_text(voters: &[InitialVoter]) -> String {
 fn voter(item: &str) -> Option<InitialVoter> {
     let (id, rest) = item.split_once('@')?;
     let (address, directory_id) = rest.rsplit_once(':')?;
-    let (host, port) = address.rsplit_once(':')?;
+    let (host, port) = HostPort::split(address)?;
     let node_id: i32 = id.parse().ok()?;
     let _port: u16 = port.parse().ok()?;
     let directory_id = DirectoryId(directory_id.parse().ok()?);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::{ControllerApis, RuntimeLoggerManager};
-use config::server::{self, HostAndPort, ListenerConfig, ServerConfig};
+use config::server::{self, ListenerConfig, ServerConfig};
 use controller::{BoundListener, Controller, ControllerOptions, MissingStore};
 use metadata::{MetadataImage, replay};
 use metrics::MetricsRegistry;
@@ -19,7 +19,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, interval_at, sleep};
-use types::{NodeId, Uuid};
+use types::{HostPort, NodeId, Uuid};
 
 use crate::controller_runtime::ControllerRuntime;
 use crate::data::VoterStart;
@@ -406,7 +406,7 @@ pub(crate) fn other_controllers(
     config: &ServerConfig,
     dialler: &NodeDialler,
 ) -> Vec<ControllerEndpoint> {
-    let endpoint = |node_id, address: &HostAndPort| ControllerEndpoint {
+    let endpoint = |node_id, address: &HostPort| ControllerEndpoint {
         node_id,
         connector: dialler.to(controller::controller_address(config, &address.to_string())),
     };

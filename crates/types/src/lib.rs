@@ -1,4 +1,4 @@
-//! The types that all other crates share: ids, epochs, offsets, error codes, the clock and backoff.
+//! The types that all other crates share: ids, epochs, offsets, error codes, addresses, the clock and backoff.
 //!
 //! Every other crate may depend on it, and it depends on no other crate of the workspace.
 //!
@@ -10,6 +10,7 @@
 //!
 //! `log_end_offset` is exclusive: the offset that the next record will get.
 
+mod address;
 mod backoff;
 pub mod clock;
 mod epochs;
@@ -18,6 +19,7 @@ mod ids;
 mod internal_topics;
 mod uuid;
 
+pub use address::HostPort;
 pub use backoff::ExponentialBackoff;
 pub use clock::{Clock, ManualClock, SystemClock, TimestampMs};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};

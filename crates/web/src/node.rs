@@ -5,12 +5,13 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use config::server::{HostAndPort, ListenerProtocol};
+use config::server::ListenerProtocol;
 use futures_util::future::BoxFuture;
 use metrics::MetricsRegistry;
 use registry::RegistryRequest;
 use security::Principal;
 use security::acl::AclSet;
+use types::HostPort;
 
 /// The state of the node's process that is not available through the Kafka protocol.
 pub trait NodeProcess: Debug + Send + Sync + 'static {
@@ -80,7 +81,7 @@ pub struct BrokerListener {
     /// The listener's security protocol.
     pub protocol: ListenerProtocol,
     /// Where clients connect, with the port that was bound.
-    pub address: HostAndPort,
+    pub address: HostPort,
 }
 
 /// Whether the node is ready to serve requests.

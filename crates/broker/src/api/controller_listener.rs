@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use config::security_keys::dynamic_listener_of;
-use config::server::{HostAndPort, ServerConfig};
+use config::server::ServerConfig;
 use metadata::{ConfigResourceType, MetadataImage};
 use net::server::{ConnectionContext, ListenerLimits, RequestService, ResponseFrame, ServiceReply};
 use protocol::frame::{self, HeaderError, RequestHeader};
@@ -30,7 +30,7 @@ use rpc::transport::should_log;
 use rpc::{ControllerClient, ControllerView};
 use security::acl::{Authorizer, CLUSTER, Operation, ResourceKind};
 use tracing::{error, warn};
-use types::{Clock, ErrorCode, NodeId};
+use types::{Clock, ErrorCode, HostPort, NodeId};
 
 use super::describe_cluster::{self, BROKERS, CONTROLLERS};
 use super::describe_configs::ConfigDescriber;
@@ -263,7 +263,7 @@ impl ControllerApis {
             None => {
                 let controllers = view.controllers.iter();
                 let nodes = controllers
-                    .filter_map(|(id, address)| Some(node(*id, &HostAndPort::parse(address)?)));
+                    .filter_map(|(id, address)| Some(node(*id, &HostPort::parse(address)?)));
                 (view.active, nodes.collect())
             }
         };
@@ -476,7 +476,7 @@ fn only_deletes_controller_configs(view: &ControllerView, resource: &AlterConfig
         && (resource.configs.iter()).all(|config| config.config_operation == alter_configs::DELETE)
 }
 
-fn node(id: NodeId, endpoint: &HostAndPort) -> DescribeClusterBroker {
+fn node(id: NodeId, endpoint: &HostPort) -> DescribeClusterBroker {
     DescribeClusterBroker {
         broker_id: id.0,
         host: endpoint.host.as_str().into(),

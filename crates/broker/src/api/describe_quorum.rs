@@ -12,7 +12,7 @@ use protocol::messages::describe_quorum::{
 use rpc::ControllerClient;
 use rpc::client::{QuorumStatus, ReplicaProgress};
 use security::acl::Operation;
-use types::{ErrorCode, Uuid};
+use types::{ErrorCode, HostPort, Uuid};
 
 use super::RequestContext;
 
@@ -141,8 +141,7 @@ fn response(quorum: QuorumStatus, version: i16, listener: &str) -> DescribeQuoru
 
 /// A voter's address; a voter inside this process has none.
 fn node(voter: &ReplicaProgress, listener: &str) -> Option<Node> {
-    let (host, port) = voter.address.rsplit_once(':')?;
-    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let (host, port) = HostPort::split(&voter.address)?;
     Some(Node {
         node_id: voter.node_id.0,
         listeners: vec![Listener {

@@ -5,12 +5,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::server::{HostAndPort, ListenerConfig, ServerConfig};
+use config::server::{ListenerConfig, ServerConfig};
 use net::server::{ListenerLimits, SendBufferSize, SocketServer, bind, bind_everywhere};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+use types::HostPort;
 
 use crate::api::KafkaService;
 use crate::error::BrokerError;
@@ -74,7 +75,7 @@ async fn bind_one(
     })
 }
 
-async fn bind_endpoint(endpoint: &HostAndPort) -> std::io::Result<TcpListener> {
+async fn bind_endpoint(endpoint: &HostPort) -> std::io::Result<TcpListener> {
     let port = endpoint.port;
     if endpoint.host.is_empty() {
         return bind_everywhere(port);
@@ -176,7 +177,7 @@ mod tests {
 
     #[tokio::test]
     async fn localhost_is_reached_over_ipv4() {
-        let endpoint = HostAndPort {
+        let endpoint = HostPort {
             host: "localhost".to_owned(),
             port: 0,
         };
@@ -186,7 +187,7 @@ mod tests {
 
     #[tokio::test]
     async fn no_host_means_every_address() {
-        let endpoint = HostAndPort {
+        let endpoint = HostPort {
             host: String::new(),
             port: 0,
         };

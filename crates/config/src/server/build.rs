@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use security::sasl::SaslMechanism;
-use types::NodeId;
+use types::{HostPort, NodeId};
 
 use super::http::HttpConfig;
 use super::listen::{self, ADVERTISED, CONTROLLER_NAMES};
@@ -195,7 +195,7 @@ fn choose_defaults(
 fn listeners_like(advertised: Option<&str>) -> Option<String> {
     let everywhere = |item: &str| {
         let (name, address) = item.split_once("://")?;
-        let (_, port) = address.rsplit_once(':')?;
+        let (_, port) = HostPort::split(address)?;
         Some(format!("{name}://:{port}"))
     };
     let listeners: Option<Vec<String>> = items(advertised?).map(everywhere).collect();

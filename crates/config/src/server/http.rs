@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use super::addresses::HostAndPort;
+use types::HostPort;
+
 use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
 use super::oidc::OidcConfig;
 use crate::problem::{StartupProblem, StartupWarning};
@@ -145,7 +146,7 @@ fn parse(item: &str) -> Option<ListenerConfig> {
         _ => return None,
     };
     // Addresses that are copied from a browser end with a slash.
-    let bind = HostAndPort::parse(address.trim_end_matches('/'))?;
+    let bind = HostPort::parse(address.trim_end_matches('/'))?;
     Some(ListenerConfig {
         name,
         protocol,

@@ -1,6 +1,7 @@
 //! Reads and checks the listeners of a node.
 
-use super::addresses::HostAndPort;
+use types::HostPort;
+
 use super::listeners::{AdvertisedListener, ListenerConfig, ListenerProtocol, NodeListeners};
 use super::roles::ProcessRoles;
 use crate::listener_prefix::protocol_entry;
@@ -152,10 +153,10 @@ fn protocol_of(
 }
 
 /// Parses `NAME://host:port,NAME://host:port`. Returns the names in upper case.
-fn read_addresses(key: &str, text: &str) -> Result<Vec<(String, HostAndPort)>, StartupProblem> {
+fn read_addresses(key: &str, text: &str) -> Result<Vec<(String, HostPort)>, StartupProblem> {
     let read = |item: &str| {
         let (name, address) = item.split_once("://")?;
-        let endpoint = HostAndPort::parse(address)?;
+        let endpoint = HostPort::parse(address)?;
         (!name.is_empty()).then(|| (name.to_uppercase(), endpoint))
     };
     let mut addresses = Vec::new();
@@ -187,8 +188,8 @@ fn check_ports(text: &str, listeners: &[ListenerConfig]) -> Result<(), StartupPr
 }
 
 /// Two listeners may share a port only if one of them has an IPv4 address and the other one an IPv6 address.
-fn collide(one: &HostAndPort, other: &HostAndPort) -> bool {
-    let family = |endpoint: &HostAndPort| {
+fn collide(one: &HostPort, other: &HostPort) -> bool {
+    let family = |endpoint: &HostPort| {
         let address: Result<std::net::IpAddr, _> = endpoint.host.parse();
         address.ok().map(|address| address.is_ipv4())
     };
@@ -287,7 +288,7 @@ fn read_advertised(
 /// A wildcard address is replaced with this machine's name.
 fn advertise(
     listener: &ListenerConfig,
-    mut endpoint: HostAndPort,
+    mut endpoint: HostPort,
     host_name: &str,
 ) -> AdvertisedListener {
     if endpoint.is_wildcard() {
@@ -320,10 +321,10 @@ fn check_routable(
     key: &str,
     text: &str,
     name: &str,
-    endpoint: &HostAndPort,
+    endpoint: &HostPort,
     host_name: &str,
 ) -> Result<(), StartupProblem> {
-    let HostAndPort { host, port } = endpoint;
+    let HostPort { host, port } = endpoint;
     if host != "0.0.0.0" {
         return Ok(());
     }

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use super::addresses::HostAndPort;
+use types::HostPort;
+
 use crate::{Properties, tls};
 
 /// The security protocol of a listener.
@@ -81,7 +82,7 @@ pub struct ListenerConfig {
     /// The security protocol.
     pub protocol: ListenerProtocol,
     /// The address to bind. An empty host means every address.
-    pub bind: HostAndPort,
+    pub bind: HostPort,
 }
 
 /// The address that a node advertises for one of its listeners.
@@ -93,7 +94,7 @@ pub struct AdvertisedListener {
     pub protocol: ListenerProtocol,
     /// The address for clients. The port is 0 if the listener has port 0 and no advertised address; then it is set
     /// after binding.
-    pub endpoint: HostAndPort,
+    pub endpoint: HostPort,
 }
 
 /// All listeners of a node.
@@ -144,7 +145,7 @@ impl NodeListeners {
 
     /// Whether the address is one of this node's own controller listeners. Names are compared, but not resolved. A
     /// loopback address with the right port can only be this node's.
-    pub(super) fn are_controllers_at(&self, server: &HostAndPort) -> bool {
+    pub(super) fn are_controllers_at(&self, server: &HostPort) -> bool {
         let advertised = &self.advertised_controller;
         let is_advertised = advertised
             .iter()

@@ -5,7 +5,6 @@
 //! the only voter, and needs no controller listener.
 
 mod access;
-mod addresses;
 mod build;
 mod checks;
 mod contradictions;
@@ -46,7 +45,6 @@ use secrets::ResolvedSecrets;
 
 pub use crate::problem::{StartupProblem, StartupProblems, StartupWarning};
 pub(crate) use access::{KEYS as KEYS_OF_ACCESS, is_used as is_access_controlled};
-pub use addresses::HostAndPort;
 pub use checks::MIRROR_PREFIX;
 pub use http::HttpConfig;
 #[cfg(test)]

@@ -1,8 +1,7 @@
 //! The voters of the metadata quorum.
 
-use types::NodeId;
+use types::{HostPort, NodeId};
 
-use super::addresses::HostAndPort;
 use crate::problem::{StartupProblem, StartupWarning};
 use crate::reader::BrokerConfigReader;
 use crate::value::items;
@@ -15,7 +14,7 @@ pub enum QuorumVoters {
     /// These nodes: `controller.quorum.voters`.
     Voters(Vec<ConfiguredVoter>),
     /// The voters are discovered from `controller.quorum.bootstrap.servers`.
-    Bootstrap(Vec<HostAndPort>),
+    Bootstrap(Vec<HostPort>),
 }
 
 /// A voter in `controller.quorum.voters`.
@@ -24,7 +23,7 @@ pub struct ConfiguredVoter {
     /// Its `node.id`.
     pub node_id: NodeId,
     /// Its controller listener.
-    pub endpoint: HostAndPort,
+    pub endpoint: HostPort,
 }
 
 pub(super) const VOTERS: &str = "controller.quorum.voters";
@@ -88,20 +87,20 @@ fn read_voter(item: &str) -> Option<ConfiguredVoter> {
 }
 
 /// As in Kafka, the address may begin with `NAME://`, and an empty host is the loopback address.
-fn read_endpoint(text: &str) -> Option<HostAndPort> {
+fn read_endpoint(text: &str) -> Option<HostPort> {
     let (name, address) = text.split_once("://").unwrap_or(("", text));
     // Anything else before `://` may be another entry that lacks its comma.
     let is_name = name
         .chars()
         .all(|c| c.is_ascii_alphanumeric() || "-%._".contains(c));
-    let mut endpoint = HostAndPort::parse(address).filter(|_| is_name)?;
+    let mut endpoint = HostPort::parse(address).filter(|_| is_name)?;
     if endpoint.host.is_empty() {
         endpoint.host.push_str("localhost");
     }
     Some(endpoint)
 }
 
-fn read_servers(text: &str) -> Result<Vec<HostAndPort>, StartupProblem> {
+fn read_servers(text: &str) -> Result<Vec<HostPort>, StartupProblem> {
     let wrong = |item: &str| {
         let reason = format!("{item:?} is not host:port");
         let remedy = "write it as host:port,host:port";

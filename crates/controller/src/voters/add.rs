@@ -2,7 +2,7 @@
 
 use protocol::Str;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
-use types::{DirectoryId, ErrorCode, NodeId, Uuid};
+use types::{DirectoryId, ErrorCode, HostPort, NodeId, Uuid};
 
 use super::change::{Error, check_cluster, code, deadline, node_id};
 use crate::quorum::{QuorumNode, VoterNode};
@@ -51,17 +51,10 @@ fn voter(request: &AddRaftVoterRequest, listener: &str) -> Result<(NodeId, Voter
             listener: listener.to_owned(),
         })?;
     let node = VoterNode {
-        address: address(&endpoint.host, endpoint.port),
+        address: HostPort::join(&endpoint.host, endpoint.port),
         directory_id: DirectoryId(request.voter_directory_id),
     };
     Ok((id, node))
-}
-
-fn address(host: &str, port: u16) -> String {
-    match host.contains(':') {
-        true => format!("[{host}]:{port}"),
-        false => format!("{host}:{port}"),
-    }
 }
 
 fn named(request: &AddRaftVoterRequest) -> String {

@@ -13,8 +13,9 @@ mod probe;
 use std::path::Path;
 use std::time::Duration;
 
-use config::server::{HostAndPort, ignores_zookeeper, quorum_lines};
+use config::server::{ignores_zookeeper, quorum_lines};
 use config::{ConfigKeyScope, Properties};
+use types::HostPort;
 
 use crate::failure::{CommandFailure, Result};
 
@@ -93,14 +94,14 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<ZooKeeper
     let host = value(file, "clientPortAddress")
         .unwrap_or_default()
         .to_owned();
-    let bind = HostAndPort { host, port };
+    let bind = HostPort { host, port };
     let host = if bind.is_wildcard() {
         host_name
     } else {
         &bind.host
     }
     .to_owned();
-    let advertised = HostAndPort { host, port };
+    let advertised = HostPort { host, port };
     let mut translation = ZooKeeperTranslation::default();
     // The broker on the same machine needs the console's port.
     translation.overrides.push("http.listeners=".to_owned());
@@ -168,7 +169,7 @@ pub(super) fn connect_broker(file: &Properties) -> Result<ZooKeeperTranslation> 
 }
 
 /// The controller's address, and the translation of a broker's file.
-fn broker(file: &Properties, connect: &str) -> Result<(HostAndPort, ZooKeeperTranslation)> {
+fn broker(file: &Properties, connect: &str) -> Result<(HostPort, ZooKeeperTranslation)> {
     if let Some(key) = [
         "process.roles",
         "controller.quorum.voters",
@@ -249,7 +250,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(HostAndPort, ZooKeeperTra
 }
 
 /// The single server that `zookeeper.connect` names, or why it does not.
-fn endpoint(connect: &str) -> Result<HostAndPort, &'static str> {
+fn endpoint(connect: &str) -> Result<HostPort, &'static str> {
     let servers = connect.strip_suffix('/').unwrap_or(connect);
     if servers.contains(',') {
         return Err("Raudal cannot use or replace a ZooKeeper ensemble");
@@ -257,8 +258,8 @@ fn endpoint(connect: &str) -> Result<HostAndPort, &'static str> {
     if servers.contains('/') {
         return Err("a controller serves one cluster, so there is no chroot path");
     }
-    let endpoint = HostAndPort::parse(servers)
-        .or_else(|| HostAndPort::parse(&format!("{servers}:{DEFAULT_PORT}")));
+    let endpoint =
+        HostPort::parse(servers).or_else(|| HostPort::parse(&format!("{servers}:{DEFAULT_PORT}")));
     let endpoint = endpoint.filter(|found| !found.host.is_empty());
     endpoint.ok_or("expected host:port")
 }
@@ -284,7 +285,7 @@ fn security_key(file: &Properties) -> Option<&'static str> {
         .or(has_secured_listener.then_some("listeners"))
 }
 
-fn quorum_overrides(controller: &HostAndPort) -> [String; 2] {
+fn quorum_overrides(controller: &HostPort) -> [String; 2] {
     [
         format!("controller.listener.names={LISTENER}"),
         format!("controller.quorum.voters={CONTROLLER_ID}@{controller}"),

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use config::server::{HostAndPort, QuorumVoters, ServerConfig};
+use config::server::{QuorumVoters, ServerConfig};
 use controller::{InitialVoter, find_initial_voters};
 use protocol::data::kraft_voters::Voter;
-use types::{DirectoryId, NodeId};
+use types::{DirectoryId, HostPort, NodeId};
 
 use super::findings::AdoptionFindings;
 use super::identity::KafkaDirectories;
@@ -72,7 +72,7 @@ fn dynamic(config: &ServerConfig, voter: &Voter) -> Option<InitialVoter> {
     let (host, port) = (endpoint.host.to_string(), endpoint.port);
     Some(InitialVoter {
         node_id: NodeId(voter.voter_id),
-        address: HostAndPort { host, port }.to_string(),
+        address: HostPort { host, port }.to_string(),
         directory_id: DirectoryId(voter.voter_directory_id),
     })
 }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::server::{HostAndPort, QuorumVoters, ServerConfig};
+use config::server::{QuorumVoters, ServerConfig};
 use controller::Controller;
 use metadata::MetadataImage;
 use metadata::backup::{self as file, MetadataBackup};
@@ -20,7 +20,7 @@ use storage::disk::{Disk, RealDisk};
 use tempfile::Builder;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
-use types::{Clock as _, NodeId, SystemClock, TimestampMs};
+use types::{Clock as _, HostPort, NodeId, SystemClock, TimestampMs};
 
 use crate::args::BackupArgs;
 use crate::data::QUORUM_DIR;
@@ -160,7 +160,7 @@ fn client(
     dialler: &NodeDialler,
     is_chosen: impl Fn(NodeId) -> bool,
 ) -> Result<ControllerClient, FatalError> {
-    let endpoint = |node_id, endpoint: &HostAndPort| ControllerEndpoint {
+    let endpoint = |node_id, endpoint: &HostPort| ControllerEndpoint {
         node_id,
         connector: dialler.to(controller::controller_address(
             config,

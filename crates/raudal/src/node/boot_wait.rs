@@ -131,7 +131,8 @@ fn can_bind(address: SocketAddr) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use config::server::{HostAndPort, ListenerProtocol};
+    use config::server::ListenerProtocol;
+    use types::HostPort;
 
     use super::*;
 
@@ -139,7 +140,7 @@ mod tests {
         let listener = ListenerConfig {
             name: "PLAINTEXT".to_owned(),
             protocol: ListenerProtocol::Plaintext,
-            bind: HostAndPort {
+            bind: HostPort {
                 host: host.to_owned(),
                 port: 9092,
             },

@@ -2,6 +2,7 @@
 //! `SSL://host:port`. Controllers record each other's addresses in this form, so that each one says how it is called.
 
 use metadata::SecurityProtocol;
+use types::HostPort;
 
 /// What stands in front of an address, with each protocol but the plain one.
 const MARKS: [(SecurityProtocol, &str); 3] = [
@@ -50,9 +51,7 @@ fn split(address: &str) -> (SecurityProtocol, &str) {
 /// The host that a certificate has to name, without brackets around an IPv6 address.
 pub(super) fn host(address: &str) -> &str {
     let host_and_port = host_and_port(address);
-    let host = host_and_port.rsplit_once(':');
-    let host = host.map_or(host_and_port, |(host, _port)| host);
-    host.trim_matches(['[', ']'])
+    HostPort::split(host_and_port).map_or(host_and_port, |(host, _port)| host)
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 
 use client::Admin;
 use client::admin::{ConfigSource, Resource};
-use config::server::HostAndPort;
 use inspect::ClusterSnapshot;
+use types::HostPort;
 
 use crate::failure::{CommandFailure, Result};
 
@@ -136,13 +136,12 @@ pub(super) fn text(model: &ReferenceBrokerConfig, node: NewNode<'_>) -> String {
 /// The listener with the new node's host, unless it is bound to all addresses.
 fn at_host(listener: &str, host: &str) -> String {
     let parts = listener.split_once("://").and_then(|(name, address)| {
-        let (bound, port) = address.rsplit_once(':')?;
+        let (bound, port) = HostPort::split(address)?;
         Some((name, bound, port))
     });
     match parts {
-        Some((_, "" | "0.0.0.0" | "[::]", _)) | None => listener.to_owned(),
-        Some((name, _, port)) if host.contains(':') => format!("{name}://[{host}]:{port}"),
-        Some((name, _, port)) => format!("{name}://{host}:{port}"),
+        Some((_, "" | "0.0.0.0" | "::", _)) | None => listener.to_owned(),
+        Some((name, _, port)) => format!("{name}://{}", HostPort::join(host, port)),
     }
 }
 
@@ -150,10 +149,10 @@ fn at_host(listener: &str, host: &str) -> String {
 fn http_at_host(listener: &str, host: &str) -> String {
     let is_local = |host: &str| {
         let host = host.trim_matches(['[', ']']).to_owned();
-        HostAndPort { host, port: 0 }.is_loopback()
+        HostPort { host, port: 0 }.is_loopback()
     };
     let address = listener.split_once("://").map(|(_, address)| address);
-    let own_host = address.and_then(|it| Some(it.rsplit_once(':')?.0));
+    let own_host = address.and_then(|it| Some(HostPort::split(it)?.0));
     let is_private = own_host.is_some_and(is_local);
     match is_private && !is_local(host) {
         true => listener.to_owned(),

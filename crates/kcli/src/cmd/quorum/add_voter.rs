@@ -3,7 +3,7 @@
 use clap::Args;
 use client::admin::{QuorumDescription, QuorumReplica, Resource};
 use client::{Address, Admin};
-use types::Uuid;
+use types::{HostPort, Uuid};
 
 use super::change::{outcome, refuse_fixed};
 use super::voters::known;
@@ -200,8 +200,8 @@ fn controller_listeners(names: &str, lists: &[&str], broker_host: &str) -> Voter
             let (own, endpoint) = listener.trim().split_once("://")?;
             own.eq_ignore_ascii_case(name).then_some(endpoint)
         })?;
-        let (host, port) = endpoint.rsplit_once(':')?;
-        let host = match host.trim_start_matches('[').trim_end_matches(']') {
+        let (host, port) = HostPort::split(endpoint)?;
+        let host = match host {
             "" | "0.0.0.0" | "::" => broker_host,
             host => host,
         };

@@ -2,6 +2,8 @@
 
 use std::fmt::{Display, Write as _};
 
+use types::HostPort;
+
 /// Who may do everything at first.
 pub(super) const ADMIN: &str = "admin";
 
@@ -51,7 +53,7 @@ pub(super) fn node_name(id: impl Display) -> String {
 impl SecuredNode {
     /// A listener of this name, as `listeners` has it, or `advertised.listeners`.
     fn listener(&self, name: &str, host: &str, port: u16) -> String {
-        format!("{name}://{}:{port}", in_address(host))
+        format!("{name}://{}", HostPort::join(host, port))
     }
 
     fn listeners(&self) -> String {
@@ -68,8 +70,8 @@ impl SecuredClusterPlan<'_> {
     /// `server.properties` of a node.
     pub(super) fn node(&self, node: &SecuredNode) -> String {
         let voters = self.members.iter().filter_map(|it| {
-            let host = in_address(&it.host);
-            Some(format!("{}@{host}:{}", it.id, it.controller?))
+            let address = HostPort::join(&it.host, it.controller?);
+            Some(format!("{}@{address}", it.id))
         });
         let nodes = self.members.iter();
         let nodes: String = nodes
@@ -149,7 +151,7 @@ listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.pl
         let brokers = self.members.iter();
         let servers = brokers.filter_map(|it| {
             let port = it.broker?.clients;
-            Some(format!("{}:{port}", in_address(&it.host)))
+            Some(HostPort::join(&it.host, port))
         });
         let mut text = format!(
             "bootstrap.servers={}\n",
@@ -175,14 +177,6 @@ fn advertised(node: &SecuredNode, ports: BrokerPorts) -> String {
         node.listener("CLIENTS", &node.host, ports.clients),
         node.listener("INTERNAL", &node.host, ports.internal),
     )
-}
-
-/// IPv6 addresses have colons, so they stand in brackets.
-fn in_address(host: &str) -> String {
-    match host.contains(':') {
-        true => format!("[{host}]"),
-        false => host.to_owned(),
-    }
 }
 
 #[cfg(test)]

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use config::server::HostAndPort;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
+use types::HostPort;
 
 use crate::failure::Result;
 use crate::output::note;
@@ -29,7 +29,7 @@ pub(super) enum ProbeResult {
 }
 
 /// Probes the address until it is clear what listens there, or the time is up. Blocks.
-pub(super) fn wait_for_controller(endpoint: &HostAndPort, within: Duration) -> Result<ProbeResult> {
+pub(super) fn wait_for_controller(endpoint: &HostPort, within: Duration) -> Result<ProbeResult> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
@@ -39,7 +39,7 @@ pub(super) fn wait_for_controller(endpoint: &HostAndPort, within: Duration) -> R
     Ok(result)
 }
 
-async fn probe_repeatedly(endpoint: &HostAndPort, within: Duration) -> ProbeResult {
+async fn probe_repeatedly(endpoint: &HostPort, within: Duration) -> ProbeResult {
     let start = Instant::now();
     let (mut rejections, mut has_told) = (0, false);
     loop {
@@ -60,7 +60,7 @@ async fn probe_repeatedly(endpoint: &HostAndPort, within: Duration) -> ProbeResu
     }
 }
 
-async fn probe(endpoint: &HostAndPort) -> ProbeResult {
+async fn probe(endpoint: &HostPort) -> ProbeResult {
     let mut socket = match TcpStream::connect((endpoint.host.as_str(), endpoint.port)).await {
         Ok(socket) => socket,
         Err(error) => return ProbeResult::Unreachable(error.to_string()),

@@ -1,0 +1,113 @@
+//! Network addresses: `host:port` in Kafka's format, with IPv6 addresses in brackets.
+
+use std::fmt;
+use std::net::IpAddr;
+
+/// A host and a port.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct HostPort {
+    /// A host name or an address. IPv6 addresses have no brackets.
+    pub host: String,
+    /// 0 means any free port.
+    pub port: u16,
+}
+
+impl HostPort {
+    /// Parses `host:port`, `[::1]:port` or `:port` (an empty host).
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let (host, port) = Self::split(text)?;
+        let port = port.parse().ok()?;
+        let is_host = |c: char| c.is_ascii_alphanumeric() || "-%._:".contains(c);
+        host.chars().all(is_host).then(|| Self {
+            host: host.to_owned(),
+            port,
+        })
+    }
+
+    /// Splits `host:port` into the host, without brackets, and the port. Neither is validated.
+    #[must_use]
+    pub fn split(text: &str) -> Option<(&str, &str)> {
+        let (host, port) = text.rsplit_once(':')?;
+        let bare = host
+            .strip_prefix('[')
+            .and_then(|rest| rest.strip_suffix(']'));
+        Some((bare.unwrap_or(host), port))
+    }
+
+    /// The reverse of [`Self::split`].
+    #[must_use]
+    pub fn join(host: &str, port: impl fmt::Display) -> String {
+        if host.contains(':') {
+            format!("[{host}]:{port}")
+        } else {
+            format!("{host}:{port}")
+        }
+    }
+
+    /// Whether only this machine can connect to it.
+    #[must_use]
+    pub fn is_loopback(&self) -> bool {
+        match self.host.parse::<IpAddr>() {
+            Ok(address) => address.is_loopback(),
+            Err(_not_an_address) => self.host.eq_ignore_ascii_case("localhost"),
+        }
+    }
+
+    /// Whether it means every address of this machine.
+    #[must_use]
+    pub fn is_wildcard(&self) -> bool {
+        self.host.is_empty() || self.is_unspecified()
+    }
+
+    /// Whether it is written as `0.0.0.0` or `::`.
+    #[must_use]
+    pub fn is_unspecified(&self) -> bool {
+        let address = self.host.parse::<IpAddr>();
+        address.is_ok_and(|address| address.is_unspecified())
+    }
+}
+
+impl fmt::Display for HostPort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Self::join(&self.host, self.port))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn split_and_join_handle_brackets_and_validate_nothing() {
+        for (text, host, port) in [
+            ("a:1", "a", "1"),
+            ("[::1]:2", "::1", "2"),
+            (":3", "", "3"),
+            ("a b:80/", "a b", "80/"),
+        ] {
+            assert_eq!(HostPort::split(text), Some((host, port)));
+            assert_eq!(HostPort::join(host, port), text);
+        }
+        assert_eq!(HostPort::split("host"), None);
+    }
+
+    #[test]
+    fn addresses_are_parsed_and_printed_alike() {
+        for text in ["localhost:9092", ":9092", "[::1]:9093", "10.0.0.1:0"] {
+            let endpoint = HostPort::parse(text).expect(text);
+            assert_eq!(endpoint.to_string(), text);
+        }
+        for text in [
+            "",
+            "host",
+            "host:",
+            "host:x",
+            "host:70000",
+            "ho st:1",
+            "[::1:2",
+        ] {
+            assert_eq!(HostPort::parse(text), None, "{text}");
+        }
+    }
+}
