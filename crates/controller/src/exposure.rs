@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use types::is_public_address;
+
 use crate::controller::BoundListener;
 
 /// The files in which Linux lists the machine's own addresses.
@@ -39,27 +41,8 @@ fn public_addresses(
             .collect(),
         false => BTreeSet::from([ip]),
     };
-    let public = addresses.into_iter().filter(|ip| is_public(*ip));
+    let public = addresses.into_iter().filter(|ip| is_public_address(*ip));
     public.map(|ip| SocketAddr::new(ip, bound.port())).collect()
-}
-
-fn is_public(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => {
-            let [first, second, ..] = ip.octets();
-            // 0/8; 100.64/10, which providers share among their customers; 198.18/15, for benchmarks.
-            let is_special = first == 0
-                || (first == 100 && (64..128).contains(&second))
-                || (first == 198 && (18..20).contains(&second));
-            let is_local = ip.is_private() || ip.is_loopback() || ip.is_link_local();
-            !is_special && !is_local && !ip.is_documentation() && first < 224
-        }
-        // 2000::/3 is the public range, except for the part that is reserved for documentation.
-        IpAddr::V6(ip) => {
-            let [first, second, ..] = ip.segments();
-            first & 0xe000 == 0x2000 && (first, second) != (0x2001, 0x0db8)
-        }
-    }
 }
 
 /// The machine's own addresses; empty if the system does not list them.

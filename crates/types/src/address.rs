@@ -74,9 +74,63 @@ impl fmt::Display for HostPort {
     }
 }
 
+/// Whether the internet routes to this address.
+#[must_use]
+pub fn is_public_address(ip: IpAddr) -> bool {
+    match ip.to_canonical() {
+        IpAddr::V4(ip) => {
+            let [first, second, ..] = ip.octets();
+            // 0/8; 100.64/10, which providers share among their customers; 198.18/15, for benchmarks.
+            let is_special = first == 0
+                || (first == 100 && (64..128).contains(&second))
+                || (first == 198 && (18..20).contains(&second));
+            let is_local = ip.is_private() || ip.is_loopback() || ip.is_link_local();
+            !is_special && !is_local && !ip.is_documentation() && first < 224
+        }
+        // 2000::/3 is the public range, except for the part that is reserved for documentation.
+        IpAddr::V6(ip) => {
+            let [first, second, ..] = ip.segments();
+            first & 0xe000 == 0x2000 && (first, second) != (0x2001, 0x0db8)
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_addresses_that_the_internet_routes_are_public() {
+        let is_public = |text: &str| is_public_address(text.parse().expect("an address"));
+        for public in [
+            "34.1.2.3",
+            "100.63.255.255",
+            "100.128.0.0",
+            "2a01:4f8::7",
+            "::ffff:8.8.8.8",
+        ] {
+            assert!(is_public(public), "{public}");
+        }
+        let v4 = [
+            "0.0.0.0",
+            "127.0.0.1",
+            "10.1.2.3",
+            "192.168.0.1",
+            "100.64.0.0",
+            "100.127.255.255",
+        ];
+        let v6 = [
+            "::",
+            "::1",
+            "fd00::1",
+            "fe80::1",
+            "2001:db8::1",
+            "::ffff:10.0.0.1",
+        ];
+        for private in v4.into_iter().chain(v6) {
+            assert!(!is_public(private), "{private}");
+        }
+    }
 
     #[test]
     fn split_and_join_handle_brackets_and_validate_nothing() {

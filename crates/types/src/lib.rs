@@ -19,7 +19,7 @@ mod ids;
 mod internal_topics;
 mod uuid;
 
-pub use address::HostPort;
+pub use address::{HostPort, is_public_address};
 pub use backoff::ExponentialBackoff;
 pub use clock::{Clock, ManualClock, SystemClock, TimestampMs};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};

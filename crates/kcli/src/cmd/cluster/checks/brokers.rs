@@ -6,6 +6,7 @@ use std::time::Duration;
 use client::Admin;
 use futures_util::future::join_all;
 use inspect::{BrokerCondition, ClusterHealth, ClusterSnapshot};
+use types::is_public_address;
 
 use super::finding::{DoctorFinding, some};
 
@@ -38,7 +39,7 @@ pub(super) async fn listeners(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<
              clients can reach, and test them with `kcli debug listeners`",
         )],
     };
-    let is_public = |host: &str| host.parse::<IpAddr>().is_ok_and(is_public);
+    let is_public = |host: &str| host.parse::<IpAddr>().is_ok_and(is_public_address);
     let public = snapshot
         .topics
         .brokers
@@ -58,15 +59,6 @@ pub(super) async fn listeners(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<
         ));
     }
     findings
-}
-
-fn is_public(address: IpAddr) -> bool {
-    match address {
-        IpAddr::V4(v4) => {
-            !(v4.is_private() || v4.is_loopback() || v4.is_link_local() || v4.is_unspecified())
-        }
-        IpAddr::V6(v6) => !(v6.is_loopback() || v6.is_unspecified() || v6.is_unique_local()),
-    }
 }
 
 /// Whether all brokers run the same software, judged by the API versions they support.
@@ -194,20 +186,4 @@ pub(super) fn tls_files(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<DoctorFi
             )
         })
         .collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn private_addresses_are_not_public() {
-        for private in ["127.0.0.1", "10.1.2.3", "192.168.0.1", "::1", "fd00::1"] {
-            assert!(
-                !is_public(private.parse().expect("an address")),
-                "{private}"
-            );
-        }
-        assert!(is_public("34.1.2.3".parse().expect("an address")));
-    }
 }
