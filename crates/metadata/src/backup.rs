@@ -208,7 +208,7 @@ fn rebuild(records: Bytes, offset: MetadataOffset) -> Result<MetadataImage, Back
 }
 
 fn checksum(head: &str, records: &[u8]) -> u32 {
-    crc32c::crc32c_append(crc32c::crc32c(head.as_bytes()), records)
+    types::crc32c_append(types::crc32c(head.as_bytes()), records)
 }
 
 #[cfg(test)]

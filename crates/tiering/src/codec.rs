@@ -26,7 +26,7 @@ pub(crate) fn seal(magic: [u8; 4], write_fields: impl FnOnce(&mut Vec<u8>)) -> B
     let mut out = magic.to_vec();
     out.put_u16(VERSION);
     write_fields(&mut out);
-    out.put_u32(crc32c::crc32c(&out));
+    out.put_u32(types::crc32c(&out));
     out.into()
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn seal(magic: [u8; 4], write_fields: impl FnOnce(&mut Vec<u8>)) -> B
 pub(crate) fn open(magic: [u8; 4], object: &[u8]) -> Result<&[u8], ObjectFormatError> {
     let mut fields = object
         .split_last_chunk()
-        .filter(|(body, crc)| crc32c::crc32c(body) == u32::from_be_bytes(**crc))
+        .filter(|(body, crc)| types::crc32c(body) == u32::from_be_bytes(**crc))
         .and_then(|(body, _)| body.strip_prefix(&magic))
         .ok_or(ObjectFormatError::Corrupt)?;
     match fields.try_get_u16()? {

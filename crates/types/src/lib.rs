@@ -12,6 +12,7 @@
 
 mod address;
 mod backoff;
+mod checksum;
 pub mod clock;
 mod epochs;
 mod error_code;
@@ -21,6 +22,7 @@ mod uuid;
 
 pub use address::{HostPort, is_public_address};
 pub use backoff::ExponentialBackoff;
+pub use checksum::{crc32c, crc32c_append};
 pub use clock::{Clock, ManualClock, SystemClock, TimestampMs};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};
 pub use error_code::ErrorCode;

@@ -58,7 +58,7 @@ pub(crate) fn inherit(
 fn contents(own: u64, copy: InheritedMetadata, term: u64) -> RecoveredStore {
     // Entries of one id must be equal, and the nodes' own files have a say in them.
     let voters = format!("{:?}", copy.voters);
-    let checksum = crc32c::crc32c_append(crc32c::crc32c(&copy.records), voters.as_bytes());
+    let checksum = types::crc32c_append(types::crc32c(&copy.records), voters.as_bytes());
     let rank = copy.end_offset << (u64::BITS - OFFSET_BITS) | u64::from(checksum >> 8);
     let leader = CommittedLeaderId::new(copy.epoch + 1, rank);
     let membership = Membership::new(vec![copy.voters.keys().copied().collect()], copy.voters);

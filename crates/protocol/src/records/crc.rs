@@ -1,22 +1,14 @@
 //! CRC-32C of all bytes after the checksum field.
-//!
-//! This uses `crc-fast` rather than `crc32c`. On a Xeon with AVX-512, for 1, 16 and 256 KiB, it reaches 51, 59 and 57
-//! GB/s, and `crc32c` 27, 24 and 29. It can also combine checksums, which `LogAppendTime` needs.
 
 use crc_fast::CrcAlgorithm::Crc32Iscsi;
 use crc_fast::Digest;
+pub use types::crc32c;
 
 use super::error::BatchError;
 use super::header::{BatchHeader, HEADER_LEN};
 
 /// Position of the first byte that the checksum covers.
 pub(super) const CRC_START: usize = 21;
-
-/// CRC-32C (Castagnoli) of `bytes`.
-#[must_use]
-pub fn crc32c(bytes: &[u8]) -> u32 {
-    crc_fast::crc32_iscsi(bytes)
-}
 
 /// Whether the batch's checksum is right. `bytes` must be exactly one batch.
 #[must_use]
@@ -70,15 +62,4 @@ fn covered(header: &[u8; HEADER_LEN]) -> &[u8] {
 
 pub(super) fn low_half(crc: u64) -> u32 {
     u32::try_from(crc).expect("a CRC-32 has 32 bits")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn crc32c_gives_the_value_of_the_standard() {
-        assert_eq!(crc32c(b"123456789"), 0xe306_9283);
-        assert_eq!(crc32c(b""), 0);
-    }
 }

@@ -37,7 +37,7 @@ fn resealed(hex: &str, position: usize, byte: u8) -> Bytes {
     let length = object.len() - 4;
     object.truncate(length);
     object[position % length] = byte;
-    object.extend(crc32c::crc32c(&object).to_be_bytes());
+    object.extend(types::crc32c(&object).to_be_bytes());
     object.into()
 }
 

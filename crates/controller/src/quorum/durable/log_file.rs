@@ -82,7 +82,7 @@ impl LogFileRecords {
     pub(super) fn whole(contents: &LogFileContents) -> Self {
         let mut records = Self {
             bytes: MAGIC.to_vec(),
-            checksum: crc32c::crc32c(MAGIC),
+            checksum: types::crc32c(MAGIC),
         };
         if let Some(purged) = &contents.purged {
             records.put_purged(purged);
@@ -131,8 +131,8 @@ impl LogFileRecords {
 }
 
 fn checksum(before: u32, length: u32, parts: &[&[u8]]) -> u32 {
-    let head = crc32c::crc32c_append(before, &length.to_be_bytes());
-    let append = |checksum, part: &&[u8]| crc32c::crc32c_append(checksum, part);
+    let head = types::crc32c_append(before, &length.to_be_bytes());
+    let append = |checksum, part: &&[u8]| types::crc32c_append(checksum, part);
     parts.iter().fold(head, append)
 }
 
@@ -272,7 +272,7 @@ fn read(file: &[u8]) -> Result<Read, String> {
         ));
     }
     let (mut purged, mut entries) = (None, Vec::new());
-    let (mut end, mut last) = (MAGIC.len(), crc32c::crc32c(MAGIC));
+    let (mut end, mut last) = (MAGIC.len(), types::crc32c(MAGIC));
     while let Some((body, checksum)) = next(&file[end..], last) {
         let (kind, payload) = (body[0], &body[1..]);
         let unreadable =

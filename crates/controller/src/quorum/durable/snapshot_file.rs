@@ -58,7 +58,7 @@ fn file_name(snapshot: &StoredSnapshot) -> String {
 
 fn header(meta: &[u8], data: &[u8]) -> io::Result<Vec<u8>> {
     let meta_length = u32::try_from(meta.len()).map_err(io::Error::other)?;
-    let checksum = crc32c::crc32c_append(crc32c::crc32c(meta), data);
+    let checksum = types::crc32c_append(types::crc32c(meta), data);
     let mut header = Vec::with_capacity(HEADER_BYTES);
     header.extend_from_slice(MAGIC);
     header.push(VERSION);
@@ -151,7 +151,7 @@ fn parse(mut bytes: Bytes) -> Result<StoredSnapshot, ParseError> {
     if expected != found {
         return Err(ParseError::Length { expected, found });
     }
-    if crc32c::crc32c(&bytes) != checksum {
+    if types::crc32c(&bytes) != checksum {
         return Err(ParseError::Checksum);
     }
     let meta = bytes.split_to(meta_length as usize);

@@ -241,7 +241,7 @@ fn encode(sequence: u64, held: &StoreMark) -> Vec<u8> {
     let mut version = Vec::with_capacity(HEADER_BYTES + payload.len());
     version.extend_from_slice(MAGIC);
     version.extend_from_slice(&length.to_be_bytes());
-    version.extend_from_slice(&crc32c::crc32c(&payload).to_be_bytes());
+    version.extend_from_slice(&types::crc32c(&payload).to_be_bytes());
     version.extend_from_slice(&payload);
     version
 }
@@ -255,7 +255,7 @@ fn decode(page: &[u8]) -> Option<(u64, StoreMark)> {
         return None;
     }
     let payload = rest.get(..length)?;
-    let intact = crc32c::crc32c(payload) == u32::from_be_bytes(checksum.try_into().ok()?);
+    let intact = types::crc32c(payload) == u32::from_be_bytes(checksum.try_into().ok()?);
     let version = intact.then(|| wire::Witness::decode(payload).ok())??;
     let mark = StoreMark {
         vote: version.vote.map(vote_from_wire).transpose().ok()?,

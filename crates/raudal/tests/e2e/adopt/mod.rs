@@ -37,7 +37,7 @@ fn files(dir: &Path) -> BTreeMap<PathBuf, (Option<u32>, SystemTime)> {
         if path.is_dir() {
             all.extend(files(&path));
         }
-        let checksum = std::fs::read(&path).ok().map(|it| crc32c::crc32c(&it));
+        let checksum = std::fs::read(&path).ok().map(|it| types::crc32c(&it));
         all.insert(path, (checksum, changed.expect("a time")));
     }
     all

@@ -201,7 +201,7 @@ impl Entries {
             return Err(format!("entry {index} is truncated"));
         }
         let (length, checksum) = (bytes.get_u32(), bytes.get_u32());
-        if bytes.len() != length as usize || crc32c::crc32c(&bytes) != checksum {
+        if bytes.len() != length as usize || types::crc32c(&bytes) != checksum {
             return Err(format!("entry {index} is damaged"));
         }
         let entry = decode_entry(bytes).map_err(|error| format!("entry {index}: {error}"))?;
