@@ -4,12 +4,11 @@ mod limits;
 
 use std::fs;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use serde_json::json;
 use tempfile::TempDir;
-use testkit::{eventually_async, ok_if};
 use types::{ManualClock, NodeId, TimestampMs};
 
 use crate::testing::{BEGIN, Log, cause, config, fence, remove_topic, topic};
@@ -27,6 +26,7 @@ struct Machine {
     retention_bytes: u64,
     queue_bytes: usize,
     is_expiry_suspended: bool,
+    _time_hold: mpsc::Sender<()>,
 }
 
 impl Machine {
@@ -40,6 +40,7 @@ impl Machine {
             retention_bytes: 64 << 20,
             queue_bytes: 8 << 20,
             is_expiry_suspended: false,
+            _time_hold: hold_paused_time(),
         }
     }
 
@@ -70,12 +71,6 @@ impl Machine {
     /// Ends a process, and copies its files: sled lets go of its lock some time after it is closed.
     async fn stop(&mut self, recorder: EventRecorder) {
         recorder.stop().await;
-        // An overloaded machine may need longer than a stop waits. The thread takes questions until it has ended.
-        eventually_async(testkit::TIMEOUT, async || {
-            let events = recorder.events("ana", EventQuery::default(), Some).await;
-            ok_if(events.is_err(), "the thread still responds")
-        })
-        .await;
         let next = tempfile::tempdir().expect("a folder");
         for file in files(self.dir.path()) {
             let copy = next
@@ -93,6 +88,14 @@ impl Machine {
             .filter_map(|it| it.metadata().ok());
         sizes.map(|it| it.len()).sum()
     }
+}
+
+/// Keeps tokio's paused clock from advancing until the sender is dropped, so that no query or stop times out, however
+/// slow the worker thread is. tokio does not skip ahead while a blocking task runs.
+fn hold_paused_time() -> mpsc::Sender<()> {
+    let (hold, released) = mpsc::channel();
+    tokio::task::spawn_blocking(move || released.recv());
+    hold
 }
 
 fn files(dir: &Path) -> Vec<std::path::PathBuf> {
@@ -156,7 +159,7 @@ fn local(about: EventSubject<'_>) -> Event {
     Event::new(EventCode::LogTruncated, about, String::new(), json!({}))
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_replay_after_a_restart_adds_only_what_is_new() {
     let (mut machine, mut log) = (Machine::new(), Log::of_three());
     log.decide("User:ana", topic(1, "t", 1));
@@ -185,7 +188,7 @@ async fn a_replay_after_a_restart_adds_only_what_is_new() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_topic_is_known_at_every_moment_also_once_its_name_has_another_one() {
     let (machine, mut log) = (Machine::new(), Log::of_three());
     log.decide("", topic(1, "t", 40));
@@ -228,7 +231,7 @@ async fn a_topic_is_known_at_every_moment_also_once_its_name_has_another_one() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_snapshot_leaves_a_gap_that_is_told_and_the_time_before_it_known() {
     let (mut machine, mut log) = (Machine::new(), Log::of_three());
     log.decide("", topic(1, "t", 1));
@@ -248,7 +251,7 @@ async fn a_snapshot_leaves_a_gap_that_is_told_and_the_time_before_it_known() {
     assert_eq!(exactly(&recorder, log.now()).await, None);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_store_that_is_damaged_or_of_another_log_is_begun_anew() {
     let mut long = Log::of_three();
     long.decide("", topic(1, "t", 1));
@@ -270,7 +273,7 @@ async fn a_store_that_is_damaged_or_of_another_log_is_begun_anew() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn without_a_disk_the_newest_events_are_in_memory() {
     let (machine, mut log) = (Machine::new(), Log::of_three());
     fs::remove_file(machine.dir.path().join("meta.properties")).expect("removed");
@@ -285,7 +288,7 @@ async fn without_a_disk_the_newest_events_are_in_memory() {
     assert_eq!(machine.size_bytes(), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_question_waits_for_the_next_event_that_it_wants() {
     let machine = Machine::new();
     let recorder = machine.replay(&Log::of_three());
@@ -312,7 +315,7 @@ async fn a_question_waits_for_the_next_event_that_it_wants() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_flood_of_local_events_is_counted() {
     let machine = Machine::new();
     let recorder = machine.replay(&Log::of_three());
@@ -332,7 +335,7 @@ async fn a_flood_of_local_events_is_counted() {
     assert_eq!(found.events[0].details["count"], 150);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_oldest_go_when_the_store_is_too_large_or_they_are_too_old() {
     let (mut machine, mut log) = (Machine::new(), Log::of_three());
     machine.retention_bytes = 4 << 20;
@@ -367,7 +370,7 @@ async fn the_oldest_go_when_the_store_is_too_large_or_they_are_too_old() {
     assert!(machine.size_bytes() < size_bytes / 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 #[expect(
     clippy::disallowed_methods,
     reason = "the folder only has to be gone for a moment"
@@ -396,7 +399,7 @@ async fn a_store_that_has_failed_once_keeps_what_it_had() {
     assert!(!codes(&recorder).await.contains(&"historyBegun".to_owned()));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn one_decision_by_a_wrong_clock_does_not_stop_the_history() {
     let (machine, mut log) = (Machine::new(), Log::of_three());
     log.append(vec![cause("", BEGIN + 365 * 86_400_000).into()]);
@@ -405,7 +408,7 @@ async fn one_decision_by_a_wrong_clock_does_not_stop_the_history() {
     assert!(exactly(&recorder, BEGIN + 3_600_000).await.is_some());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_topic_whose_events_were_summarised_says_so() {
     let (machine, mut log) = (Machine::new(), Log::of_three());
     log.decide("", [topic(1, "large", 100), topic(2, "t", 1)].concat());
@@ -415,7 +418,7 @@ async fn a_topic_whose_events_were_summarised_says_so() {
     assert!(found.events.iter().any(|it| it.code == "eventsSummarised"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_start_with_a_wrong_clock_removes_no_events_while_expiry_is_suspended() {
     let (mut machine, mut log) = (Machine::new(), Log::of_three());
     log.decide("User:ana", topic(1, "t", 1));

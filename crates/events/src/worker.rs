@@ -90,7 +90,11 @@ impl EventWorker {
         loop {
             let work = match self.pause() {
                 Some(Duration::ZERO) => Err(RecvTimeoutError::Timeout),
-                Some(pause) => works.recv_timeout(pause),
+                Some(pause) => match works.recv_timeout(pause) {
+                    // The `Clock` decides when a flush is due, not the length of this wait.
+                    Err(RecvTimeoutError::Timeout) if self.flush_at.is_some() => continue,
+                    work => work,
+                },
                 None => works.recv().map_err(RecvTimeoutError::from),
             };
             match work {

@@ -84,11 +84,10 @@ async fn all_are_sent_to_the_new_leader(change: fn(TopicId) -> MetadataRecord, l
     let id = broker.create_replicated("t", &[1, 2, 3]).await;
     let (reader, writer) = (broker.client().await, broker.client().await);
     let poll = FetchRequest {
-        max_wait_ms: 30_000,
+        max_wait_ms: PATIENT_MS,
         ..reader.fetch_request("t", 0, 0)
     };
-    let mut produce = writer.produce_request("t", 0, -1, Some(batch(&["a"])));
-    produce.timeout_ms = 30_000;
+    let produce = writer.produce_request("t", 0, -1, Some(batch(&["a"])));
     let produced = writer.connection.send(&produce, 13).expect("sent");
     let polled = reader.connection.send(&poll, 17).expect("sent");
     let partition = broker
@@ -102,8 +101,8 @@ async fn all_are_sent_to_the_new_leader(change: fn(TopicId) -> MetadataRecord, l
     }
     let held_up = HeldUp::apply(&broker, vec![change(id)]).await;
 
-    let polled = timeout(Duration::from_secs(5), polled).await;
-    let produced = timeout(Duration::from_secs(5), produced).await;
+    let polled = timeout(testkit::TIMEOUT, polled).await;
+    let produced = timeout(testkit::TIMEOUT, produced).await;
     // Without the former leader's epoch it may read here, as from any follower.
     let mut poll_later = poll.clone();
     poll_later.topics[0].partitions[0].current_leader_epoch = 0;
@@ -175,7 +174,7 @@ async fn active_partitions_of_a_wide_failover_do_not_wait_for_idle_ones() {
     let mut offsets = cache.offsets();
     let held_up = HeldUp::apply_with_locked_log(&broker, "wide", &elections).await;
 
-    let woken = timeout(Duration::from_secs(30), offsets.changed()).await;
+    let woken = timeout(testkit::TIMEOUT, offsets.changed()).await;
     woken
         .expect("clients that wait for leaders are woken")
         .unwrap();

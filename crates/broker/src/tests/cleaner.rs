@@ -42,7 +42,7 @@ async fn a_panic_of_the_cleaner_ends_the_broker() {
         ThreadFailureHandler::new(on_failure),
     );
     let cleaner = cleaner.expect("started");
-    let failed = timeout(Duration::from_secs(20), failed).await;
+    let failed = timeout(testkit::TIMEOUT, failed).await;
     let error = failed.expect("noticed").expect("reported");
     assert!(matches!(error, BrokerError::Panicked(_)), "{error}");
     cleaner.stop();

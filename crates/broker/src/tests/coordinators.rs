@@ -108,9 +108,7 @@ async fn until(holds: impl Fn() -> bool) {
             sleep(Duration::from_millis(2)).await;
         }
     };
-    timeout(Duration::from_secs(20), waiting)
-        .await
-        .expect("in time");
+    timeout(testkit::TIMEOUT, waiting).await.expect("in time");
 }
 
 #[tokio::test]

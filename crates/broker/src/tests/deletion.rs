@@ -18,9 +18,6 @@ use super::replicas::elect;
 use super::*;
 use crate::partition::Partition;
 
-/// Longer than any test takes.
-const PATIENT_MS: i32 = 600_000;
-
 fn request(offset: i64, timeout_ms: i32) -> DeleteRecordsRequest {
     DeleteRecordsRequest {
         topics: vec![DeleteRecordsTopic {
@@ -44,7 +41,7 @@ fn result(answer: &DeleteRecordsResponse) -> (ErrorCode, i64) {
 async fn answered<E: Debug>(
     sent: impl Future<Output = Result<DeleteRecordsResponse, E>>,
 ) -> (ErrorCode, i64) {
-    let answer = timeout(Duration::from_secs(20), sent).await;
+    let answer = timeout(testkit::TIMEOUT, sent).await;
     result(&answer.expect("in time").expect("answered"))
 }
 
@@ -54,7 +51,7 @@ async fn until(is_so: impl Fn() -> bool) {
             sleep(Duration::from_millis(2)).await;
         }
     };
-    let waited = timeout(Duration::from_secs(20), waiting).await;
+    let waited = timeout(testkit::TIMEOUT, waiting).await;
     waited.expect("in time");
 }
 

@@ -2,7 +2,6 @@
 
 use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
 
 use storage::disk::fault::{DiskFault, DiskOperation};
 use storage::{LogConfig, ValidatedBatch};
@@ -75,7 +74,7 @@ async fn decisions_are_carried_out_while_somebody_waits_for_a_failed_disk() {
         broker.apply(vec![removed.into()]).await;
         broker.state.retire_all();
     };
-    let applied = timeout(Duration::from_secs(20), decisions).await;
+    let applied = timeout(testkit::TIMEOUT, decisions).await;
     applied.expect("without waiting for the disk");
     assert!(broker.state.core.partitions.all().is_empty());
 }
@@ -99,7 +98,7 @@ async fn a_partition_that_waits_for_a_failed_disk_keeps_no_other_from_being_stop
             tokio::task::yield_now().await;
         }
     };
-    let stopped = timeout(Duration::from_secs(20), stopped).await;
+    let stopped = timeout(testkit::TIMEOUT, stopped).await;
     stopped.expect("all but the one that waits");
     drop(housekeeping);
 }

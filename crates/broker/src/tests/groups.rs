@@ -28,7 +28,7 @@ use super::replicas::elect;
 use super::*;
 use crate::coordinators::group::OFFSETS_TOPIC;
 
-const TIMEOUT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = testkit::TIMEOUT;
 
 impl TestBroker {
     /// A broker that coordinates all groups, with a topic "t" of one partition.

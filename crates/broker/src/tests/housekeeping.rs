@@ -45,7 +45,7 @@ async fn a_panic_of_the_housekeeping_ends_the_broker() {
         &Arc::new(BrokerLifecycleState::new()),
         &ThreadFailureHandler::new(on_failure),
     );
-    let failed = timeout(Duration::from_secs(20), failed).await;
+    let failed = timeout(testkit::TIMEOUT, failed).await;
     let error = failed.expect("noticed").expect("reported");
     assert!(matches!(error, BrokerError::Panicked(_)), "{error}");
     thread.expect("started").stop();
@@ -75,7 +75,7 @@ async fn a_broker_that_could_not_begin_to_lead_does_so_once_it_can() {
             tokio::task::yield_now().await;
         }
     };
-    let leads = timeout(Duration::from_secs(20), leads).await;
+    let leads = timeout(testkit::TIMEOUT, leads).await;
     leads.expect("with the next round");
     tokio::task::spawn_blocking(|| thread.expect("started").stop())
         .await

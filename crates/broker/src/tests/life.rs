@@ -17,7 +17,7 @@ async fn a_panic_of_a_task_ends_the_broker_at_once() {
     let mut broker = Broker::new(Arc::clone(&test.state));
     broker.spawn("healthy", async { Ok(()) });
     broker.spawn("sick", async { panic!("told to") });
-    let failed = timeout(Duration::from_secs(5), broker.failed());
+    let failed = timeout(testkit::TIMEOUT, broker.failed());
     let error = failed.await.expect("noticed");
     assert!(matches!(error, BrokerError::Panicked("sick")), "{error}");
 }

@@ -20,11 +20,11 @@ async fn a_poll_is_answered_as_soon_as_there_is_a_record() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;
     let (reader, writer) = (broker.client().await, broker.client().await);
-    let request = poll_request(&reader, 0, 1, 30_000);
+    let request = poll_request(&reader, 0, 1, PATIENT_MS);
     let polled = reader.connection.send(&request, 17).expect("sent");
     tokio::time::sleep(Duration::from_millis(20)).await;
     writer.produce("t", batch(&["a"])).await;
-    let answer = timeout(Duration::from_secs(5), polled)
+    let answer = timeout(testkit::TIMEOUT, polled)
         .await
         .expect("woken")
         .expect("answered");
@@ -38,7 +38,7 @@ async fn a_poll_waits_for_min_bytes_over_all_its_partitions() {
     let (reader, writer) = (broker.client().await, broker.client().await);
     let one = batch(&["a"]);
     let size = i32::try_from(one.len()).expect("small");
-    let mut request = poll_request(&reader, 0, 3 * size, 30_000);
+    let mut request = poll_request(&reader, 0, 3 * size, PATIENT_MS);
     let mut other = request.topics[0].partitions[0].clone();
     other.partition = 1;
     request.topics[0].partitions.push(other);
@@ -50,7 +50,7 @@ async fn a_poll_waits_for_min_bytes_over_all_its_partitions() {
         assert!(early.is_err(), "two batches are not three");
     }
     writer.produce("t", one).await;
-    let answer = timeout(Duration::from_secs(5), polled)
+    let answer = timeout(testkit::TIMEOUT, polled)
         .await
         .expect("woken")
         .expect("answered");
@@ -77,7 +77,7 @@ async fn a_backlog_is_returned_at_once_whatever_is_asked_for() {
     let mut request = poll_request(&client, 0, size + size / 2, hour_ms);
     request.topics[0].partitions[0].partition_max_bytes = size + size / 2;
     let call = client.call(&request, 17);
-    let answer = timeout(Duration::from_secs(5), call).await;
+    let answer = timeout(testkit::TIMEOUT, call).await;
     let answer = answer.expect("more is there than fits");
     let records = answer.responses[0].partitions[0].records.as_ref();
     assert_eq!(records.map(RecordSet::len), Some(one.len()));
@@ -85,7 +85,7 @@ async fn a_backlog_is_returned_at_once_whatever_is_asked_for() {
     let mut request = poll_request(&client, 0, 4 * size, hour_ms);
     request.max_bytes = 3 * size;
     let call = client.call(&request, 17);
-    let answer = timeout(Duration::from_secs(5), call).await;
+    let answer = timeout(testkit::TIMEOUT, call).await;
     let answer = answer.expect("the response is full");
     let records = answer.responses[0].partitions[0].records.as_ref();
     assert_eq!(records.map(RecordSet::len), Some(3 * one.len()));
@@ -104,7 +104,7 @@ async fn a_poll_without_records_is_answered_when_its_time_is_over() {
         ErrorCode::None,
     );
     assert!(took >= Duration::from_millis(70), "{took:?}");
-    assert!(took < Duration::from_secs(5), "{took:?}");
+    assert!(took < testkit::TIMEOUT, "{took:?}");
 }
 
 #[tokio::test]
@@ -112,11 +112,11 @@ async fn losing_leadership_ends_a_poll_at_once_with_the_new_leader() {
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2, 3]).await;
     let client = broker.client().await;
-    let request = poll_request(&client, 0, 1, 30_000);
+    let request = poll_request(&client, 0, 1, PATIENT_MS);
     let polled = client.connection.send(&request, 17).expect("sent");
     tokio::time::sleep(Duration::from_millis(20)).await;
     broker.apply(vec![replicas::elect(id, 2, 1)]).await;
-    let answer = timeout(Duration::from_secs(5), polled)
+    let answer = timeout(testkit::TIMEOUT, polled)
         .await
         .expect("woken")
         .expect("answered");
@@ -138,14 +138,14 @@ async fn deleting_the_topic_ends_a_poll_at_once() {
     let broker = TestBroker::start().await;
     let id = broker.create_topic("t", 1).await;
     let client = broker.client().await;
-    let request = poll_request(&client, 0, 1, 30_000);
+    let request = poll_request(&client, 0, 1, PATIENT_MS);
     let polled = client.connection.send(&request, 17).expect("sent");
     tokio::time::sleep(Duration::from_millis(20)).await;
     let remove = v1::RemoveTopic {
         topic_id: id.0.as_bytes().to_vec().into(),
     };
     broker.apply(vec![remove.into()]).await;
-    let answer = timeout(Duration::from_secs(5), polled)
+    let answer = timeout(testkit::TIMEOUT, polled)
         .await
         .expect("woken")
         .expect("answered");
@@ -157,7 +157,7 @@ async fn a_client_that_goes_away_leaves_no_watch_behind() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;
     let client = broker.client().await;
-    let request = poll_request(&client, 0, 1, 30_000);
+    let request = poll_request(&client, 0, 1, PATIENT_MS);
     let _polled = client.connection.send(&request, 17).expect("sent");
     let partition = broker
         .state
@@ -243,7 +243,7 @@ async fn no_wakeup_is_lost() {
         readers.spawn(async move {
             let mut offset = 0;
             while offset < RECORDS {
-                let request = poll_request(&client, offset, 1, 60_000);
+                let request = poll_request(&client, offset, 1, PATIENT_MS);
                 let answer = client.call(&request, 17).await;
                 let partition = &answer.responses[0].partitions[0];
                 assert_code(partition.error_code, ErrorCode::None);
@@ -265,7 +265,7 @@ async fn no_wakeup_is_lost() {
             reader.expect("read");
         }
     };
-    timeout(Duration::from_secs(20), all)
+    timeout(testkit::TIMEOUT, all)
         .await
         .expect("every reader got everything");
 }

@@ -123,7 +123,7 @@ async fn send_all(
 }
 
 async fn send(state: &Arc<BrokerState>, append: MirrorAppendPartition) -> AppendResult {
-    send_all(state, 20_000, vec![append]).await[0]
+    send_all(state, PATIENT_MS, vec![append]).await[0]
 }
 
 fn replica(broker: &TestBroker) -> Arc<Partition> {
@@ -212,8 +212,8 @@ async fn nothing_is_appended_unless_the_conditions_hold() {
         Ok(OtherEnd(6)),
         Ok(Appended),
     ];
-    assert_eq!(send_all(&broker.state, 20_000, all).await, expected);
-    assert_eq!(send_all(&broker.state, 20_000, Vec::new()).await, []);
+    assert_eq!(send_all(&broker.state, PATIENT_MS, all).await, expected);
+    assert_eq!(send_all(&broker.state, PATIENT_MS, Vec::new()).await, []);
     broker.apply(vec![source(None)]).await;
     assert_eq!(send(&broker.state, append(6, &[])).await, Ok(NotMirrored));
     assert_eq!(client.produce("t", batch(&["b"])).await.base_offset, 6);
@@ -342,7 +342,7 @@ async fn only_the_mirror_trims_also_a_compacted_topic() {
             name: "t".into(),
             partitions: vec![DeleteRecordsPartition::default()],
         }],
-        timeout_ms: 1000,
+        timeout_ms: PATIENT_MS,
     };
     let code = client.call(&request, 2).await.topics[0].partitions[0].error_code;
     assert_code(code, ErrorCode::InvalidTopicException);

@@ -78,6 +78,9 @@ use crate::state::BrokerState;
 /// When the tests begin, in wall-clock milliseconds.
 const START_MS: i64 = 1_700_000_000_000;
 
+/// For a timeout of the broker that the test does not want to reach: longer than [`testkit::TIMEOUT`].
+const PATIENT_MS: i32 = 600_000;
+
 /// A request without its length, in a buffer of its own.
 fn frame_of<R: Request>(request: &R, api_version: i16) -> Bytes {
     let header = RequestHeader {
@@ -361,6 +364,8 @@ fn partition(
 async fn connect(address: SocketAddr) -> ClientConnection {
     let options = ClientConnectionOptions {
         client_id: Some("test".into()),
+        connect_timeout: testkit::TIMEOUT,
+        request_timeout: testkit::TIMEOUT,
         ..ClientConnectionOptions::default()
     };
     let host = address.ip().to_string();
@@ -404,7 +409,7 @@ impl Client {
         ProduceRequest {
             transactional_id: None,
             acks,
-            timeout_ms: 1000,
+            timeout_ms: PATIENT_MS,
             topic_data: vec![TopicProduceData {
                 name: topic.into(),
                 topic_id: self.id_of(topic),

@@ -189,13 +189,13 @@ async fn a_consumer_waits_at_a_follower_until_its_high_watermark_moves() {
     let broker = followed_here().await;
     let client = broker.client().await;
     let mut request = client.fetch_request("t", 0, 2);
-    request.max_wait_ms = 30_000;
+    request.max_wait_ms = PATIENT_MS;
     let mut sent = client.connection.send(&request, 17).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
     partition_of(&broker)
         .on_leader_offsets(SESSION, carried(3))
         .expect("open");
-    let answer = timeout(Duration::from_secs(10), sent).await.expect("woken");
+    let answer = timeout(testkit::TIMEOUT, sent).await.expect("woken");
     let answer = answer.expect("answered").responses[0].partitions[0].clone();
     assert_eq!(answer.high_watermark, 3);
     assert!(answer.records.is_some_and(|records| !records.is_empty()));
@@ -206,14 +206,14 @@ async fn whoever_waits_at_a_follower_is_told_of_another_leader() {
     let broker = followed_here().await;
     let client = broker.client().await;
     let mut request = client.fetch_request("t", 0, 2);
-    request.max_wait_ms = 30_000;
+    request.max_wait_ms = PATIENT_MS;
     request.topics[0].partitions[0].current_leader_epoch = 0;
     let sent = client.connection.send(&request, 17).expect("sent");
     tokio::time::sleep(Duration::from_millis(20)).await;
     broker
         .apply(vec![replicas::elect(topic_id("t"), 3, 1)])
         .await;
-    let answer = timeout(Duration::from_secs(10), sent).await.expect("woken");
+    let answer = timeout(testkit::TIMEOUT, sent).await.expect("woken");
     let answer = answer.expect("answered");
     let partition = &answer.responses[0].partitions[0];
     assert_code(partition.error_code, ErrorCode::FencedLeaderEpoch);

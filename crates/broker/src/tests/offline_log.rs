@@ -302,7 +302,7 @@ async fn an_idle_follower_whose_log_goes_offline_is_no_longer_in_sync() {
             tokio::task::yield_now().await;
         }
     };
-    let proposal = timeout(Duration::from_secs(20), proposal).await;
+    let proposal = timeout(testkit::TIMEOUT, proposal).await;
     let isr = proposal.expect("told at once").isr;
     assert_eq!(isr.len(), 1, "the leader alone");
 }

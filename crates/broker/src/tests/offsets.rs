@@ -41,7 +41,7 @@ async fn delete_records(client: &Client, topic: &str, offset: i64) -> (i16, i64)
                 offset,
             }],
         }],
-        timeout_ms: 1000,
+        timeout_ms: PATIENT_MS,
     };
     let answer = client.call(&request, 2).await.topics[0].partitions[0].clone();
     (answer.error_code, answer.low_watermark)

@@ -206,9 +206,7 @@ impl Pair {
                 sleep(Duration::from_millis(2)).await;
             }
         };
-        timeout(Duration::from_secs(20), agrees)
-            .await
-            .expect("in time");
+        timeout(testkit::TIMEOUT, agrees).await.expect("in time");
     }
 }
 
@@ -283,7 +281,7 @@ async fn a_quota_holds_back_recent_records_until_the_replica_is_in_sync() {
                 sleep(Duration::from_millis(2)).await;
             }
         };
-        timeout(Duration::from_secs(20), first_batch)
+        timeout(testkit::TIMEOUT, first_batch)
             .await
             .expect("in time");
         // The second batch is due after a minute.
@@ -494,9 +492,7 @@ async fn a_follower_copies_a_compacted_log_from_within_a_gap() {
             sleep(Duration::from_millis(2)).await;
         }
     };
-    timeout(Duration::from_secs(20), agrees)
-        .await
-        .expect("in time");
+    timeout(testkit::TIMEOUT, agrees).await.expect("in time");
     let (ours, theirs) = (pair.leader.bytes(), pair.follower.bytes());
     assert!(theirs.ends_with(&ours[ours.len() - 100..]));
     pair.leader.produce(&keyed("d"));
@@ -505,9 +501,7 @@ async fn a_follower_copies_a_compacted_log_from_within_a_gap() {
             sleep(Duration::from_millis(2)).await;
         }
     };
-    timeout(Duration::from_secs(20), agrees)
-        .await
-        .expect("in time");
+    timeout(testkit::TIMEOUT, agrees).await.expect("in time");
 }
 
 /// Other replicas of the partition, led by broker 1 in every case. Naming the leader begins another epoch.

@@ -1,7 +1,5 @@
 //! Reading with `read_committed`: how far, what is named as aborted, and when a waiting fetch goes on.
 
-use std::time::Duration;
-
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
@@ -175,7 +173,7 @@ async fn a_follower_serves_and_wakes_by_its_own_last_stable_offset() {
     until_watched(&partition).await;
     let told = partition.on_leader_offsets(SESSION, carried(2));
     told.expect("open");
-    let answer = timeout(Duration::from_secs(60), sent).await.expect("woken");
+    let answer = timeout(testkit::TIMEOUT, sent).await.expect("woken");
     let answer = &answer.expect("answered").responses[0].partitions[0];
     assert_eq!(summary(answer), (2, 2, vec![(1, 0)]));
 }

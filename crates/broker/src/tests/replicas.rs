@@ -46,7 +46,7 @@ async fn acks_all_waits_for_every_in_sync_replica() {
     ack(&broker, 2, 0, 2);
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
     ack(&broker, 3, 0, 2);
-    let answer = timeout(Duration::from_secs(5), sent)
+    let answer = timeout(testkit::TIMEOUT, sent)
         .await
         .expect("in time")
         .expect("answered");
@@ -126,7 +126,7 @@ async fn a_timeout_leaves_the_records_in_the_log() {
     let code = answer.responses[0].partition_responses[0].error_code;
     assert_code(code, ErrorCode::RequestTimedOut);
     // The retry is a duplicate, and waits for the same high watermark.
-    request.timeout_ms = 5000;
+    request.timeout_ms = PATIENT_MS;
     let mut again = client.connection.send(&request, 13).expect("sent");
     assert!(
         timeout(Duration::from_millis(30), &mut again)
@@ -145,12 +145,11 @@ async fn a_new_leader_takes_the_waiting_producers_with_it() {
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2]).await;
     let client = broker.client().await;
-    let mut request = client.produce_request("t", 0, -1, Some(batch(&["a"])));
-    request.timeout_ms = 30_000;
+    let request = client.produce_request("t", 0, -1, Some(batch(&["a"])));
     let sent = client.connection.send(&request, 13).expect("sent");
     tokio::time::sleep(Duration::from_millis(20)).await;
     broker.apply(vec![elect(id, 2, 1)]).await;
-    let answer = timeout(Duration::from_secs(5), sent)
+    let answer = timeout(testkit::TIMEOUT, sent)
         .await
         .expect("at once")
         .expect("answered");
@@ -166,8 +165,7 @@ async fn a_leader_that_leads_on_keeps_the_waiting_producers() {
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2]).await;
     let client = broker.client().await;
-    let mut request = client.produce_request("t", 0, -1, Some(batch(&["a"])));
-    request.timeout_ms = 30_000;
+    let request = client.produce_request("t", 0, -1, Some(batch(&["a"])));
     let mut sent = client.connection.send(&request, 13).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
     broker.apply(vec![elect(id, 1, 1)]).await;

@@ -157,7 +157,7 @@ async fn a_snapshot_of_several_frames_arrives_between_those_of_other_partitions(
             }
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), others)
+    tokio::time::timeout(testkit::TIMEOUT, others)
         .await
         .expect("in time");
 }

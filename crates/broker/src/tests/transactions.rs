@@ -25,7 +25,7 @@ use super::*;
 use crate::coordinators::group::OFFSETS_TOPIC;
 use coordinator::transaction::TRANSACTIONS_TOPIC;
 
-const TIMEOUT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = testkit::TIMEOUT;
 const ID: &str = "id";
 /// Versions of `Produce` and `EndTxn` in the first protocol, and in the second.
 const FIRST: (i16, i16) = (11, 4);

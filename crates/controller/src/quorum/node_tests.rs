@@ -14,7 +14,7 @@ use super::testing::{directory_id, quorum_config};
 use super::*;
 use crate::quorum::leadership::QuorumLeadership;
 
-const TIMEOUT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = testkit::TIMEOUT;
 
 pub(super) fn voter(id: i32, connector: PeerConnector) -> VoterConfig {
     VoterConfig {

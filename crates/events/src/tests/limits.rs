@@ -1,8 +1,7 @@
 //! The memory budget of the queue, and the decision whether the store has room for topic history.
 
-use std::sync::mpsc;
-
 use super::*;
+use crate::EventQueryError;
 
 /// Runs `act` while the worker is held up in a query.
 async fn while_worker_waits(recorder: &EventRecorder, act: impl FnOnce()) {
@@ -24,6 +23,23 @@ async fn while_worker_waits(recorder: &EventRecorder, act: impl FnOnce()) {
     found.expect("answered");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_query_of_a_stalled_worker_times_out_by_tokios_clock() {
+    let machine = Machine::new();
+    let recorder = machine.replay(&Log::of_three());
+    let (release, released) = mpsc::channel::<()>();
+    let released = Arc::new(parking_lot::Mutex::new(released));
+    let sight = move |event| {
+        released.lock().recv().expect_err("dropped");
+        Some(event)
+    };
+    let later = tokio::time::advance(Duration::from_secs(11));
+    let (found, ()) = tokio::join!(recorder.events("bo", all(), sight), later);
+    assert_eq!(found.err(), Some(EventQueryError));
+    drop(release);
+    assert!(!find(&recorder, all()).await.events.is_empty());
+}
+
 /// Adds entries that set the retention of the topic `t` to 0, 1, 2 and so on, each with 1,000 digits.
 fn change_retention(log: &mut Log, count: usize) {
     for round in 0..count {
@@ -34,7 +50,7 @@ fn change_retention(log: &mut Log, count: usize) {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_event_queue_stays_within_its_budget_and_reports_what_it_drops() {
     let (mut machine, mut log) = (Machine::new(), Log::of_three());
     machine.queue_bytes = 12_000;
@@ -61,7 +77,7 @@ async fn the_event_queue_stays_within_its_budget_and_reports_what_it_drops() {
     assert_eq!(recorder.used_and_limit_bytes(), (0, 12_000));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_event_queue_takes_one_entry_of_any_size_and_counts_local_events() {
     let (mut machine, mut log) = (Machine::new(), Log::of_three());
     machine.queue_bytes = 100;
@@ -76,7 +92,7 @@ async fn the_event_queue_takes_one_entry_of_any_size_and_counts_local_events() {
     assert_eq!(recorder.dropped_count(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_snapshot_behind_waiting_entries_is_a_gap_and_no_drop() {
     let (machine, mut log) = (Machine::new(), Log::of_three());
     let recorder = machine.replay(&log);
@@ -108,7 +124,7 @@ async fn churn_until_pruned(machine: &Machine, recorder: &EventRecorder, log: &m
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_live_topics_can_disable_the_topic_history() {
     for (partition_count, has_history) in [(5000, true), (40_000, false)] {
         let (mut machine, mut log) = (Machine::new(), Log::of_three());

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 
 use super::*;
 
-const TIMEOUT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = testkit::TIMEOUT;
 /// What a server sends after the login, which is not the login's to read.
 const NEXT: &[u8] = b"next";
 

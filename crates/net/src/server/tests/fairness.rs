@@ -17,7 +17,7 @@ async fn requests_that_wait_leave_the_budget_to_others_and_still_count_for_their
         busy.push(peer);
     }
     let dispatched = server.orders.wait_for_dispatched(15);
-    let dispatched = timeout(Duration::from_secs(30), dispatched).await;
+    let dispatched = timeout(testkit::TIMEOUT, dispatched).await;
     dispatched.expect("three of each");
     let mut other = Peer::connect(&server).await;
     other.send(&[b"hello"]).await;
@@ -62,7 +62,7 @@ async fn a_connection_does_not_rest_while_frames_wait_for_their_turn() {
     frames.extend([b"0".as_slice(); 64]);
     frames.push(b"hello");
     peer.send(&frames).await;
-    let answer = timeout(Duration::from_secs(30), peer.receive()).await;
+    let answer = timeout(testkit::TIMEOUT, peer.receive()).await;
     assert_eq!(answer.expect("not lost").expect("answered"), b"hello");
 }
 
@@ -96,7 +96,7 @@ async fn stall_uploads(server: &Running, count: usize, frame_bytes: u32) -> Vec<
         // The response shows that the server has read the length behind this frame.
         let bytes = [&[0, 0, 0, 1, b'x'][..], &frame_bytes.to_be_bytes(), b"x"].concat();
         peer.0.write_all(&bytes).await.expect("written");
-        let response = timeout(Duration::from_secs(30), peer.receive()).await;
+        let response = timeout(testkit::TIMEOUT, peer.receive()).await;
         response.expect("not delayed").expect("answered");
         stalled.push(peer);
     }
@@ -129,7 +129,7 @@ async fn a_stalled_upload_is_closed_early_only_if_another_waits_for_its_memory()
     assert!(stalled.has_nothing_to_read().await);
     let (mut other, upload) = (Peer::connect(&server).await, vec![b'x'; 100_000]);
     other.send(&[&upload]).await;
-    let response = timeout(Duration::from_secs(30), other.receive()).await;
+    let response = timeout(testkit::TIMEOUT, other.receive()).await;
     assert!(response.expect("admitted").expect("answered") == upload);
     assert!(stalled.is_closed().await);
 }

@@ -88,6 +88,6 @@ async fn stopping_does_not_wait_for_connections_that_were_handed_over() {
     peer.0.write_all(b"PRI * HTTP/2.0").await.expect("written");
     let _open = receiver.await.expect("handed over");
     server.stop.cancel();
-    let stopped = timeout(Duration::from_secs(20), server.task).await;
+    let stopped = timeout(testkit::TIMEOUT, server.task).await;
     stopped.expect("in time").expect("served");
 }
