@@ -34,7 +34,6 @@ pub fn effective(
     listener: &str,
     is_for_brokers: bool,
 ) -> ConnectionConfig {
-    // Invalid items in a file are ignored; the others apply.
     let overrides = layers.broker_texts(OVERRIDES).next();
     let overrides = overrides.map(|(text, _)| overrides_in(text).flatten().collect());
     ConnectionConfig {
@@ -73,7 +72,7 @@ mod tests {
         let read = |text| Properties::parse(text).expect("a properties text");
         let file = read(
             "max.connections=100\nlistener.name.external.max.connections=7\n\
-             max.connections.per.ip.overrides=10.0.0.1:5, [::1]:6,nonsense,home:0,\n\
+             max.connections.per.ip.overrides=10.0.0.1:5, [::1]:6,home:0,\n\
              max.connection.creation.rate=20\nlistener.name.internal.max.connection.creation.rate=3",
         );
         let cluster = read("max.connections.per.ip=3");

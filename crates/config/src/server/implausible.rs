@@ -75,10 +75,10 @@ mod tests {
              default.replication.factor=0\ngroup.initial.rebalance.delay.ms=-1\ngroup.min.session.timeout.ms=-1\n\
              initial.broker.registration.timeout.ms=0\nlog.cleaner.dedupe.buffer.size=0\n\
              log.cleaner.io.buffer.load.factor=1.5\nlog.cleaner.io.max.bytes.per.second=-1\n\
-             log.flush.interval.ms=-1\nlog.flush.scheduler.interval.ms=-1\nmax.connections.per.ip.overrides=a:x,b:1\n\
+             log.flush.interval.ms=-1\nlog.flush.scheduler.interval.ms=-1\n\
              offset.metadata.max.bytes=-1\nreplica.high.watermark.checkpoint.interval.ms=-1\n\
              replica.lag.time.max.ms=-1\nrequest.timeout.ms=-1\nsocket.receive.buffer.bytes=0\n\
-             socket.send.buffer.bytes=0\nlistener.name.external.max.connections=x\n";
+             socket.send.buffer.bytes=0\n";
         let context = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: true,

@@ -419,7 +419,7 @@ fn a_controller_listens_as_nodes_call_it() {
 }
 
 #[test]
-fn values_that_contradict_each_other_are_named_and_the_node_starts() {
+fn values_that_contradict_each_other_prevent_the_start() {
     for (text, reason) in [
         (
             "group.consumer.session.timeout.ms=10000",
@@ -435,9 +435,8 @@ fn values_that_contradict_each_other_are_named_and_the_node_starts() {
         ),
         ("max.connections.per.ip=0", "0: no client could connect"),
     ] {
-        let config = config(&format!("{text}\nlog.dirs=/d\n"));
-        let mut messages = config.warnings.iter().map(|it| &it.message);
-        assert!(messages.any(|it| it.starts_with(reason)), "{text}");
+        let refused = complaint(&format!("{text}\nlog.dirs=/d\n"));
+        assert!(refused.contains(reason), "{refused}");
     }
 }
 
@@ -590,18 +589,22 @@ fn an_even_number_of_voters_is_warned_about() {
 }
 
 #[test]
-fn share_and_streams_settings_that_were_ignored_do_not_prevent_the_start() {
-    let config = config(
-        "log.dirs=/d\nlisteners=PLAINTEXT://localhost:1\ngroup.share.persister.class.name=\n\
-         group.share.session.timeout.ms=6000\ngroup.streams.acceptable.recovery.lag=-1\n",
-    );
-    let lag = "group.streams.acceptable.recovery.lag";
-    assert_eq!(
-        warned_keys(&config),
-        [lag, "group.share.session.timeout.ms"]
-    );
-    let streams = &config.streams_groups;
-    assert_eq!(streams.group_streams_acceptable_recovery_lag, 10_000);
+fn an_invalid_value_of_any_known_key_prevents_the_start() {
+    let typed = crate::table::keys(crate::ConfigKeyScope::Broker)
+        .iter()
+        .filter(|key| key.validate("1,x").is_err());
+    let lines = typed.map(|key| format!("{}=1,x", key.name()));
+    let others = [
+        "max.decompressed.message.bytes=1MB",
+        "raudal.balance.mode=automatic",
+        "max.connections.per.ip.overrides=a:x,b:1",
+        "listener.name.plaintext.max.connections=x",
+    ];
+    for line in lines.chain(others.map(str::to_owned)) {
+        let refused = complaint(&format!("log.dirs=/d\n{line}\n"));
+        let (key, _) = line.split_once('=').expect("a key");
+        assert!(refused.contains(key), "{line}: {refused}");
+    }
 }
 
 proptest::proptest! {

@@ -120,19 +120,37 @@ fn a_value_that_another_one_outvotes_is_named() {
 }
 
 #[test]
+fn an_invalid_value_fails_check_config_and_the_start() {
+    let dir = TempDir::new().expect("a folder");
+    for (key, value) in [
+        ("raudal.balance.mode", "automatic"),
+        ("cordoned.log.dirs", "/unknown"),
+    ] {
+        let file = write(dir.path(), &format!("log.dirs=data\n{key}={value}\n"));
+        for arguments in [&["check-config", file][..], &[file]] {
+            let output = run(dir.path(), arguments);
+            assert_eq!(output.status.code(), Some(3), "{output:?}");
+            assert!(
+                String::from_utf8_lossy(&output.stderr).contains(key),
+                "{output:?}"
+            );
+        }
+    }
+}
+
+#[test]
 fn check_config_fails_for_ignored_settings_only_with_strict() {
     let dir = TempDir::new().expect("a folder");
     // A key without effect and a warning about a valid setting pass.
     let file = write(
         dir.path(),
-        "num.io.threads=8\nqueued.max.request.bytes=1000\nlistener.name.other.scram-sha-512.sasl.jaas.config=x\n",
+        "num.io.threads=8\nrequest.timeout.ms=0\nlistener.name.other.scram-sha-512.sasl.jaas.config=x\n",
     );
     let output = run(dir.path(), &["check-config", "--strict", file]);
     assert!(output.status.success(), "{output:?}");
     for key in [
         "log.retension.ms",
         "listener.name.plaintext.max.conections",
-        "raudal.balance.mode",
         "reserved.broker.max.id",
     ] {
         let file = write(dir.path(), &format!("{key}=1\n"));
