@@ -5,6 +5,8 @@ name: raudal
 services:
   kafka:
     image: raudal
+    # Without this, Compose would first try to pull an image of that name from Docker Hub.
+    pull_policy: never
     build:
       context: ../..
       dockerfile: deploy/container/Containerfile
