@@ -1,11 +1,8 @@
-# A folder that belongs to another user, as Docker makes one for a path of the host that is not there.
+# Docker creates the missing source of a bind mount, and makes root its owner.
 services:
   kafka:
     image: apache/kafka
-    volumes:
-      - type: tmpfs
-        target: /var/lib/kafka/data
-        tmpfs: {mode: 0755}
+    volumes: ["/run/missing:/var/lib/kafka/data"]
 
 x-expect:
   refused: kafka

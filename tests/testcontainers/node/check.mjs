@@ -19,7 +19,6 @@ for (const [mode, image] of [["KRaft", "raudal:8.0.0"], ["ZooKeeper", "raudal:7.
 async function checkExample() {
   const began = performance.now();
   await using kafka = await new KafkaContainer("raudal:8.0.0")
-    .withExposedPorts(9092)
     .withWaitStrategy(Wait.forLogMessage("Kafka Server started"))
     .start();
   const brokers = [`${kafka.getHost()}:${kafka.getMappedPort(9093)}`];
@@ -29,14 +28,13 @@ async function checkExample() {
 
 // start() then returns before the broker is ready, so there is no time to report, and the client has to retry.
 async function checkWithoutWaitStrategy(image) {
-  await using kafka = await new KafkaContainer(image).withExposedPorts(9092).start();
+  await using kafka = await new KafkaContainer(image).start();
   await exchange({ brokers: [`${kafka.getHost()}:${kafka.getMappedPort(9093)}`], retry: { retries: 10 } });
 }
 
 async function checkSasl(mode, image) {
   const began = performance.now();
   await using kafka = await new KafkaContainer(image)
-    .withExposedPorts(9092)
     .withWaitStrategy(Wait.forLogMessage("Kafka Server started"))
     .withSaslSslListener({
       port: SECURE_PORT,
