@@ -238,7 +238,7 @@ impl BrokerState {
         let name = partition.topic_partition();
         match self.core.log_dirs.directory_of(name) {
             Some(actual) if actual == assigned => {
-                self.core.log_dirs.confirm_directory(name, assigned)
+                self.core.log_dirs.confirm_directory(name, assigned);
             }
             Some(actual) => self
                 .directory_moves

@@ -31,7 +31,6 @@ impl BalancerRuntime {
         self.mailbox
             .ask(|reply| MailboxMessage::DescribeQuorum { reply })
             .await?;
-        if subject != WhatIfQuery::SUBJECT {}
         let cause = cause::of_client(&client.principal, &client.client_host, &client.client_id);
         match subject {
             WhatIfQuery::SUBJECT => {
