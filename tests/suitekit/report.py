@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import traceback
 from collections.abc import Iterator
 from pathlib import Path
 from xml.etree import ElementTree
@@ -29,14 +30,17 @@ class Report:
         """Records the block as a check. An exception fails the check, and the suite continues."""
         try:
             yield
-        except Exception as error:
-            self.add(name, f"{type(error).__name__}: {error}")
+        except Exception:
+            self.add(name, traceback.format_exc().rstrip())
         else:
             self.add(name)
 
+    def failures(self) -> list[str]:
+        return [name for name, problem in self.results if problem is not None]
+
     def finish(self) -> int:
         """Writes the XML, prints the summary, and returns the exit code. A run without checks has failed."""
-        failed = [name for name, problem in self.results if problem is not None]
+        failed = self.failures()
         counts = {"tests": str(len(self.results)), "failures": str(len(failed))}
         suite = ElementTree.Element("testsuite", counts, name=self.suite)
         for name, problem in self.results:
