@@ -2,14 +2,18 @@
 
 import functools
 import os
-import socket
+from pathlib import Path
 
 import realms
-from commands import properties, run, start, until, write
-from harness import certificates, server
+from commands import run, write
+from harness import certificates
+from harness.server import STOP_S
+from suitekit.launcher import Kafka, Node, Raudal, properties, replication
 
 # CLIENTS has a sasl.jaas.config and the default rules. TLS has a JAAS file, rules and re-authentication.
 CLIENTS, TLS, NODES = 9092, 9095, 9094
+PORTS = {"CLIENTS": CLIENTS, "TLS": TLS, "NODES": NODES, "CONTROLLER": 9093}
+RAUDAL = Raudal(Path("raudal"))
 JAAS = "listener.name.clients.gssapi.sasl.jaas.config"
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="a" user_admin="a";'
 
@@ -41,19 +45,16 @@ def create_keys():
             realms.add(f"{service}/{host(node)}", f"broker-{node}")
 
 
-def configure(name, node, voters, changes=None):
-    """Returns the prefix for the server's command, and its properties file."""
-    login = keytab_module(f"broker-{node}", principal(node))
-    ports = {"CLIENTS": CLIENTS, "TLS": TLS, "NODES": NODES, "CONTROLLER": 9093}
+def new_node(number, name="broker", server=RAUDAL):
+    return Node(server, number, Path(f"{name}-{number}"), PORTS, host(number))
+
+
+def configure(node, cluster, changes=None):
+    """Returns the prefix for the server's command."""
+    login = keytab_module(f"broker-{node.number}", principal(node.number))
     settings = {
-        "process.roles": "broker,controller",
-        "node.id": node,
-        "log.dirs": os.path.abspath(name),
-        "controller.quorum.voters": ",".join(f"{voter}@{host(voter)}:9093" for voter in voters),
-        "listeners": ",".join(f"{listener}://{host(node)}:{port}" for listener, port in ports.items()),
         "listener.security.protocol.map":
             "CLIENTS:SASL_PLAINTEXT,TLS:SASL_SSL,NODES:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-        "controller.listener.names": "CONTROLLER",
         "inter.broker.listener.name": "NODES",
         "sasl.mechanism.inter.broker.protocol": "PLAIN",
         "sasl.mechanism.controller.protocol": "PLAIN",
@@ -71,19 +72,20 @@ def configure(name, node, voters, changes=None):
         "transaction.state.log.num.partitions": 1,
         "transaction.state.log.min.isr": 1,
     }
-    for topics in ("default", "offsets.topic", "transaction.state.log"):
-        settings[f"{topics}.replication.factor"] = len(voters)
     for listener in ("nodes", "controller"):
         settings[f"listener.name.{listener}.sasl.enabled.mechanisms"] = "PLAIN"
         settings[f"listener.name.{listener}.plain.sasl.jaas.config"] = PLAIN
-    options = jvm_options(write(f"{name}.jaas", f"KafkaServer {{\n  {login}\n}};\n"))
-    return options, write(f"{name}.properties", properties(settings | (changes or {})))
+    node.configure(node.properties(cluster) + replication(len(cluster)) + properties(settings | (changes or {})))
+    return jvm_options(write(f"{node.folder}.jaas", f"KafkaServer {{\n  {login}\n}};\n"))
+
+
+def system_properties(jaas_file):
+    return [f"-Djava.security.krb5.conf={os.environ['KRB5_CONFIG']}", f"-Djava.security.auth.login.config={jaas_file}"]
 
 
 def jvm_options(jaas_file):
     """The prefix for commands that find both files only as a JVM would."""
-    options = f"-Djava.security.krb5.conf={os.environ['KRB5_CONFIG']} -Djava.security.auth.login.config={jaas_file}"
-    return ["env", "--unset", "KRB5_CONFIG", f"KAFKA_OPTS={options}"]
+    return ["env", "--unset", "KRB5_CONFIG", f"KAFKA_OPTS={' '.join(system_properties(jaas_file))}"]
 
 
 def flags(settings):
@@ -91,29 +93,23 @@ def flags(settings):
 
 
 class Cluster:
-    def __init__(self, nodes, command):
-        self.node, self.host, self.topics = nodes[0], host(nodes[0]), 0
-        self.brokers, self.commands = {}, {}
-        for node in nodes:
-            prefix, file = configure(f"broker-{node}", node, nodes)
-            words = command(file)
-            self.commands[node] = prefix, words
-            self.brokers[node] = start(f"broker-{node}", *prefix, *words)
-        self.await_brokers()
+    def __init__(self, numbers, server=RAUDAL):
+        self.node, self.host, self.topics = numbers[0], host(numbers[0]), 0
+        self.brokers = [new_node(number, server=server) for number in numbers]
+        self.prefixes = {broker: configure(broker, self.brokers) for broker in self.brokers}
+        self.restart()
         own = f"topic-{self.node}-"
         for user in ("ana", "eva-partner"):
             self.admin("acl", "create", user, "--producer", "--consumer", "--topic", own, "--group", own, "--prefixed")
 
-    def await_brokers(self):
-        for node, broker in self.brokers.items():
-            until(broker, functools.partial(is_listening, node))
-        self.admin("cluster", "health", "--wait", "120s", "--min-brokers", str(len(self.brokers)))
-
     def restart(self, *variables):
-        for node, (prefix, command) in self.commands.items():
-            server.stop(self.brokers[node].process)
-            self.brokers[node] = start(f"broker-{node}", *prefix, *variables, *command)
-        self.await_brokers()
+        for broker, prefix in self.prefixes.items():
+            if broker.process:
+                broker.stop(STOP_S)
+            broker.start([*prefix, *variables])
+        for broker in self.brokers:
+            broker.await_response()
+        self.admin("cluster", "health", "--wait", "120s", "--min-brokers", str(len(self.brokers)))
 
     def admin(self, *words, stdin=""):
         """Runs kcli without Kerberos."""
@@ -128,30 +124,22 @@ class Cluster:
 
     def logged(self, text):
         """Waits for the first broker to log the text, and returns the last such line."""
-        broker = self.brokers[self.node]
-        until(broker, lambda: text in broker.said())
-        return [line for line in broker.said().splitlines() if text in line][-1]
-
-
-def is_listening(node):
-    with socket.socket() as probe:
-        return probe.connect_ex((host(node), CLIENTS)) == 0
+        broker = self.brokers[0]
+        broker.until(f"the log has {text!r}", lambda: text in broker.output())
+        return [line for line in broker.output().splitlines() if text in line][-1]
 
 
 @functools.cache
 def three_brokers():
-    return Cluster([1, 2, 3], lambda file: ["raudal", file])
+    return Cluster([1, 2, 3])
 
 
 @functools.cache
 def one_broker():
-    return Cluster([4], lambda file: ["raudal", file])
+    return Cluster([4])
 
 
 @functools.cache
 def kafka():
-    def command(file):
-        run("java", "kafka.tools.StorageTool", "format", "-t", server.CLUSTER_ID, "-c", file)
-        return ["sh", "-c", 'exec java -Xmx512m -XX:+UseSerialGC $KAFKA_OPTS kafka.Kafka "$0"', file]
-
-    return Cluster([5], command)
+    options = ["-Xmx512m", "-XX:+UseSerialGC", *system_properties(os.path.abspath("broker-5.jaas"))]
+    return Cluster([5], Kafka(Path(os.environ["CLASSPATH"]).parent, options))

@@ -29,26 +29,23 @@ from clients import (
     librdkafka,
     with_address,
 )
-from commands import attempt, fails, line_with, properties, run, start, until, write
+from commands import attempt, fails, line_with, run, start, write
 from realms import PARTNER
+from suitekit.launcher import properties
+from suitekit.report import Report
 
 BURST = 300
-results = collections.Counter()
+report = Report("kerberos")
 
 
 @contextlib.contextmanager
 def checking(sentence):
     """Yields a function that quotes a message."""
-    quotes, result = [], "ok"
-    try:
+    quotes = []
+    with report.check(sentence):
         yield quotes.append
-    except Exception as error:
-        quotes.append(f"{type(error).__name__}: {error}")
-        result = "FAILED"
-    results[result] += 1
-    print(f"{result:8}{sentence}")
     for quote in filter(None, quotes):
-        print(f"          > {quote.strip().replace(os.getcwd() + '/', '')}")
+        print(f"       > {quote.strip().replace(os.getcwd() + '/', '')}")
 
 
 def check(sentence, function, *arguments, **options):
@@ -155,7 +152,7 @@ def migration():
         text = f"clusters=A,B\nA->B.enabled=true\ntopics={topic}\n" + properties(with_address(target, login), "B.")
         text += properties(with_address(source, cache(realms.kinit("admin", "admin.cache"))), "A.")
         mirror = start("mirror", "kcli", "mirror", "run", write("mm2.properties", text))
-        until(mirror, lambda: has_copy(f"A.{topic}"))
+        mirror.until("the topic is copied", lambda: has_copy(f"A.{topic}"))
         mirror.kill()
 
 
@@ -169,25 +166,25 @@ def renewal():
 
     def receive(record):
         cluster.admin("produce", topic, stdin=record)
-        until(consumer, lambda: record in consumer.said())
+        consumer.until(f"it prints {record!r}", lambda: record in consumer.output())
 
     def expire_and_disconnect():
         # This ticket outlasts all those of the consumer.
         realms.kinit("ana", "later.cache", "-l", "8s")
-        until(consumer, lambda: attempt("klist", "-s", "later.cache").returncode)
+        consumer.until("its tickets expire", lambda: attempt("klist", "-s", "later.cache").returncode)
         cluster.restart()
 
     def await_retries():
         # The library traces each attempt to get a ticket.
         attempts = run("cat", "trace").count(": Getting ")
-        until(consumer, lambda: run("cat", "trace").count(": Getting ") > attempts + 4)
+        consumer.until("it retries", lambda: run("cat", "trace").count(": Getting ") > attempts + 4)
 
     receive("first record")
     with checking("it reconnects after its tickets have expired"):
-        issued = kdc.said().count("ISSUE")
+        issued = kdc.output().count("ISSUE")
         expire_and_disconnect()
         receive("second record")
-        assert kdc.said().count("ISSUE") > issued
+        assert kdc.output().count("ISSUE") > issued
     with checking("it reconnects after its keytab was rotated"):
         realms.rotate(user, "next")
         os.replace("next.keytab", "brief.keytab")
@@ -272,9 +269,10 @@ def server_errors():
     def between_nodes(listener, key):
         return {f"listener.name.{listener}.sasl.enabled.mechanisms": "GSSAPI", f"sasl.mechanism.{key}": "GSSAPI"}
 
+    node = brokers.new_node(4, "checked")
+    file = str(node.configuration)
     with checking("check-config accepts the valid configuration"):
-        options, file = brokers.configure("checked", 4, [4])
-        run(*options, "raudal", "check-config", file)
+        run(*brokers.configure(node, [node]), "raudal", "check-config", file)
     for cause, changes, prefix, *parts in [
         ("a missing library", {}, without_library(), "libgssapi_krb5.so.2", "install"),
         ("a missing keytab", login("missing"), [], "missing.keytab", "No such file"),
@@ -285,7 +283,7 @@ def server_errors():
         ("GSSAPI between controllers", between_nodes("controller", "controller.protocol"), [], "GSSAPI", "PLAIN"),
     ]:
         with checking(cause) as quote:
-            options, file = brokers.configure("checked", 4, [4], changes)
+            options = brokers.configure(node, [node], changes)
             fails([*prefix, *options, "raudal", "check-config", file], *parts)
             quote(fails([*prefix, *options, "raudal", file], *parts))
     cluster = one_broker()
@@ -305,13 +303,11 @@ def main():
             try:
                 section()
             except Exception as error:
-                results["FAILED"] += 1
-                print(f"FAILED  the section's setup: {error}")
+                report.add(f"the setup of {section.__name__}", str(error))
             print()
-    if results["FAILED"]:
+    if report.failures():
         print(f"The logs are in {os.getcwd()}")
-    print(f"{results['ok']} passed, {results['FAILED']} failed")
-    return bool(results["FAILED"] or not results["ok"])
+    return report.finish()
 
 
 if __name__ == "__main__":

@@ -6,8 +6,9 @@ import pathlib
 import subprocess
 
 from brokers import CLIENTS, TLS, flags, keytab_module, module
-from commands import properties, run, write
+from commands import run, write
 from realms import HOME
+from suitekit.launcher import properties
 
 BASE = {"security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka"}
 JAVA_TLS = {"security.protocol": "SASL_SSL", "ssl.truststore.type": "PEM", "ssl.truststore.location": "ca.pem"}

@@ -2,9 +2,8 @@
 
 import pathlib
 import subprocess
-import time
 
-from harness.cluster import Process
+from suitekit.launcher import Process
 
 DEADLINE_S = 180
 
@@ -33,22 +32,10 @@ def fails(command, *parts, stdin=""):
 
 
 def start(name, *command):
-    return Process(pathlib.Path(f"{name}.log").absolute(), lambda: command).start()
-
-
-def until(process, condition):
-    deadline = time.monotonic() + DEADLINE_S
-    while not condition():
-        assert not process.has_ended(), f"{process.log.stem} has exited: {process.said()[-1500:]}"
-        assert time.monotonic() < deadline, f"timed out: {process.said()[-1500:]}"
-        time.sleep(0.2)
+    return Process(pathlib.Path(f"{name}.log"), lambda: command).start()
 
 
 def write(name, text):
     path = pathlib.Path(name).absolute()
     path.write_text(text)
     return str(path)
-
-
-def properties(settings, prefix=""):
-    return "".join(f"{prefix}{key}={value}\n" for key, value in settings.items() if value is not None)

@@ -6,7 +6,7 @@ import pathlib
 import struct
 import time
 
-from commands import run, start, until, write
+from commands import run, start, write
 
 HOME, PARTNER = "EXAMPLE.TEST", "PARTNER.TEST"
 LIBRARIES = os.environ["LD_LIBRARY_PATH"]
@@ -77,7 +77,7 @@ kdc = STDERR
     if not os.path.exists(realm):
         run("kdb5_util", "-r", realm, "-P", "master", "create", "-s")
     kdc = start(f"kdc-{port}", *prefix, "krb5kdc", "-n", "-r", realm)
-    until(kdc, lambda: "commencing operation" in kdc.said())
+    kdc.until("the KDC starts", lambda: "commencing operation" in kdc.output())
     return kdc
 
 

@@ -4,11 +4,11 @@ import collections
 import contextlib
 import json
 import re
-import time
 import urllib.request
 
-from . import server
-from .cluster import Process
+from suitekit.launcher import Process, reserve_port
+from suitekit.waiting import eventually
+
 from .tools import Problem
 
 # Records a second: little, so that brokers and applications share two cores.
@@ -91,12 +91,12 @@ producer.transaction.timeout.ms=60000
 
     def is_done(self):
         for worker in self.workers:
-            for line in re.findall(".*FATAL.*", worker.said()):
+            for line in re.findall(".*FATAL.*", worker.output()):
                 raise Problem(f"{worker.log.name}: {line}")
-        return self.others[0].has_ended()
+        return not self.others[0].is_running()
 
     def verdict(self):
-        said = self.others[0].said()
+        said = self.others[0].output()
         if not re.search("^SUCCESS$", said, re.MULTILINE) or "THAN-GENERATED" in said:
             raise Problem(said[-1500:])
         counts = ", ".join(re.findall(r"record(?:Generated|Processed)=\d+", said))
@@ -115,7 +115,7 @@ class Connect(Application):
 
     def start(self):
         self.create("numbers")
-        self.url = f"http://127.0.0.1:{server.free_port()}"
+        self.url = f"http://127.0.0.1:{reserve_port()}"
         self.restarts = 0
         properties = self.work / "connect.properties"
         properties.write_text(f"""\
@@ -178,7 +178,7 @@ class Flink(Application):
         return [f"-Djava.io.tmpdir={self.work}", *counting]
 
     def is_done(self):
-        return self.workers[0].has_ended()
+        return not self.workers[0].is_running()
 
     def verdict(self):
         return f"{super().verdict()}; restored {self.restores} times"
@@ -205,16 +205,15 @@ PAUSE_S = 1
 
 
 def wait(application, what, is_so):
-    deadline = time.monotonic() + WAIT_S
-    while not is_so():
+    def holds():
+        result = is_so()
         check_alive(application)
-        if time.monotonic() > deadline:
-            raise Problem(f"not within {WAIT_S} s: {what}")
-        time.sleep(PAUSE_S)
-    check_alive(application)
+        return result
+
+    eventually(what, holds, WAIT_S, PAUSE_S)
 
 
 def check_alive(application):
     for worker in application.workers:
-        if worker.has_ended() and not (application.ends and worker.process.returncode == 0):
-            raise Problem(f"{worker.log.name} ended with {worker.process.returncode}: {worker.said()[-1500:]}")
+        if not (application.ends and worker.process.poll() in (None, 0)):
+            worker.check_running()

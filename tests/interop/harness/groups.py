@@ -76,7 +76,7 @@ class Base:
             label = step.__name__.replace("_", " ")
             try:
                 step()
-            except Problem as problem:
+            except (Problem, TimeoutError) as problem:
                 self.report.add(self.name, label, str(problem))
                 break
             self.report.add(self.name, label, None)
@@ -164,7 +164,7 @@ class Row(Base):
         words = [self.client.name, self.protocol, self.assignor or ""]
         try:
             self.prepare(" ".join(words).strip(), PARTITIONS)
-        except Problem as problem:
+        except (Problem, TimeoutError) as problem:
             self.report.add(" ".join(words), "join and read", str(problem))
             return
         steps = [self.join_and_read, self.share, self.look_at_two, self.take_over, self.resume, self.delete]

@@ -3,7 +3,8 @@
 import json
 import subprocess
 import threading
-import time
+
+from suitekit.waiting import eventually
 
 from .matrix import last_lines
 
@@ -31,7 +32,6 @@ class Member:
         )
         self.process.stdin.write(json.dumps(request) + "\n")
         self.process.stdin.flush()
-        self.changed = threading.Condition()
         self.events = []
         self.stderr = []
         self.readers = [
@@ -43,12 +43,8 @@ class Member:
 
     def _listen(self):
         for line in self.process.stdout:
-            with self.changed:
-                self.events.append(json.loads(line))
-                self.changed.notify_all()
-        with self.changed:
-            self.events.append({"ended": True})
-            self.changed.notify_all()
+            self.events.append(json.loads(line))
+        self.events.append({"ended": True})
 
     @property
     def owns(self):
@@ -90,14 +86,16 @@ class Member:
 
 def until(members, what, is_so):
     """Waits until `is_so()`; if a member ends, or says that something is wrong, that is a problem."""
-    deadline = time.monotonic() + WITHIN_S
-    while not is_so():
+
+    def holds():
+        if is_so():
+            return True
         for member in members:
             bad = [event for event in member.events if "error" in event or "ended" in event]
             if bad:
                 raise Problem(f"{what}: {member.name} said {bad[0]}: {member.said()}")
-        if time.monotonic() > deadline:
-            said = "; ".join(f"{one.name} owns {one.owns}: {one.said()}" for one in members)
-            raise Problem(f"not within {WITHIN_S} s: {what}: {said}")
-        with members[0].changed:
-            members[0].changed.wait(0.05)
+
+    def said():
+        return "; ".join(f"{one.name} owns {one.owns}: {one.said()}" for one in members)
+
+    eventually(what, holds, WITHIN_S, pause_s=0.05, details=said)

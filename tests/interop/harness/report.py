@@ -1,16 +1,17 @@
 """What passed and what failed, as a table."""
 
 
-class Report:
-    def __init__(self):
+class Part:
+    """Adds the steps of one part of a run to the report, and keeps them for a table."""
+
+    def __init__(self, report, name):
+        self.report, self.name = report, name
         self.rows = {}
 
     def add(self, client, step, problem):
         """A step passed if `problem` is None."""
         self.rows.setdefault(client, {})[step] = problem
-        outcome = f"FAIL {client}: {step}\n     {problem}" if problem else f"ok   {client}: {step}"
-        # In one piece, as clients may run side by side.
-        print(outcome + "\n", end="", flush=True)
+        self.report.add(f"{self.name}, {client}: {step}", problem)
 
     def table(self):
         """Clients down, steps across; tools that have steps of their own follow as a list."""
@@ -27,16 +28,6 @@ class Report:
             if step not in shared
         ]
         return "\n".join(["", *align(lines), "", *own, ""])
-
-    def is_good(self):
-        problems = [problem for row in self.rows.values() for problem in row.values()]
-        return bool(problems) and not any(problems)
-
-
-def summary(reports):
-    problems = [problem for one in reports for row in one.rows.values() for problem in row.values()]
-    failed = sum(problem is not None for problem in problems)
-    return f"{len(problems) - failed} passed, {failed} failed"
 
 
 def mark(row, step):

@@ -7,10 +7,11 @@ client also has to read what kcli wrote.
 
 import base64
 import json
-import pathlib
 import subprocess
 import urllib.error
 import urllib.request
+
+from suitekit.launcher import environment, reserve_port
 
 from . import server
 
@@ -43,12 +44,12 @@ EMBEDDINGS = {"AVRO": "avro", "JSON": "jsonschema", "PROTOBUF": "protobuf"}
 
 def run(options, clients, root, work, report):
     work.mkdir()
-    registry, proxy = (f"http://127.0.0.1:{server.free_port()}" for _ in range(2))
+    registry, proxy = (f"http://127.0.0.1:{reserve_port()}" for _ in range(2))
     more = f"schema.registry.listeners={registry}\nrest.proxy.listeners={proxy}\nhttp.listeners=\n"
     with server.running(options, root, work, None, more=more) as target:
         scene = Scene(registry, proxy, report)
         written = [one for client in clients for one in scene.write(client)]
-        binary = pathlib.Path(server.raudal(options, root, "")[0]).with_name("kcli")
+        binary = server.raudal(options, root).with_name("kcli")
         kcli = Kcli(binary, target.bootstrap, registry)
         for one in written:
             report.add("kcli", f"decodes {one['topic']}", kcli.decode(one["topic"]))
@@ -134,7 +135,7 @@ class Kcli:
 
     def run(self, *arguments, lines=""):
         command = [str(self.binary), *arguments, "-b", self.bootstrap]
-        done = subprocess.run(command, input=lines.encode(), capture_output=True, timeout=STEP_S, env=server.environment())
+        done = subprocess.run(command, input=lines.encode(), capture_output=True, timeout=STEP_S, env=environment())
         if done.returncode != 0:
             raise SystemExit(f"{' '.join(command)}: {done.stderr.decode()}")
         return done.stdout

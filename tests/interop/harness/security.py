@@ -2,6 +2,8 @@
 
 import concurrent.futures
 
+from suitekit.launcher import reserve_port
+
 from . import certificates, corpus, server, tokens, tools, visitor
 from .visitor import MINE, PLAIN, SCRAM
 
@@ -44,7 +46,7 @@ def run(options, installed, clients, root, work, report):
     corpus.write(records, work / "records")
     corpus.write(records[:1], work / "one-record")
     expected = corpus.expected(records)
-    ports = {"SASL_SSL": server.free_port(), "SSL": server.free_port()}
+    ports = {"SASL_SSL": reserve_port(), "SSL": reserve_port()}
     properties = PROPERTIES.format(work=work)
     with server.running(options, root, work, installed.kafka_libs, more=properties, listeners=ports) as target:
         admin = tools.Tools(target, installed.java, report)

@@ -87,7 +87,7 @@ def step(tools, name, action, *arguments):
         action(tools, *arguments)
     except subprocess.TimeoutExpired:
         tools.report.add(name, label, f"not done in {TOOL_S} s")
-    except Problem as problem:
+    except (Problem, TimeoutError) as problem:
         tools.report.add(name, label, str(problem))
     else:
         tools.report.add(name, label, None)

@@ -1,7 +1,8 @@
 """Kafka's own tools on transactions that are open, committed, aborted and hanging, and on the files that they leave."""
 
 import json
-import time
+
+from suitekit.waiting import eventually
 
 from . import answers, scenes
 from .group_tools import CONSOLE_CONSUMER, FORMATTERS
@@ -69,12 +70,12 @@ def downgrades(tools):
     same(tools.level(), 2)
     for level in (1, 0):
         expect(tools.features("downgrade", "--feature", f"transaction.version={level}"), f"downgraded to {level}")
-        eventually(tools.level, level)
+        eventually(f"level {level}", lambda: tools.level() == level, TOOL_S, details=tools.level)
 
 
 def upgrades(tools):
     expect(tools.features("upgrade", "--feature", "transaction.version=2"), "upgraded to 2")
-    eventually(tools.level, 2)
+    eventually("level 2", lambda: tools.level() == 2, TOOL_S, details=tools.level)
 
 
 def lists(tools):
@@ -115,7 +116,7 @@ def aborts(tools):
 
 def terminates(tools):
     tools.transactions("forceTerminateTransaction", "--transactionalId", "open.a")
-    eventually(lambda: tools.start_of_open("open"), "None")
+    eventually("the end of the open transaction", lambda: tools.start_of_open("open") == "None", TOOL_S)
 
 
 def transaction_log_formatter(tools):
@@ -167,13 +168,6 @@ def found(tools, pattern):
     if not paths:
         raise Problem(f"no {pattern} in {tools.target.data}")
     return paths
-
-
-def eventually(look, good):
-    deadline = time.monotonic() + TOOL_S
-    while look() != good and time.monotonic() < deadline:
-        time.sleep(0.1)
-    same(look(), good)
 
 
 def same(seen, good):
