@@ -18,10 +18,13 @@ from harness.targets import Kafka, Raudal
 from network import address, inside
 from setups import SETUPS, Setup
 from slow_bucket import SlowBucket
+from suitekit.launcher import Node
+from suitekit.waiting import eventually
 
 HERE = Path(__file__).resolve().parent
 ZONES = [1, 2, 3]
 BOOTSTRAP = ",".join(f"{address(zone)}:9092" for zone in ZONES)
+PORTS = {"PLAINTEXT": 9092, "CONTROLLER": 9093, "SSL": 9094}
 RECORD_BYTES = 32_000
 WARM_UP_S = 20
 FAULT_S = 5
@@ -49,7 +52,6 @@ def count_crossing_bytes() -> int:
 
 
 def properties(zone: int, setup: Setup) -> str:
-    host = address(zone)
     bucket = f"""
 raudal.remote.url=s3://raudal
 raudal.remote.endpoint={os.environ["BUCKET_TLS_ENDPOINT"]}
@@ -58,19 +60,13 @@ raudal.remote.s3.path.style.enable=true
 raudal.remote.s3.access.key.id=raudal
 raudal.remote.s3.secret.access.key={os.environ["BUCKET_SECRET"]}"""
     return f"""\
-process.roles=broker,controller
-node.id={zone}
 broker.rack=zone-{zone}
-controller.quorum.voters={",".join(f"{voter}@{address(voter)}:9093" for voter in ZONES)}
-controller.listener.names=CONTROLLER
-listeners=PLAINTEXT://{host}:9092,CONTROLLER://{host}:9093,SSL://{host}:9094
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL
 inter.broker.listener.name=SSL
 ssl.keystore.type=PEM
-ssl.keystore.location=key.pem
+ssl.keystore.location={Path.cwd()}/key.pem
 ssl.truststore.type=PEM
-ssl.truststore.location=certificate.pem
-log.dirs=data{zone}
+ssl.truststore.location={Path.cwd()}/certificate.pem
 min.insync.replicas=2
 offsets.topic.num.partitions=3
 {setup.server_settings}
@@ -83,7 +79,7 @@ def start(zone: int, name: str, command: list[str]) -> subprocess.Popen[bytes]:
         return subprocess.Popen(inside(zone) + command, stdin=subprocess.PIPE, stdout=output, stderr=log)
 
 
-def start_brokers(target: Kafka | Raudal, setup: Setup) -> list[subprocess.Popen[bytes]]:
+def start_brokers(target: Kafka | Raudal, setup: Setup) -> list[Node]:
     names = ",".join(f"IP:{address(zone)}" for zone in ZONES)
     request = (
         "req -x509 -days 1 -nodes -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -keyout key.pem -out certificate.pem"
@@ -91,13 +87,12 @@ def start_brokers(target: Kafka | Raudal, setup: Setup) -> list[subprocess.Popen
     )
     subprocess.run(["openssl", *request.split()], check=True, capture_output=True)
     Path("key.pem").write_text(Path("key.pem").read_text() + Path("certificate.pem").read_text())
-    for zone in ZONES:
-        Path(f"node{zone}.properties").write_text(properties(zone, setup))
-        target.format(zone, f"node{zone}.properties")
-    brokers = [start(zone, "broker", target.command(zone, f"node{zone}.properties")) for zone in ZONES]
+    brokers = [Node(target, zone, Path(f"broker{zone}"), PORTS, address(zone)) for zone in ZONES]
+    for broker in brokers:
+        broker.configure(broker.properties(brokers) + properties(broker.number, setup))
+        broker.start(inside(broker.number))
     admin = AdminClient({"bootstrap.servers": BOOTSTRAP, "log_level": 0})
-    while len(admin.list_topics(timeout=120).brokers) < len(ZONES):
-        time.sleep(0.5)
+    eventually("all brokers are listed", lambda: len(admin.list_topics(timeout=120).brokers) == len(ZONES), 120, 0.5)
     config = {"raudal.remote.replication.enable": "true"} if setup.uses_bucket else {}
     for created in admin.create_topics([NewTopic("load", 9, 3, config=config), NewTopic("other", 3, 3)]).values():
         created.result()
@@ -123,9 +118,9 @@ def p99_ms(records: list[tuple[int, int]]) -> float:
     return round(sorted(latency for _, latency in records)[len(records) * 99 // 100] / 1000, 1)
 
 
-def measure(seconds: float, brokers: list[subprocess.Popen[bytes]], bucket: SlowBucket) -> Report:
+def measure(seconds: float, brokers: list[Node], bucket: SlowBucket) -> Report:
     def read() -> tuple[float, ...]:
-        cpu_s = sum(cpu_seconds(broker.pid) for broker in brokers)
+        cpu_s = sum(cpu_seconds(broker.process.pid) for broker in brokers)
         return time.time(), count_crossing_bytes(), cpu_s, bucket.writes, bucket.others
 
     def report() -> dict[str, float]:
@@ -199,10 +194,9 @@ def main() -> None:
     print(json.dumps({"setup": name} | {phase: report() for phase, report in reports.items()}), flush=True)
     for zone, broker in zip(ZONES, brokers, strict=True):
         broker.kill()
-        broker.wait()
-        shutil.rmtree(f"data{zone}")
+        shutil.rmtree(broker.data)
         # A fallback to direct replication explains a result that stands out.
-        for line in Path(f"broker{zone}.log").read_text().splitlines():
+        for line in broker.output().splitlines():
             if "WARN" in line and "bucket" in line:
                 print(f"broker {zone}: {line}", file=sys.stderr)
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from harness.targets import Kafka, Raudal
 from layouts import Layout, rack
 from network import BROKER_PORT, CONTROLLER_PORT, address, inside
+from suitekit.launcher import Node
 
 BOOTSTRAP = ",".join(f"{address(node)}:{BROKER_PORT}" for node in Layout().brokers)
 
@@ -15,21 +16,20 @@ def disk(node: int) -> Path:
     return Path(f"disk{node}").resolve()
 
 
+def new_node(target: Kafka | Raudal, number: int, layout: Layout) -> Node:
+    ports = {"PLAINTEXT": BROKER_PORT} if number in layout.brokers else {}
+    if number in layout.controllers:
+        ports["CONTROLLER"] = CONTROLLER_PORT
+    node = Node(target, number, Path(f"node{number}"), ports, address(number))
+    disk(number).mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128m", "disk", disk(number)], check=True)
+    node.data = disk(number) / "data"
+    return node
+
+
 def properties(node: int, layout: Layout) -> str:
-    voters = ",".join(f"{voter}@{address(voter)}:{CONTROLLER_PORT}" for voter in layout.controllers)
-    listeners = {}
-    if node in layout.brokers:
-        listeners["broker"] = f"PLAINTEXT://{address(node)}:{BROKER_PORT}"
-    if node in layout.controllers:
-        listeners["controller"] = f"CONTROLLER://{address(node)}:{CONTROLLER_PORT}"
     return f"""\
-process.roles={",".join(listeners)}
 broker.rack=zone-{rack(node)}
-node.id={node}
-controller.quorum.voters={voters}
-controller.listener.names=CONTROLLER
-listeners={",".join(listeners.values())}
-log.dirs={disk(node)}/data
 min.insync.replicas=2
 offsets.topic.num.partitions={len(layout.brokers)}
 transaction.state.log.num.partitions={len(layout.brokers)}
@@ -39,21 +39,15 @@ transaction.state.log.num.partitions={len(layout.brokers)}
 class Cluster:
     def __init__(self, target: Kafka | Raudal, kcli: Path, layout: Layout) -> None:
         self.layout = layout
-        self.target = target
         self.kcli_command = [str(kcli), "-b", BOOTSTRAP]
-        self.servers: dict[int, subprocess.Popen[bytes]] = {}
-        for node in self.layout.nodes:
-            disk(node).mkdir()
-            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128m", "disk", disk(node)], check=True)
-            Path(f"node{node}.properties").write_text(properties(node, layout))
-            target.format(node, f"node{node}.properties")
+        self.nodes = {number: new_node(target, number, layout) for number in layout.nodes}
+        for node in self.nodes.values():
+            node.configure(node.properties(list(self.nodes.values())) + properties(node.number, layout))
 
     def start_stopped_nodes(self) -> None:
-        for node in self.layout.nodes:
-            if node not in self.servers or self.servers[node].poll() is not None:
-                command = inside(node) + self.target.command(node, f"node{node}.properties")
-                with open(f"node{node}.log", "ab") as log:
-                    self.servers[node] = subprocess.Popen(command, stdout=log, stderr=log)
+        for node in self.nodes.values():
+            if not node.is_running():
+                node.start(inside(node.number))
 
     def kcli(self, arguments: str, check: bool = True) -> subprocess.CompletedProcess[str]:
         done = subprocess.run(self.kcli_command + arguments.split(), capture_output=True, text=True)

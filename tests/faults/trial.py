@@ -1,5 +1,6 @@
 """Measures one fault and prints its row. `run` starts this program as the first process of new namespaces."""
 
+import contextlib
 import itertools
 import logging
 import os
@@ -14,20 +15,21 @@ from faults import FAULTS, SickNode
 from harness.targets import Kafka, Raudal
 from layouts import layout_for
 from nodes import Cluster, disk
+from suitekit.waiting import eventually
 
 AFTER_PREPARATION_S = 3
 AFTER_HEALING_S = 5
 PROGRESS_MAX_S = 90
 
 
-def await_progress(load: Load) -> bool:
+def await_progress(load: Load) -> None:
     """Waits until every client has succeeded once more on every partition."""
     start = time.monotonic()
-    while time.monotonic() < start + PROGRESS_MAX_S:
-        if all(times and times[-1] > start for client in load.successes.values() for times in client.values()):
-            return True
-        time.sleep(0.1)
-    return False
+
+    def has_progressed() -> bool:
+        return all(times and times[-1] > start for client in load.successes.values() for times in client.values())
+
+    eventually("every client succeeds", has_progressed, PROGRESS_MAX_S)
 
 
 def longest_outage(load: Load, client: str, start: float, end: float) -> float:
@@ -52,19 +54,19 @@ def measure(server: str, programs: Path, libs: Path, name: str) -> bool:
     assignment = ",".join(":".join(ring[first : first + 3]) for first in range(len(layout.brokers)))
     cluster.kcli(f"topic create {TOPIC} --replica-assignment {assignment} {flush}")
     load = Load(libs, len(layout.brokers))
-    if not await_progress(load):
-        raise RuntimeError("a client did not succeed before the fault")
+    await_progress(load)
     controller = cluster.await_health()
     sick = controller if on_controller else next(node for node in layout.controllers if node != controller)
     peers = sorted((node for node in layout.brokers if node != sick), key=lambda node: node == controller)
     if spec.preparation:
         cluster.kcli(f"broker {spec.preparation} {sick}")
         time.sleep(AFTER_PREPARATION_S)
-        await_progress(load)
+        with contextlib.suppress(TimeoutError):
+            await_progress(load)
 
     logging.info("injecting %s on node %d; the active controller is %d", fault, sick, controller)
     start = time.monotonic()
-    with spec.inject(SickNode(sick, peers, cluster.servers[sick].pid, disk(sick))):
+    with spec.inject(SickNode(sick, peers, cluster.nodes[sick].process.pid, disk(sick))):
         time.sleep(spec.duration_s / 2)
         # A slow response must not prolong the fault.
         diagnosis = ThreadPoolExecutor().submit(cluster.diagnosis)
@@ -73,7 +75,9 @@ def measure(server: str, programs: Path, libs: Path, name: str) -> bool:
     logging.info("healed")
     cluster.start_stopped_nodes()
     time.sleep(AFTER_HEALING_S)
-    await_progress(load)
+    # A client that never recovers shows as a long outage.
+    with contextlib.suppress(TimeoutError):
+        await_progress(load)
     end = time.monotonic()
 
     outages = [longest_outage(load, client, start, end) for client in load.successes]

@@ -4,11 +4,11 @@ import contextlib
 import os
 import socket
 import struct
-import time
 from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, Producer, ShareConsumer
 from confluent_kafka.admin import AdminClient, NewTopic
+from suitekit.waiting import eventually
 
 from . import wire
 
@@ -145,10 +145,7 @@ class Round:
         group = f"{LASTING if self.is_crashing else self.name}-share"
         consumer = self.client(ShareConsumer, "share", {"group.id": group})
         consumer.subscribe(self.topic_names)
-        deadline = time.monotonic() + TIMEOUT_S
-        while all(record.error() for record in consumer.poll(1)):
-            if time.monotonic() > deadline:
-                raise RuntimeError("the share group received no record")
+        eventually("a record for the share group", lambda: not all(r.error() for r in consumer.poll(1)), TIMEOUT_S, 0)
         if not self.is_crashing:
             consumer.commit_sync()
             consumer.close()

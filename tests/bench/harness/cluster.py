@@ -6,41 +6,24 @@ the disk costs both the same.
 
 import concurrent.futures
 import contextlib
-import dataclasses
 import os
 import pathlib
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
-import time
+
+from suitekit import launcher
+from suitekit.launcher import STOP_S, Node, reserve_port
 
 from . import proc
 
-START_S = 120
-STOP_S = 60
-
 # The same for both, so that nothing but the server differs.
 PROPERTIES = """\
-process.roles=broker,controller
-node.id={node}
-controller.quorum.voters={voters}
-listeners=PLAINTEXT://127.0.0.1:{port}{encrypted},CONTROLLER://127.0.0.1:{control_port}
-advertised.listeners=PLAINTEXT://127.0.0.1:{port}{encrypted}
-controller.listener.names=CONTROLLER
 inter.broker.listener.name=PLAINTEXT
-log.dirs={data}
 # A deleted topic gives its space back before the next workload begins.
 log.segment.delete.delay.ms=1000
 auto.create.topics.enable=false
-default.replication.factor={replicas}
-min.insync.replicas={min_isr}
-offsets.topic.replication.factor={replicas}
-transaction.state.log.replication.factor={replicas}
-transaction.state.log.min.isr={min_isr}
-share.coordinator.state.topic.replication.factor={replicas}
-share.coordinator.state.topic.min.isr={min_isr}
 """
 
 # Kafka chooses among these; Raudal takes the client's first choice, which is the same, and the load generator checks it.
@@ -52,20 +35,6 @@ ssl.cipher.suites=TLS_AES_256_GCM_SHA384
 """
 
 
-@dataclasses.dataclass
-class Node:
-    number: int
-    port: int
-    control_port: int
-    tls_port: int
-    folder: pathlib.Path
-    process: subprocess.Popen | None = None
-
-    @property
-    def address(self):
-        return f"127.0.0.1:{self.port}"
-
-
 class Cluster:
     """Nodes of one target. Ports are free ones; data lives in a folder of its own, which is wiped at the end."""
 
@@ -74,74 +43,38 @@ class Cluster:
         self.folder = fresh_folder(work, target.name)
         # With its key in the same file. Clients trust it itself.
         self.certificate = certificate(self.folder / "server.pem") if is_encrypted else None
-        ports = free_ports(3 * count)
         self.nodes = [
-            Node(i + 1, *ports[3 * i : 3 * i + 3], self.folder / f"node{i + 1}") for i in range(count)
+            Node(target, number, self.folder / f"node{number}", {name: reserve_port() for name in self.listeners(number)})
+            for number in range(1, count + 1)
         ]
         for node in self.nodes:
-            (node.folder / "data").mkdir(parents=True)
-            self.configuration(node).write_text(self.text(node))
+            # No setting of a benchmark comes from the environment.
+            node.environment = {k: v for k, v in os.environ.items() if not k.startswith(("KAFKA_", "RAUDAL_"))}
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            list(pool.map(lambda node: target.format(node, self.configuration(node)), self.nodes))
+            list(pool.map(lambda node: node.configure(self.text(node)), self.nodes))
 
-    def configuration(self, node):
-        return node.folder / "server.properties"
+    def listeners(self, number):
+        return ["PLAINTEXT", "SSL", "CONTROLLER"] if self.certificate else ["PLAINTEXT", "CONTROLLER"]
 
     def text(self, node):
         count = len(self.nodes)
-        voters = (f"{one.number}@127.0.0.1:{one.control_port}" for one in self.nodes)
+        common = node.properties(self.nodes) + PROPERTIES + launcher.replication(min(3, count))
         encryption = ENCRYPTION.format(keystore=self.certificate) if self.certificate else ""
-        settings = "".join(f"{key}={value}\n" for key, value in self.target.settings.items())
-        settings = settings.replace("{node}", str(node.number))
-        return self.properties + encryption + PROPERTIES.format(
-            node=node.number,
-            port=node.port,
-            encrypted=f",SSL://127.0.0.1:{node.tls_port}" if self.certificate else "",
-            control_port=node.control_port,
-            voters=",".join(voters),
-            data=node.folder / "data",
-            replicas=min(3, count),
-            min_isr=2 if count >= 3 else 1,
-        ) + settings
+        settings = launcher.properties({"min.insync.replicas": 2 if count >= 3 else 1} | self.target.settings)
+        return self.properties + encryption + common + settings.replace("{node}", str(node.number))
 
     def start(self, through=()):
         for node in self.nodes:
-            self.start_node(node, through)
+            node.start(through)
         for node in self.nodes:
-            self.await_port(node)
-
-    def start_node(self, node, through=()):
-        with open(node.folder / "server.log", "ab") as log:
-            node.process = subprocess.Popen(
-                [*through, *self.target.command(node, self.configuration(node))],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=subprocess.STDOUT,
-                cwd=node.folder,
-                env=self.target.environment(),
-                # No session of its own: Linux would share the processors among sessions first, whatever their priorities.
-                process_group=0,
-            )
-
-    def await_port(self, node):
-        deadline = time.monotonic() + START_S
-        while time.monotonic() < deadline and node.process.poll() is None:
-            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", node.port), 1):
-                return
-            time.sleep(0.02)
-        raise self.failure(node, "did not start")
+            node.await_response()
 
     def check_running(self):
         for node in self.nodes:
-            if node.process.poll() is not None:
-                raise self.failure(node, "has ended")
-
-    def failure(self, node, what):
-        tail = (node.folder / "server.log").read_text(errors="replace")[-3000:]
-        return RuntimeError(f"node {node.number} of {self.target.name} {what}:\n{tail}")
+            node.check_running()
 
     def stop(self, wipe=True):
-        running = [node for node in self.nodes if node.process and node.process.poll() is None]
+        running = [node for node in self.nodes if node.is_running()]
         for node in running:
             # A controlled shutdown takes Kafka seconds, and is of no use if the data is deleted.
             node.process.send_signal(signal.SIGKILL if wipe else signal.SIGTERM)
@@ -149,31 +82,26 @@ class Cluster:
             try:
                 node.process.wait(STOP_S)
             except subprocess.TimeoutExpired:
-                node.process.kill()
-                node.process.wait()
+                node.kill()
         if wipe:
             shutil.rmtree(self.folder, ignore_errors=True)
 
-    def kill(self, node):
-        node.process.kill()
-        node.process.wait()
-
     @property
     def bootstrap(self):
-        return ",".join(node.address for node in self.nodes)
+        return launcher.bootstrap(self.nodes)
 
     @property
     def encrypted(self):
         """What the load generator needs to connect with TLS."""
-        addresses = (f"127.0.0.1:{node.tls_port}" for node in self.nodes)
+        addresses = (f"127.0.0.1:{node.ports['SSL']}" for node in self.nodes)
         return {"bootstrap": ",".join(addresses), "certificate": self.certificate}
 
     def kill_all(self):
         for node in self.nodes:
-            self.kill(node)
+            node.kill()
 
     def pids(self):
-        return [node.process.pid for node in self.nodes if node.process.poll() is None]
+        return [node.process.pid for node in self.nodes if node.is_running()]
 
     def cpu(self):
         return sum(proc.cpu_seconds(pid) for pid in self.pids())
@@ -214,18 +142,3 @@ def fresh_folder(work, name):
     for left in work.glob(f"{name}-*"):
         shutil.rmtree(left, ignore_errors=True)
     return pathlib.Path(tempfile.mkdtemp(prefix=f"{name}-", dir=work))
-
-
-def free_ports(count):
-    probes = [socket.socket() for _ in range(count)]
-    for probe in probes:
-        probe.bind(("127.0.0.1", 0))
-    ports = [probe.getsockname()[1] for probe in probes]
-    for probe in probes:
-        probe.close()
-    return ports
-
-
-def clean_environment():
-    """Variables that a server would read as settings are left out."""
-    return {k: v for k, v in os.environ.items() if not k.startswith(("KAFKA_", "RAUDAL_"))}

@@ -100,9 +100,9 @@ class DiskRun(window.Window):
         is_kafka = isinstance(self.cluster.target, targets.Kafka)
         counts: Counter[str] = Counter()
         for node in self.cluster.nodes:
-            log = (node.folder / "server.log").read_text(errors="replace")
+            log = node.output()
             counts.update({name: log.count(line) for name, line in (KAFKA_LINES if is_kafka else RAUDAL_LINES).items()})
-            if not is_kafka and node.process.poll() is None:
+            if not is_kafka and node.is_running():
                 url = f"http://{HTTP_ADDRESS.format(node=node.number)}/metrics"
                 page = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=STOP_S).read()
                 for name, metric in RAUDAL_METRICS.items():
@@ -193,20 +193,19 @@ def throughput(run: DiskRun) -> Row:
 
 
 def copy(run: DiskRun) -> Row:
-    cluster, node, gigabytes = run.cluster, run.cluster.nodes[-1], run.options.gigabytes or 2
+    node, gigabytes = run.cluster.nodes[-1], run.options.gigabytes or 2
     run.load("create", topic="bulk")
     run.produce_small_durable()
-    node.process.terminate()
-    node.process.wait(STOP_S)
+    node.stop()
     shutil.rmtree(run.disks[-1].folder / "data")
-    cluster.target.format(node, cluster.configuration(node))
+    node.server.format(node.configuration)
     run.load("produce", secs=120, **batches(gigabytes, leaders=2))
     run.warm_and_limit()
     for segment in (path for disk in run.disks for path in disk.folder.glob("data/bulk-*/*.log")):
         with open(segment) as file:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-    cluster.start_node(node)
-    cluster.await_port(node)
+    node.start()
+    node.await_open_port()
     run.open()
     for topic in ("bulk", "small"):
         run.load("ready", topic=topic, pause=0.1)

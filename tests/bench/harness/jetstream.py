@@ -10,7 +10,7 @@ import pathlib
 from typing import Any
 
 from . import wire
-from .cluster import Cluster, Node, clean_environment
+from .cluster import Cluster, Node
 
 # With `no_responders`, a publish to a stream without a leader fails at once with status 503 instead of timing out.
 HANDSHAKE = b'CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\nSUB %b 1\r\n'
@@ -21,14 +21,11 @@ class Nats:
     binary: pathlib.Path
     name: str = "nats"
 
-    def format(self, node: Node, configuration: pathlib.Path) -> None:
+    def format(self, configuration: pathlib.Path) -> None:
         pass
 
-    def command(self, node: Node, configuration: pathlib.Path) -> list[str]:
+    def command(self, configuration: pathlib.Path) -> list[str]:
         return [str(self.binary), "--config", str(configuration)]
-
-    def environment(self) -> dict[str, str]:
-        return dict(clean_environment())
 
 
 class NatsCluster(Cluster):
@@ -36,11 +33,12 @@ class NatsCluster(Cluster):
         settings: dict[str, object] = {
             "server_name": f"node{node.number}",
             "listen": node.address,
-            "jetstream": {"store_dir": str(node.folder / "data")},
+            "jetstream": {"store_dir": str(node.data)},
         }
         if len(self.nodes) > 1:
-            routes = [f"nats://127.0.0.1:{peer.control_port}" for peer in self.nodes if peer is not node]
-            settings["cluster"] = {"name": "bench", "listen": f"127.0.0.1:{node.control_port}", "routes": routes}
+            routes = [f"nats://127.0.0.1:{peer.ports['CONTROLLER']}" for peer in self.nodes if peer is not node]
+            listen = f"127.0.0.1:{node.ports['CONTROLLER']}"
+            settings["cluster"] = {"name": "bench", "listen": listen, "routes": routes}
         return json.dumps(settings, indent=2)
 
 

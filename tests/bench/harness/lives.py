@@ -19,7 +19,7 @@ def startup(tools, target):
         one.load("create", topic="load", partitions=PARTITIONS, replicas=1)
         one.load("produce", topic="load", secs=5, warmup=0)
         row["rss_loaded_mb"] = cluster.rss_mb()[0]
-        cluster.kill(node)
+        node.kill()
         row["restart_ms"] = first_record(one, node)
     finally:
         cluster.stop()
@@ -59,11 +59,10 @@ def metadata(count):
             row["rss_mb"] = max(one.cluster.rss_mb())
             controller = one.load("who", topic="wide")["controller"]
             node = next(node for node in one.cluster.nodes if node.number != controller)
-            node.process.terminate()
-            node.process.wait()
+            node.stop(seconds=None)
             began = time.monotonic()
-            one.cluster.start_node(node)
-            one.cluster.await_port(node)
+            node.start()
+            node.await_open_port()
             one.load("ready", topic="wide", partitions=count, timeout=600, patience=400)
             row["rejoin_ms"] = (time.monotonic() - began) * 1e3
             return row
@@ -87,7 +86,7 @@ def failover(whom, session_timeout_ms=None):
 
             def kill():
                 time.sleep(1)
-                one.cluster.kill(victim)
+                victim.kill()
 
             # A new controller is elected first, and starts the brokers' session timeouts again.
             after_kill_s = target.failover_s * (1.5 if whom == "controller" else 1)
@@ -114,6 +113,6 @@ def idle_cpu_pct(one, seconds=IDLE_S):
 
 def first_record(one, node):
     began = time.monotonic()
-    one.cluster.start_node(node)
+    node.start()
     one.load("first", topic="first")
     return (time.monotonic() - began) * 1e3

@@ -6,6 +6,8 @@ import pathlib
 import time
 from collections.abc import Callable, Iterable, Iterator
 
+from suitekit.waiting import eventually
+
 from . import proc, wire
 from .cluster import Cluster, running
 from .session import Tools
@@ -42,19 +44,14 @@ class Broker:
 
     def restart(self, properties: str = "") -> None:
         self.cluster.stop(wipe=False)
-        self.cluster.configuration(self.node).write_text(self.cluster.text(self.node) + properties)
+        self.node.configure(self.cluster.text(self.node) + properties)
         self.cluster.start()
-        with self.connected() as call:
-            call(wire.request(wire.API_VERSIONS, 0))
 
     def create_topic(self, partitions: int) -> None:
         with self.connected() as call:
             call(wire.create_topic(TOPIC, partitions))
-            deadline = time.monotonic() + TIMEOUT_S
-            while wire.produce_error(TOPIC, call(wire.produce_batch(TOPIC, wire.batch(b""), partitions))):
-                if time.monotonic() > deadline:
-                    raise RuntimeError("the topic has no leader")
-                time.sleep(0.1)
+            write = wire.produce_batch(TOPIC, wire.batch(b""), partitions)
+            eventually("the topic has a leader", lambda: not wire.produce_error(TOPIC, call(write)), TIMEOUT_S)
 
     def produce(self, batches: Iterable[bytes], partitions: int = 1) -> None:
         with self.connected() as call:

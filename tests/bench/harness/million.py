@@ -8,30 +8,20 @@ from . import proc
 from .cluster import Cluster
 from .session import Session
 
-STAND_INS = 99
+CONTROLLERS, STAND_INS = 3, 99
 WIDTH = 100
 GROUPS, CLIENTS = 20_000, 50_000
 PATIENCE_S = 600
 
 # Sessions last as long as Kafka's: the stand-ins send a heartbeat every 2 s.
 COMMON = """\
-node.id={node}
-controller.quorum.voters={voters}
-controller.listener.names=CONTROLLER
-log.dirs={data}
 auto.leader.rebalance.enable=false
 broker.session.timeout.ms=9000
 broker.heartbeat.interval.ms=2000
 """
-CONTROLLER = """\
-process.roles=controller
-listeners=CONTROLLER://127.0.0.1:{control_port}
-"""
 # The members of the groups join, and send no heartbeat. Five programs replay each event on the same processors, so a
 # registration may wait longer than the usual minute.
 BROKER = """\
-process.roles=broker
-listeners=PLAINTEXT://127.0.0.1:{port}
 auto.create.topics.enable=false
 initial.broker.registration.timeout.ms=600000
 group.consumer.session.timeout.ms=900000
@@ -42,6 +32,9 @@ group.consumer.max.session.timeout.ms=900000
 class Apart(Cluster):
     """The last node is a broker, and the others are controllers."""
 
+    def listeners(self, number):
+        return ["CONTROLLER" if number <= CONTROLLERS else "PLAINTEXT"]
+
     @property
     def controllers(self):
         return self.nodes[:-1]
@@ -51,21 +44,18 @@ class Apart(Cluster):
         return self.nodes[-1].address
 
     def text(self, node):
-        voters = ",".join(f"{one.number}@127.0.0.1:{one.control_port}" for one in self.controllers)
-        own = CONTROLLER if node in self.controllers else BROKER
-        return (COMMON + own).format(node=node.number, voters=voters, data=node.folder / "data", port=node.port,
-                                     control_port=node.control_port)
+        return node.properties(self.nodes) + COMMON + ("" if node in self.controllers else BROKER)
 
     def start(self):
         for node in self.nodes:
-            self.start_node(node)
+            node.start()
 
 
 class StandIns:
     """The program that plays the other brokers, and tells the state of the cluster each second."""
 
     def __init__(self, tools, cluster):
-        addresses = ",".join(f"127.0.0.1:{node.control_port}" for node in cluster.controllers)
+        addresses = ",".join(node.address for node in cluster.controllers)
         command = [tools.load, "stand-ins", "--controllers", addresses, "--count", str(STAND_INS)]
         self.cluster = cluster
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
@@ -90,7 +80,7 @@ class StandIns:
 
 
 def run(tools, target, say, count):
-    cluster = Apart(target, tools.work, count=4)
+    cluster = Apart(target, tools.work, count=CONTROLLERS + 1)
     one, broker, stand_ins = Session(tools, target, cluster), cluster.nodes[-1], None
     topics = count // WIDTH
 
@@ -106,7 +96,7 @@ def run(tools, target, say, count):
 
     try:
         cluster.start()
-        cluster.await_port(broker)
+        broker.await_response()
         # While it is alone, so that it coordinates all groups: a hundred times its share.
         one.load("create", topic="__consumer_offsets", partitions=50, replicas=1, configs="cleanup.policy=compact")
         stand_ins = StandIns(tools, cluster)

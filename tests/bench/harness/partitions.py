@@ -25,8 +25,8 @@ def run(tools, target, say, count):
 
         def back_in_sync(node):
             began = time.monotonic()
-            cluster.start_node(node)
-            cluster.await_port(node)
+            node.start()
+            node.await_open_port()
             for topic in topics:
                 one.load("ready", topic=topic, partitions=width, **PATIENT)
             return time.monotonic() - began
@@ -38,7 +38,7 @@ def run(tools, target, say, count):
 
             def kill():
                 before()
-                cluster.kill(node)
+                node.kill()
 
             return max(one.load("gap", on_start=kill, topic=topic, warmup=1, secs=8)["gap_ms"])
 
@@ -48,14 +48,13 @@ def run(tools, target, say, count):
             say(f"{(number + 1) * width:,} partitions hold a record")
         controller = one.load("who", topic=topics[0])["controller"]
         first, second = (node for node in cluster.nodes if node.number != controller)
-        cluster.kill(second)
+        second.kill()
         say(f"killed right after that, back in sync: {back_in_sync(second):.1f} s")
         time.sleep(REST_S)
         say(f"idle: {lives.idle_cpu_pct(one, IDLE_S) / 3:.1f} % of a core for each node, {max(cluster.rss_mb()):.0f} MB")
 
         began = time.monotonic()
-        first.process.terminate()
-        first.process.wait()
+        first.stop(seconds=None)
         is_clean = (first.folder / "data" / ".kafka_cleanshutdown").exists()
         say(f"stop: {time.monotonic() - began:.1f} s, {'clean' if is_clean else 'NOT clean'}")
         say(f"back in sync after it: {back_in_sync(first):.1f} s")
@@ -67,7 +66,7 @@ def run(tools, target, say, count):
         gap_ms = failover_ms(first, lambda: one.load("delete", topic=deleted))
         say(f"failover right after {width:,} partitions were deleted: {gap_ms:.0f} ms")
         say(f"with a full disk: {lines_with_full_disk(cluster, first)} lines in a minute, in the logs of all nodes")
-        fenced_count = sum(log(node).count('why="session timed out"') for node in cluster.nodes)
+        fenced_count = sum(node.output().count('why="session timed out"') for node in cluster.nodes)
         say(f"brokers that were fenced for silence in all this: {fenced_count}")
         cluster.kill_all()
         say("removing the files")
@@ -76,20 +75,11 @@ def run(tools, target, say, count):
 def lines_with_full_disk(cluster, node):
     """Starts the node with an empty disk, of which it alone knows, and which is full after some thousand partitions."""
     mount = f'mount -t tmpfs -o size={FULL_DISK_MB}m tmpfs data && exec "$@"'
-    cluster.start_node(node, through=["unshare", "--map-root-user", "--mount", "sh", "-c", mount, "sh"])
-
-    deadline = time.monotonic() + IDLE_S
-    while "no room left on the disk" not in log(node):
-        if time.monotonic() > deadline:
-            raise cluster.failure(node, "has not filled its disk")
-        time.sleep(1)
+    node.start(["unshare", "--map-root-user", "--mount", "sh", "-c", mount, "sh"])
+    node.until("the disk is full", lambda: "no room left on the disk" in node.output(), IDLE_S, pause_s=1)
     # It is fenced meanwhile, and leaves the ISRs that it had joined.
     time.sleep(15)
-    before = sum(log(one).count("\n") for one in cluster.nodes)
+    before = sum(one.output().count("\n") for one in cluster.nodes)
     time.sleep(60)
     cluster.check_running()
-    return sum(log(one).count("\n") for one in cluster.nodes) - before
-
-
-def log(node):
-    return (node.folder / "server.log").read_text()
+    return sum(one.output().count("\n") for one in cluster.nodes) - before

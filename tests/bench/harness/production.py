@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import shutil
+import ssl
 import subprocess
 import threading
 import time
@@ -13,7 +14,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from . import targets, window
-from .cluster import STOP_S, Cluster, Node
+from .cluster import Cluster, Node
 from .session import Session, Tools
 
 Row = dict[str, Any]
@@ -68,6 +69,8 @@ class JavaClients:
 
 def run(tools: Tools, target: targets.Kafka | targets.Raudal) -> Row:
     session = Session(tools, target, SecuredCluster(target, tools.work, is_encrypted=True))
+    for node in session.cluster.nodes:
+        node.tls = ssl.create_default_context(cafile=session.cluster.certificate)
     try:
         session.cluster.start()
         with java_clients(session) as clients:
@@ -112,20 +115,18 @@ def steady(session: Session, clients: JavaClients) -> Row:
 
 def recovery(session: Session, clients: JavaClients) -> Row:
     """The window opens when the empty broker listens, which leaves out the start of a JVM."""
-    cluster, node = session.cluster, session.cluster.nodes[-1]
-    assert node.process
-    node.process.terminate()
-    node.process.wait(STOP_S)
+    node = session.cluster.nodes[-1]
+    node.stop()
     clients.call("await-isr 2")
-    shutil.rmtree(node.folder / "data")
-    session.target.format(node, cluster.configuration(node))
+    shutil.rmtree(node.data)
+    session.target.format(node.configuration)
     clients.call(f"rate {RECORDS_S // 10}")
     clients.call(f"fill {BACKLOG_BYTES}")
     os.sync()
     clients.call(f"rate {RECORDS_S}")
     time.sleep(SETTLE_S)
-    cluster.start_node(node)
-    cluster.await_port(node)
+    node.start()
+    node.await_open_port()
     row = measure(session, clients, lambda: clients.call("await-isr 3"))
     copied = sum(segment.stat().st_size for segment in node.folder.glob("data/*/*.log"))
     if copied < BACKLOG_BYTES:

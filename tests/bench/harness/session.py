@@ -5,7 +5,8 @@ import dataclasses
 import itertools
 import os
 import pathlib
-import time
+
+from suitekit.waiting import eventually
 
 from . import cluster as clusters
 from . import memory, profile, targets, window
@@ -86,9 +87,8 @@ class Session:
 
     def await_deleted(self, name):
         """Its files are gone a moment after the topic is."""
-        deadline = time.monotonic() + DELETED_AFTER_S
-        while time.monotonic() < deadline and any(self.cluster.folder.glob(f"*/data/{name}-*")):
-            time.sleep(0.1)
+        with contextlib.suppress(TimeoutError):
+            eventually("the deletion", lambda: not any(self.cluster.folder.glob(f"*/data/{name}-*")), DELETED_AFTER_S)
 
     def measure(self, kind, partitions=PARTITIONS, topic=None, warmup=2, **arguments):
         """The load on a topic of its own, which is made with the arguments of `topic`."""

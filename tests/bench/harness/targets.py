@@ -4,7 +4,7 @@ import dataclasses
 import pathlib
 import subprocess
 
-from .cluster import clean_environment
+from suitekit import launcher
 
 # What kafka-server-start.sh passes.
 KAFKA_JVM = [
@@ -15,13 +15,11 @@ KAFKA_JVM = [
     "-XX:TieredStopAtLevel=4",
 ]
 THREADS = "raudal.request.threads"
-CLUSTER_ID = "J7s9e8PPTKOO47PxzI39VA"
 LOG4J = pathlib.Path(__file__).resolve().parent / "log4j.properties"
 
 
 @dataclasses.dataclass
-class Raudal:
-    binary: pathlib.Path
+class Raudal(launcher.Raudal):
     name: str = "raudal"
     # Nothing is compiled while it runs; caches and pools fill in a moment.
     warm_s: float = 5
@@ -34,19 +32,9 @@ class Raudal:
     # Added to server.properties. `{node}` in a value becomes the node ID.
     settings: dict = dataclasses.field(default_factory=dict)
 
-    def format(self, node, configuration):
-        pass
-
-    def command(self, node, configuration):
-        return [str(self.binary), str(configuration)]
-
-    def environment(self):
-        return clean_environment()
-
 
 @dataclasses.dataclass
-class Kafka:
-    libs: pathlib.Path
+class Kafka(launcher.Kafka):
     name: str = "kafka"
     # A JVM that is not warm takes twice the CPU: a comparison with one is not a result.
     warm_s: float = 75
@@ -58,15 +46,8 @@ class Kafka:
     # The brokers' logging configuration.
     log4j: pathlib.Path = LOG4J
 
-    def format(self, node, configuration):
-        self.tool("kafka.tools.StorageTool", "format", "--ignore-formatted", "-t", CLUSTER_ID, "-c", configuration)
-
-    def command(self, node, configuration):
-        java = ["java", *KAFKA_JVM, f"-Dlog4j.configuration=file:{self.log4j}"]
-        return [*java, "-cp", f"{self.libs}/*", "kafka.Kafka", str(configuration)]
-
-    def environment(self):
-        return clean_environment()
+    def __post_init__(self):
+        self.jvm_options = [*KAFKA_JVM, f"-Dlog4j.configuration=file:{self.log4j}"]
 
     def tool(self, name, *arguments):
         """Runs one of Kafka's programs; its output."""

@@ -10,6 +10,8 @@ import time
 from collections.abc import Callable, Iterator
 from typing import TypeVar
 
+from suitekit.waiting import eventually
+
 from . import proc, window, wire
 from .cluster import Cluster, Node
 from .jetstream import Nats, NatsCluster, NatsConnection
@@ -136,14 +138,8 @@ def summary(values: list[float], style: str) -> str:
 
 
 def retry(attempt: Callable[[], Result], pause_s: float) -> Result:
-    deadline = time.monotonic() + GIVE_UP_S
-    while True:
-        try:
-            return attempt()
-        except OSError:
-            if time.monotonic() > deadline:
-                raise
-        time.sleep(pause_s)
+    """Returns the first result that is not an OSError. The list makes it true."""
+    return eventually("a request succeeds", lambda: [attempt()], GIVE_UP_S, pause_s, ignoring=OSError)[0]
 
 
 def start_ms(side: Side, work: pathlib.Path) -> float:
@@ -157,7 +153,7 @@ def start_ms(side: Side, work: pathlib.Path) -> float:
 
     try:
         began = time.monotonic()
-        cluster.start_node(node)
+        node.start()
         retry(attempt, START_RETRY_S)
         return (time.monotonic() - began) * 1e3
     finally:
@@ -202,7 +198,7 @@ def failover_ms(side: Side, cluster: Cluster, leader: Node) -> float:
     with side.writer(leader, REQUEST_TIMEOUT_S) as write:
         write()
         acknowledged = [time.monotonic()]
-        cluster.kill(leader)
+        leader.kill()
 
     def attempt() -> None:
         with side.writer(side.route(cluster, next(survivors)), FAILOVER_TIMEOUT_S) as write:

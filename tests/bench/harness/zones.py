@@ -8,6 +8,9 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from suitekit.launcher import properties
+from suitekit.waiting import eventually
+
 from . import cluster as clusters
 from . import delay, targets
 from .session import Session, Tools
@@ -62,7 +65,7 @@ class ZonedCluster(clusters.Cluster):
             settings["listeners"] += f",MS{ms}://{delay.LOCAL_ADDRESS}:{port(node.number, ms)}"
             settings["advertised.listeners"] += f",MS{ms}://{delay.address(ms)}:{port(node.number, ms)}"
             settings["listener.security.protocol.map"] += f",MS{ms}:PLAINTEXT"
-        return "".join(f"{key}={value}\n" for key, value in settings.items())
+        return properties(settings)
 
 
 @dataclasses.dataclass
@@ -124,14 +127,13 @@ class ZonedSession:
         target = dataclasses.replace(self.session.target, name="mirror")
         copy = clusters.Cluster(target, self.session.tools.work, count=1)
         flow["B.bootstrap.servers"] = copy.bootstrap
-        with open(copy.configuration(copy.nodes[0]), "a") as file:
+        with open(copy.nodes[0].configuration, "a") as file:
             file.write("group.initial.rebalance.delay.ms=0\n")
-            file.writelines(f"raudal.mirror.{key}={value}\n" for key, value in flow.items())
+            file.write(properties(flow, "raudal.mirror."))
         log = copy.nodes[0].folder / "data" / f"A.{self.mirrored_topic}-0"
         try:
             copy.start()
-            if not await_size(log, 1, MIRROR_START_S):
-                raise copy.failure(copy.nodes[0], "has copied nothing")
+            copy.nodes[0].until("the mirror copies a record", lambda: size(log), MIRROR_START_S, pause_s=0.01)
             before, began = await_size(log, 0.1 * MIRRORED_BYTES, warmup_s(ms)), time.monotonic()
             after = await_size(log, 0.95 * MIRRORED_BYTES, self.session.tools.seconds)
             return {SPEED: (after - before) / 1e6 / (time.monotonic() - began), "rss_mb": copy.rss_mb()[0]}
@@ -139,14 +141,15 @@ class ZonedSession:
             copy.stop()
 
 
+def size(log: pathlib.Path) -> int:
+    return sum(segment.stat().st_size for segment in log.glob("*.log"))
+
+
 def await_size(log: pathlib.Path, size_bytes: float, timeout_s: float) -> int:
     """Waits until the log has this size or the time is up, and returns its size."""
-    deadline = time.monotonic() + timeout_s
-    while True:
-        size = sum(segment.stat().st_size for segment in log.glob("*.log"))
-        if size >= size_bytes or time.monotonic() >= deadline:
-            return size
-        time.sleep(0.01)
+    with contextlib.suppress(TimeoutError):
+        eventually("the log grows", lambda: size(log) >= size_bytes, timeout_s, pause_s=0.01)
+    return size(log)
 
 
 @contextlib.contextmanager

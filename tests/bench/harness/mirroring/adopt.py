@@ -15,15 +15,15 @@ def run(tools: Tools) -> None:
             time.sleep(10)
             first_part = records.read_as_group(address, "billing", "payments", 1111)
             say("kill -9 node 1 of kafka")
-            nodes.kill(nodes.nodes[0])
+            nodes.nodes[0].kill()
             time.sleep(20)
         before = migrate.contents(address, "read_committed")
         payments = records.read(address, "payments")
         nodes.stop(wipe=False)
-        tools.run("migrate", "plan", "--data", nodes.configuration(nodes.nodes[1]))
+        tools.run("migrate", "plan", "--data", nodes.nodes[1].configuration)
         for node in nodes.nodes:
-            tools.run("migrate", "run", "--data", nodes.configuration(node), "--yes", line_count=2)
-        nodes.target = tools.raudal
+            tools.run("migrate", "run", "--data", node.configuration, "--yes", line_count=2)
+            node.server = tools.raudal
         nodes.start()
         tools.run("-b", address, "cluster", "health", "--wait", "2m", line_count=1)
         migrate.compare(before, migrate.contents(address, "read_committed"))

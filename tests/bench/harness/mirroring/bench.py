@@ -1,17 +1,17 @@
 """What each program's own process spends on copying the same records, at the same time, between two lone brokers of Raudal."""
 
 import contextlib
-import dataclasses
 import itertools
 import json
 import random
 import statistics
 
 from confluent_kafka import Producer
+from suitekit.launcher import Process
 
 from .. import cluster, proc
 from . import records
-from .programs import Program, Tools, running, say, wait_for
+from .programs import Tools, running, say, wait_for
 
 FILE = """\
 clusters = {alias}, B
@@ -45,7 +45,8 @@ def run(tools: Tools) -> None:
                 factors = "".join(f"{topic}replication.factor = 1\n" for topic in OWN_TOPICS)
                 flow = FILE.format(alias=alias, source=source, target=target, codec=shape[2])
                 file.write_text(flow + factors + tuning + (SAME_OFFSETS if alias == "same" else ""))
-                program = dataclasses.replace(make(file, "B"), log=tools.work / f"{alias}.log")
+                program = make(file, "B")
+                program.log = tools.work / f"{alias}.log"
                 programs[alias] = stack.enter_context(running(program))
             rounds = [one_round(shape, programs, source, target) for _ in range(WARM_ROUNDS + ROUNDS)]
             report(shape, "tuned" if tuning else "default", rounds[WARM_ROUNDS:], programs)
@@ -56,7 +57,7 @@ def lone(tools: Tools, name: str) -> contextlib.AbstractContextManager[cluster.C
     return cluster.running(tools.raudal, tools.work / name, count=1, properties="group.initial.rebalance.delay.ms=0\n")
 
 
-def one_round(shape: tuple[int, int, str], programs: dict[str, Program], source: str, target: str) -> list[float]:
+def one_round(shape: tuple[int, int, str], programs: dict[str, Process], source: str, target: str) -> list[float]:
     """Writes records while all programs copy them. Returns the MB for each second of CPU of each."""
     record_bytes, batch_bytes, codec = shape
     before = [proc.exact_cpu_seconds(it.process.pid) for it in programs.values()]
@@ -77,7 +78,7 @@ def one_round(shape: tuple[int, int, str], programs: dict[str, Program], source:
     return [RECORD_COUNT * record_bytes / 1e6 / (end - start) for start, end in zip(before, after)]
 
 
-def report(shape: tuple[int, int, str], tuning: str, rounds: list[list[float]], programs: dict[str, Program]) -> None:
+def report(shape: tuple[int, int, str], tuning: str, rounds: list[list[float]], programs: dict[str, Process]) -> None:
     say(f"records of {shape[0]} B in batches of {shape[1]:,} B, {shape[2]}, {tuning} producer:")
     names = ["kcli", "kcli with preserve.offsets", "MirrorMaker 2"]
     for name, program, rates in zip(names, programs.values(), zip(*rounds)):

@@ -9,11 +9,12 @@ from collections.abc import Iterator
 
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
+from suitekit.launcher import Process
 
 from .. import cluster, targets
 from . import records
 from .kills import SERVERS
-from .programs import HERE, Program, Tools, check, running, say, wait_for
+from .programs import HERE, Tools, check, running, say, wait_for
 
 TOPIC = "payments"
 # Inside a transaction, and different in each partition.
@@ -29,7 +30,7 @@ def run(tools: Tools) -> None:
         migrate = ["-b", new, "migrate", "run", "--from", old]
         with records.writing(records.Writer(old, TOPIC, is_transactional=True)):
             trim(old)
-            with running(Program("kcli", [str(tools.kcli), *migrate], tools.work / "migrate.log")):
+            with running(Process(tools.work / "migrate.log", lambda: [tools.kcli, *migrate])):
                 with reading(tools, old, folder / "kafka") as first:
                     wait_for("Flink to read", lambda: len(processed(first)) > 2000)
                 ends = records.ends(old, TOPIC)
@@ -58,18 +59,18 @@ def trim(bootstrap: str) -> None:
 
 
 @contextlib.contextmanager
-def reading(tools: Tools, bootstrap: str, directory: pathlib.Path, *savepoint: pathlib.Path) -> Iterator[Program]:
+def reading(tools: Tools, bootstrap: str, directory: pathlib.Path, *savepoint: pathlib.Path) -> Iterator[Process]:
     """Runs the job. At the end of the block, it stops with a savepoint in `directory`."""
     options = ["-Xmx512M", f"-Dlog4j.configuration=file:{targets.LOG4J}", f"-Djava.io.tmpdir={directory.parent}"]
     words = ["-cp", f"{tools.flink}/*", HERE / "Reading.java", bootstrap, TOPIC, directory, *savepoint]
     log = tools.work / f"flink-{directory.name}.log"
-    with running(Program("Flink", ["java", *options, *map(str, words)], log)) as job:
+    with running(Process(log, lambda: ["java", *options, *words])) as job:
         yield job
         directory.mkdir()
         check(job.process.wait(240) == 0, f"Flink has failed; see {log}")
 
 
-def processed(job: Program) -> list[str]:
+def processed(job: Process) -> list[str]:
     check(job.process.poll() in (None, 0), f"Flink has failed; see {job.log}")
     return re.findall(rf"^(?:{TOPIC}|later) \d+ x+$", job.log.read_text(), re.MULTILINE)
 

@@ -7,10 +7,11 @@ import subprocess
 import time
 
 from confluent_kafka import Consumer, TopicPartition
+from suitekit.launcher import Process
 
 from .. import cluster
 from . import records
-from .programs import HERE, Program, Tools, check, running, say, wait_for
+from .programs import HERE, Tools, check, running, say, wait_for
 
 FILE = """\
 clusters = kafka, raudal
@@ -71,15 +72,15 @@ def first_half(tools: Tools, file: pathlib.Path, clusters: Clusters) -> dict[tup
     }
 
 
-def strike(clusters: Clusters, ours: Program, node: int) -> None:
+def strike(clusters: Clusters, ours: Process, node: int) -> None:
     """Kills a broker of each cluster, and kcli, each while records flow both ways."""
     wait_for_copying(clusters)
     for name, one in clusters.items():
         say(f"kill -9 broker {node + 1} of {name}")
-        one.kill(one.nodes[node])
+        one.nodes[node].kill()
         wait_for_copying(clusters)
-        one.start_node(one.nodes[node])
-        one.await_port(one.nodes[node])
+        one.nodes[node].start()
+        one.nodes[node].await_response()
         time.sleep(10)
     say("kill -9 kcli")
     ours.kill()

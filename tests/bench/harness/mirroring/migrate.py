@@ -4,11 +4,12 @@ import contextlib
 import time
 
 from confluent_kafka import KafkaError, Producer
+from suitekit.launcher import Process
 
 from .. import cluster
 from . import records
 from .kills import SERVERS
-from .programs import Program, Tools, check, running, say, wait_for
+from .programs import Tools, check, running, say, wait_for
 
 RULES = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n"
 TOPICS = {
@@ -33,7 +34,7 @@ def run(tools: Tools) -> None:
             time.sleep(15)
             before = {topic: records.read_as_group(old, f"of-{topic}", topic, 3333) for topic in ("orders", "payments")}
             tools.run("-b", new, "migrate", "plan", "--from", old)
-            with running(Program("kcli", [str(tools.kcli), *migrate], tools.work / "migrate.log")) as copying:
+            with running(Process(tools.work / "migrate.log", lambda: [tools.kcli, *migrate])) as copying:
                 strike(copying, kafka, raudal)
             say(copying.log.read_text().rstrip())
         tools.run(*migrate, "--cut-over", "--quiet-for", "3s", "--yes")
@@ -82,7 +83,7 @@ def check_marker_passes(tools: Tools, bootstrap: str) -> None:
     say("Kafka ends a transaction under that limit")
 
 
-def strike(copying: Program, *clusters: cluster.Cluster) -> None:
+def strike(copying: Process, *clusters: cluster.Cluster) -> None:
     def wait_for_copying() -> None:
         before = records.ends(clusters[1].bootstrap, "orders")
         wait_for("records", lambda: all(a > b + 300 for a, b in zip(records.ends(clusters[1].bootstrap, "orders"), before)))
@@ -90,10 +91,10 @@ def strike(copying: Program, *clusters: cluster.Cluster) -> None:
     for one in clusters:
         wait_for_copying()
         say(f"kill -9 broker 2 of {one.target.name}")
-        one.kill(one.nodes[1])
+        one.nodes[1].kill()
         wait_for_copying()
-        one.start_node(one.nodes[1])
-        one.await_port(one.nodes[1])
+        one.nodes[1].start()
+        one.nodes[1].await_response()
     wait_for_copying()
     say("kill -9 kcli")
     copying.kill()

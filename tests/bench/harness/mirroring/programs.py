@@ -4,13 +4,14 @@ import contextlib
 import dataclasses
 import pathlib
 import subprocess
-import time
 from collections.abc import Callable, Iterator
+
+from suitekit.launcher import Process
+from suitekit.waiting import eventually
 
 from .. import targets
 
 HERE = pathlib.Path(__file__).resolve().parent
-STOP_S = 60
 
 
 @dataclasses.dataclass
@@ -27,13 +28,13 @@ class Tools:
         options = ["-Xms256M", "-Xmx2G", "-server", "-XX:+UseG1GC", f"-Dlog4j.configuration=file:{targets.LOG4J}"]
         return ["java", *options, "-cp", f"{self.mirror_maker}/*", *map(str, words)]
 
-    def theirs(self, file: pathlib.Path, target: str) -> "Program":
+    def theirs(self, file: pathlib.Path, target: str) -> Process:
         command = self.java("org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", target)
-        return Program("MirrorMaker 2", command, self.work / f"mirror-maker-{target}.log")
+        return Process(self.work / f"mirror-maker-{target}.log", command.copy)
 
-    def ours(self, file: pathlib.Path, target: str) -> "Program":
+    def ours(self, file: pathlib.Path, target: str) -> Process:
         command = [str(self.kcli), "mirror", "run", str(file), "--to", target]
-        return Program("kcli mirror", command, self.work / f"kcli-{target}.log")
+        return Process(self.work / f"kcli-{target}.log", command.copy)
 
     def run(self, *words: object, status: int = 0, line_count: int = 0) -> str:
         """Runs kcli, and shows the command with what it prints, or with so many of its last lines."""
@@ -44,28 +45,8 @@ class Tools:
         return done.stdout
 
 
-@dataclasses.dataclass
-class Program:
-    name: str
-    command: list[str]
-    log: pathlib.Path
-    process: subprocess.Popen | None = None
-
-    def start(self) -> None:
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def stop(self) -> None:
-        self.process.terminate()
-        self.process.wait(STOP_S)
-
-
 @contextlib.contextmanager
-def running(program: Program) -> Iterator[Program]:
+def running(program: Process) -> Iterator[Process]:
     program.log.unlink(missing_ok=True)
     program.start()
     try:
@@ -75,15 +56,12 @@ def running(program: Program) -> Iterator[Program]:
 
 
 def wait_for(what: str, is_there: Callable[[], bool], seconds: float = 240) -> None:
-    deadline = time.monotonic() + seconds
-    while not is_there():
-        check(time.monotonic() < deadline, f"waited {seconds} s for {what}")
-        time.sleep(0.2)
+    eventually(what, is_there, seconds, pause_s=0.2)
 
 
 def check(holds: bool, otherwise: str) -> None:
     if not holds:
-        raise SystemExit(f"FAILED: {otherwise}")
+        raise AssertionError(otherwise)
 
 
 def say(text: str) -> None:
