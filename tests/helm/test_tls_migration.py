@@ -2,13 +2,12 @@
 
 import contextlib
 import ssl
-import subprocess
-import time
 import urllib.error
 import urllib.request
 
 from chart import EXAMPLES, render
 from pod import POD_ADDRESS
+from suitekit.launcher import Process
 from test_scripts import TLS_STEPS, PodTestCase
 
 VALUES = EXAMPLES["single-node"] | {
@@ -54,15 +53,14 @@ class TlsMigrationTests(PodTestCase):
         file, log = self.pod.root / "etc/raudal/server.properties", self.pod.root / "log"
         file.write_text(file.read_text().replace("kafka-0.kafka-nodes.prod.svc.cluster.local", POD_ADDRESS))
         probe = manifests["StatefulSet/kafka"]["spec"]["template"]["spec"]["containers"][0]["readinessProbe"]["httpGet"]
-        with log.open("w") as output, subprocess.Popen(["raudal", file], stdout=output, stderr=output) as process:
-            try:
-                deadline = time.monotonic() + 60
-                while self.status(probe["scheme"], container_port(manifests, probe["port"]), probe["path"]) != 200:
-                    self.assertTrue(process.poll() is None and time.monotonic() < deadline, log.read_text())
-                    time.sleep(0.05)
-                yield
-            finally:
-                process.terminate()
+        request = probe["scheme"], container_port(manifests, probe["port"]), probe["path"]
+        server = Process(log, lambda: ["raudal", file]).start()
+        try:
+            server.until("the broker is ready", lambda: self.status(*request) == 200)
+            yield
+            server.stop()
+        finally:
+            server.kill()
 
     def test_http_and_https_are_both_served_until_the_last_step(self):
         steps = [render(VALUES | step) for step in TLS_STEPS]

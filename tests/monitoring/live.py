@@ -7,7 +7,7 @@ import json
 import pathlib
 import re
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import clients
 import rules
@@ -22,11 +22,13 @@ VARIABLES = {
 }
 # The rules whose queries find something while one of three nodes is dead. None of them does before.
 ONE_NODE_DOWN = ["NodeDown", "BrokerFenced", "QuorumWithoutMargin", "PartitionsUnderReplicated", "PartitionsAtMinIsr"]
+ALERTS_FOLLOW = "alerts follow a blocked share group and a failover"
 
 
 def check(
-    tools: pathlib.Path, programs: pathlib.Path, work: pathlib.Path, strimzi: pathlib.Path | None, is_tiered: bool
-) -> list[str]:
+    tools: pathlib.Path, programs: pathlib.Path, work: pathlib.Path, strimzi: pathlib.Path | None, is_tiered: bool,
+    judge: Callable[[str, list[str]], None],
+) -> None:
     with contextlib.ExitStack() as stack:
         receiver = clients.Receiver(stack)
         export = f"raudal.otel.endpoint=http://127.0.0.1:{receiver.server_port}\nraudal.otel.interval.ms=3000\n"
@@ -46,8 +48,9 @@ def check(
             if not strimzi:
                 wait_for_one_exporter(prometheus)
         except TimeoutError as error:
-            logs = (f"--- {log.name}\n{log.read_text()[-2000:]}" for log in sorted(work.glob("*.log")))
-            return ["\n".join([str(error), *logs])]
+            logs = (process.tail() for process in [*cluster.nodes.values(), prometheus.server])
+            return judge(ALERTS_FOLLOW, [str(error), *logs])
+        judge(ALERTS_FOLLOW, [])
 
         queries = {query for file in (work / "dashboards").iterdir() for query in queries_of(file)}
         series = {found for query in alerts.values() for found in re.findall(r"\w+\{job[^}]*\}", query)}
@@ -55,16 +58,18 @@ def check(
         problems = [f"no data: {query}" for query in without_data(prometheus, (queries | series) - absent)]
         problems += [f"data without a bucket: {query}" for query in absent if prometheus.has_ever_found(query)]
         print(f"{len(queries)} queries of dashboards, {len(series)} selectors of rules", flush=True)
+        judge("the queries of dashboards and rules find data", problems)
         pages = [cluster.get(node, "/metrics") for node in NODES]
         if strimzi:
             count_strimzi(prometheus, strimzi)
-        problems += [problem for page in pages for problem in check_page(tools, page)] + check_export(receiver, pages)
-        return problems + check_lost_quorum(cluster, prometheus, queries)
+        judge("the metrics pages are valid", [problem for page in pages for problem in check_page(tools, page)])
+        judge("all metrics are exported as OTLP", check_export(receiver, pages))
+        judge("counts disappear without an active controller", check_lost_quorum(cluster, prometheus, queries))
 
 
 def prepare(cluster: Cluster) -> None:
     wait_for("three nodes", lambda: all(cluster.get(node, "/healthz/ready") for node in NODES))
-    clients.subscribe_to_metrics(cluster.address[1, "PLAINTEXT"])
+    clients.subscribe_to_metrics(cluster.nodes[1].address)
     configs = ["-c", "min.insync.replicas=2", "-c", "max.message.bytes=10000"]
     cluster.kcli("topic", "create", "orders", "-p", 6, "-r", 3, *configs)
     cluster.kcli("quota", "create", "client", "greedy", "produce=1KB/s")
@@ -88,9 +93,9 @@ def fail_over(cluster: Cluster, prometheus: Prometheus, alerts: dict[str, str]) 
     wait_for("a cluster without alerts", lambda: not any(found()))
     (leader,) = prometheus.now("max(kafka_server_raftmetrics_current_leader)")
     victim = int(leader["value"][1]) % len(NODES) + 1
-    cluster.processes[victim].kill()
+    cluster.nodes[victim].kill()
     wait_for(f"the rules {ONE_NODE_DOWN}", lambda: all(found()))
-    cluster.start(victim)
+    cluster.nodes[victim].start()
     wait_for("the end of the alerts", lambda: not any(found()))
 
 
@@ -111,8 +116,8 @@ def check_lost_quorum(cluster: Cluster, prometheus: Prometheus, queries: set[str
     leads = "kafka_server_replicamanager_leadercount > 0"
     survivor = prometheus.now(f"{active} == 0 and on (instance) {leads}")[0]["metric"]["instance"]
     for node in NODES:
-        if cluster.address[node, "HTTP"] != survivor:
-            cluster.processes[node].kill()
+        if cluster.http[node] != survivor:
+            cluster.nodes[node].kill()
     wait_for("a cluster without an active controller", lambda: prometheus.now(f"sum({active}) == 0"))
     # For all that the survivor knows, other leaders now continue these series.
     wait_for("no offsets without a lease", lambda: not prometheus.now("kafka_topic_partition_current_offset"))

@@ -2,10 +2,7 @@
 
 import contextlib
 import json
-import os
 import pathlib
-import random
-import socket
 import subprocess
 import time
 import urllib.error
@@ -14,6 +11,9 @@ import urllib.request
 from collections.abc import Callable
 
 import yaml
+from suitekit import launcher
+from suitekit.launcher import reserve_port
+from suitekit.waiting import eventually
 
 SHIPPED_CONFIG = pathlib.Path(__file__).resolve().parents[2] / "deploy/monitoring/prometheus.yml"
 NODES = (1, 2, 3)
@@ -24,44 +24,20 @@ HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def wait_for(what: str, has_happened: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            if has_happened():
-                return
-        time.sleep(0.3)
-    raise TimeoutError(f"waited in vain for {what}")
-
-
-def reserve_port(stack: contextlib.ExitStack) -> int:
-    """As crates/lab/src/ports.rs does: a socket that does not listen keeps other tests away while a server is down."""
-    while True:
-        port, placeholder = random.randrange(10_240, 28_000), stack.enter_context(socket.socket())
-        with contextlib.suppress(OSError):
-            placeholder.bind(("127.0.0.1", port))
-            placeholder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            return port
-
-
-def spawn(stack: contextlib.ExitStack, command: list, log: pathlib.Path) -> subprocess.Popen:
-    """Starts a process that is killed with the stack."""
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")}
-    with log.open("a") as file:
-        process = subprocess.Popen(command, stdout=file, stderr=file, env=environment)
-    stack.callback(process.wait)
-    stack.callback(process.kill)
-    return process
+    eventually(what, has_happened, PATIENCE_S, pause_s=0.3, ignoring=OSError)
 
 
 class Cluster:
     def __init__(self, stack: contextlib.ExitStack, programs: pathlib.Path, work: pathlib.Path, more: str):
-        self.stack, self.programs, self.work = stack, programs, work
-        kinds = ("PLAINTEXT", "SSL", "CONTROLLER", "HTTP")
-        self.address = {(n, kind): f"127.0.0.1:{reserve_port(stack)}" for n in NODES for kind in kinds}
-        self.bootstrap = ",".join(self.address[n, "PLAINTEXT"] for n in NODES)
+        self.programs, self.work = programs, work
+        server, kinds = launcher.Raudal(programs / "raudal"), ("PLAINTEXT", "SSL", "CONTROLLER")
+        ports = {n: {kind: reserve_port() for kind in kinds} for n in NODES}
+        self.nodes = {n: launcher.Node(server, n, work / f"node{n}", ports[n]) for n in NODES}
+        self.http = {n: f"127.0.0.1:{reserve_port()}" for n in NODES}
+        nodes = list(self.nodes.values())
+        self.bootstrap = launcher.bootstrap(nodes)
         # Only a node with a flow exports the mirror's metrics. Nothing listens at this flow's source.
-        self.mirror_source = f"127.0.0.1:{reserve_port(stack)}"
-        self.processes: dict[int, subprocess.Popen] = {}
+        self.mirror_source = f"127.0.0.1:{reserve_port()}"
         key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "-"]
         request = ["openssl", "req", "-x509", *key, "-days", "90", "-subj", "/CN=localhost"]
         (work / "node.pem").write_bytes(subprocess.run(request, check=True, capture_output=True).stdout)
@@ -70,25 +46,17 @@ class Cluster:
         (work / "index.txt").touch()
         revoke = ["openssl", "ca", "-config", "ca.cnf", "-name", "own", "-gencrl", "-crldays", "90", "-out", "crl.pem"]
         subprocess.run(revoke, cwd=work, check=True, capture_output=True)
-        for node in NODES:
-            (work / f"{node}.properties").write_text(self.properties(node) + more)
-            self.start(node)
+        for node in nodes:
+            node.configure(node.properties(nodes) + self.properties(node.number) + more)
+        stack.enter_context(launcher.running(nodes))
 
     def properties(self, node: int) -> str:
-        listeners = (f"{kind}://{self.address[node, kind]}" for kind in ("PLAINTEXT", "SSL", "CONTROLLER"))
-        voters = (f"{n}@{self.address[n, 'CONTROLLER']}" for n in NODES)
         return f"""\
-process.roles=broker,controller
-node.id={node}
-listeners={",".join(listeners)}
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT
-controller.listener.names=CONTROLLER
-controller.quorum.voters={",".join(voters)}
-http.listeners=HTTP://{self.address[node, "HTTP"]}
+http.listeners=HTTP://{self.http[node]}
 ssl.keystore.type=PEM
 ssl.keystore.location={self.work}/node.pem
 raudal.ssl.crl.location={self.work}/crl.pem
-log.dirs={self.work}/data-{node}
 offsets.topic.num.partitions=3
 group.initial.rebalance.delay.ms=0
 raudal.mirror.clusters=A,B
@@ -97,12 +65,8 @@ raudal.mirror.B.bootstrap.servers={self.bootstrap}
 raudal.mirror.A->B.enabled=true
 """
 
-    def start(self, node: int) -> None:
-        command = [self.programs / "raudal", self.work / f"{node}.properties"]
-        self.processes[node] = spawn(self.stack, command, self.work / f"{node}.log")
-
     def get(self, node: int, path: str) -> str:
-        with HTTP.open(f"http://{self.address[node, 'HTTP']}{path}", timeout=PATIENCE_S) as response:
+        with HTTP.open(f"http://{self.http[node]}{path}", timeout=PATIENCE_S) as response:
             return response.read().decode()
 
     def kcli(self, *arguments: object) -> str:
@@ -112,12 +76,14 @@ raudal.mirror.A->B.enabled=true
 
 class Prometheus:
     def __init__(self, stack: contextlib.ExitStack, tools: pathlib.Path, cluster: Cluster, labels: Callable):
-        work, self.address = cluster.work, f"127.0.0.1:{reserve_port(stack)}"
-        targets = [{"targets": [cluster.address[n, "HTTP"]], "labels": labels(n)} for n in NODES]
+        work, self.address = cluster.work, f"127.0.0.1:{reserve_port()}"
+        targets = [{"targets": [cluster.http[n]], "labels": labels(n)} for n in NODES]
         job = yaml.safe_load(SHIPPED_CONFIG.read_text())["scrape_configs"][0] | {"static_configs": targets}
         (work / "prometheus.json").write_text(json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": [job]}))
         options = [f"--config.file={work}/prometheus.json", f"--storage.tsdb.path={work}/series"]
-        spawn(stack, [tools / "prometheus", *options, f"--web.listen-address={self.address}"], work / "prometheus.log")
+        command = [tools / "prometheus", *options, f"--web.listen-address={self.address}"]
+        self.server = launcher.Process(work / "prometheus.log", command.copy).start()
+        stack.callback(self.server.kill)
         self.began = time.time()
 
     def ask(self, path: str, **parameters: object) -> list:

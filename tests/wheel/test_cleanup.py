@@ -4,12 +4,12 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
 from raudal import Cluster
+from suitekit.waiting import eventually
 
 # Each test holds its cluster until the file "finish" exists, so all clusters run at the same time.
 SUITE = """
@@ -27,13 +27,7 @@ def test_holds_a_cluster(kafka_cluster):
     assert kafka_cluster.kcli("consume", "orders", "--from-beginning", "-n", 1) == worker + "\\n"
 """
 FORK = "if os.fork() == 0: time.sleep(3600); os._exit(0)"
-
-
-def wait_until(what, condition):
-    deadline = time.monotonic() + 180
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out before {what}"
-        time.sleep(0.1)
+WAIT_S = 180
 
 
 def programs_of(project):
@@ -62,8 +56,10 @@ def running_pytest(project, workers, action):
     environment = os.environ | {"TMPDIR": str(project / "tmp")}
     with subprocess.Popen(command, cwd=project, env=environment, start_new_session=True) as process:
         try:
-            wait_until(
-                "all clusters ran", lambda: len(list(project.glob("*.ready"))) == workers or process.poll() is not None
+            eventually(
+                "all clusters run",
+                lambda: len(list(project.glob("*.ready"))) == workers or process.poll() is not None,
+                WAIT_S,
             )
             assert programs_of(project).count("raudal") == 3 * workers
             assert len(list((project / "tmp").iterdir())) >= workers
@@ -93,7 +89,7 @@ def test_failovers_pass_and_nothing_remains(tmp_path, workers, action):
 def test_nothing_remains_after_sigkill(tmp_path, workers, action, kill):
     with running_pytest(tmp_path, workers, action) as process:
         kill(process.pid, signal.SIGKILL)
-        wait_until("the clusters were gone", lambda: not remains_of(tmp_path))
+        eventually("the clusters are gone", lambda: not remains_of(tmp_path), WAIT_S)
 
 
 @pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")

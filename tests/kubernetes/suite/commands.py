@@ -5,6 +5,8 @@ import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 
+from suitekit.waiting import eventually
+
 
 class CommandError(Exception):
     pass
@@ -32,15 +34,7 @@ def in_background(action: Callable[[], str]) -> Future[str]:
 
 def wait_until(description: str, condition: Callable[[], object], seconds: int = 180) -> None:
     """A command that fails counts as a condition that is not yet true."""
-    deadline, last_error = time.monotonic() + seconds, None
-    while time.monotonic() < deadline:
-        try:
-            if condition():
-                return
-        except CommandError as error:
-            last_error = error
-        time.sleep(1)
-    raise TimeoutError(f"not true after {seconds} s: {description}") from last_error
+    eventually(description, condition, seconds, pause_s=1, ignoring=CommandError)
 
 
 def assert_stays(description: str, condition: Callable[[], object], seconds: int) -> None:

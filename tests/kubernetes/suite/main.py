@@ -16,9 +16,11 @@ from pathlib import Path
 if not Path("/run/lab/environment").exists():
     sys.exit("These tests delete pods and volumes, so they run only in the lab. Use tests/kubernetes/run.")
 sys.path.append(str(Path(__file__).parents[1] / "node"))
+sys.path.append(str(Path(__file__).parents[2]))
 
 from diagnostics import describe_failure  # noqa: E402
 from release import Release  # noqa: E402
+from suitekit.report import Report  # noqa: E402
 
 Step = Callable[[Release], None]
 STARTED = time.monotonic()
@@ -66,12 +68,13 @@ def run_group(path: Path) -> dict[str, str]:
 
 
 def main() -> int:
+    summary = Report("kubernetes")
     with ThreadPoolExecutor(int(os.environ.get("JOBS", "3"))) as pool:
         groups = pool.map(run_group, sorted(Path(__file__).parent.glob("test_*.py")))
         results = {name: result for group in groups for name, result in group.items()}
-    others = [f"{result}: {name}" for name, result in results.items() if result != "passed"]
-    report("\n".join([f"{len(results) - len(others)} of {len(results)} tests passed", *others]))
-    return 0 if results and not others else 1
+    for name, result in results.items():
+        summary.add(name, None if result == "passed" else result)
+    return summary.finish()
 
 
 if __name__ == "__main__":
