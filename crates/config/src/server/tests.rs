@@ -590,7 +590,7 @@ fn an_even_number_of_voters_is_warned_about() {
 
 #[test]
 fn an_invalid_value_of_any_known_key_prevents_the_start() {
-    let typed = crate::table::keys(crate::ConfigKeyScope::Broker)
+    let typed = table::keys(ConfigKeyScope::Broker)
         .iter()
         .filter(|key| key.validate("1,x").is_err());
     let lines = typed.map(|key| format!("{}=1,x", key.name()));
