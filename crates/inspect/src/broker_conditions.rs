@@ -316,7 +316,7 @@ mod tests {
             "wallMs": 0,
             "isDiskFull": is_disk_full,
             "metadataOffset": metadata_offset,
-            "demoted": demoted,
+            "demotedBrokers": Vec::from_iter(demoted),
             "fenced": [],
         });
         serde_json::from_value(report).expect("a condition")

@@ -62,7 +62,6 @@ mod tests {
                 "wallMs": 0,
                 "isDiskFull": false,
                 "metadataOffset": 1,
-                "demoted": demoted.first(),
                 "demotedBrokers": demoted,
                 "fenced": fenced,
                 "stallingPeers": if cut.0.contains(&id) { cut.1 } else { &[] },

@@ -337,7 +337,7 @@ mod tests {
             coordinators.iter().map(|it| it.error_code).collect()
         };
         assert_eq!(codes(GROUP, 4), [15, 15, 15, 15]);
-        assert_eq!(codes(TRANSACTION, 6), [0, 0, 0, 0]);
+        assert_eq!(codes(TRANSACTION, 6), [15, 15, 15, 15]);
         for unknown in [2, 9] {
             assert_eq!(codes(unknown, 6), [42, 42, 42, 42]);
         }

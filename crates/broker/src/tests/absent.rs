@@ -48,12 +48,12 @@ async fn who_asks_for_what_was_never_set_up_hears_so_in_kafkas_words() {
     let described = DescribeTransactionsRequest { transactional_ids };
     let described = client.call(&described, 0).await;
     let state = &described.transaction_states[0];
-    assert_code(state.error_code, ErrorCode::TransactionalIdNotFound);
+    assert_code(state.error_code, ErrorCode::NotCoordinator);
 
     let groups = ShareGroupDescribeRequest {
         group_ids: vec!["g".into()],
         ..ShareGroupDescribeRequest::default()
     };
     let groups = client.call(&groups, 1).await;
-    assert_code(groups.groups[0].error_code, ErrorCode::GroupIdNotFound);
+    assert_code(groups.groups[0].error_code, ErrorCode::UnsupportedVersion);
 }

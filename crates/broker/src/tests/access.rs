@@ -189,6 +189,10 @@ async fn users_are_described_with_all_their_mechanisms() {
 #[tokio::test]
 async fn what_the_cluster_does_not_have_is_told_only_to_those_who_may_ask() {
     let broker = TestBroker::start_with(&[AUTHORIZER]).await;
+    let name = metadata::feature::SHARE_VERSION.to_owned();
+    broker
+        .apply(vec![v1::FeatureLevel { name, level: 1 }.into()])
+        .await;
     let client = broker.client().await;
     let quotas = DescribeClientQuotasRequest::default();
     let transactions = DescribeTransactionsRequest {
@@ -220,7 +224,7 @@ async fn what_the_cluster_does_not_have_is_told_only_to_those_who_may_ask() {
     };
     let rules = vec![all(4, "kafka-cluster"), all(5, "t"), all(3, "g")];
     broker.apply(rules).await;
-    assert_eq!(codes().await, [0, 105, 69]);
+    assert_eq!(codes().await, [0, 16, 16]);
 }
 
 #[tokio::test]

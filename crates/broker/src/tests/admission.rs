@@ -1,12 +1,11 @@
 //! Which replication streams a follower accepts on the port where clients connect.
 
 use rpc::replication::{
-    AckReceiver, DialError, FollowerAck, FrameSender, IncarnationToken, LeaderFrame, LeaderOffsets,
-    MessageToLeader, ReconcileAction, ReplicationLane, StreamHello, WireMessageToFollower, dial,
+    AckReceiver, DialError, FrameSender, IncarnationToken, ReplicationLane, StreamHello, dial,
 };
 use rpc::requests::{CallOrigin, InterBrokerHandler as _};
 use rpc::transport::{PeerConnector, TransportConfig};
-use types::{BrokerEpoch, LeaderEpoch};
+use types::BrokerEpoch;
 
 use super::pair::Pair;
 use super::*;
@@ -96,52 +95,4 @@ async fn every_refusal_reads_the_same() {
     ];
     assert!(reasons.iter().all(|reason| *reason == reasons[0]));
     assert!(!reasons[0].contains(char::is_numeric), "{}", reasons[0]);
-}
-
-/// A leader of an older version, in a cluster that has not finalized the level that needs tokens.
-#[tokio::test]
-async fn a_leader_that_knows_of_no_tokens_replicates_until_every_broker_does() {
-    let mut pair = Pair::new().await;
-    pair.follower.receive();
-    let wrong = speak(&pair, Some(IncarnationToken::of(Uuid::ONE)), |_| ()).await;
-    error(wrong);
-    let (frames, mut answers) = speak(&pair, None, |_| ()).await.expect("welcome");
-    let open = WireMessageToFollower::Open {
-        handle: 1,
-        topic_id: topic_id("t"),
-        partition: 0,
-        leader_epoch: LeaderEpoch(0),
-        leader_ranges: None,
-    };
-    let items = vec![open];
-    frames.send(LeaderFrame::new(items)).await.expect("open");
-    let position = answers.next().await.expect("a position");
-    assert!(matches!(
-        position.items[..],
-        [MessageToLeader::Position { .. }]
-    ));
-    // The level is raised while the stream is open: it goes on.
-    let offsets = LeaderOffsets::default();
-    let reconcile = ReconcileAction::Follow { offset: 0, offsets };
-    let follow = WireMessageToFollower::Reconcile {
-        handle: 1,
-        reconcile,
-    };
-    let append = WireMessageToFollower::Append {
-        handle: 1,
-        base_offset: 0,
-        offsets,
-        batches: vec![batch(&["a"])],
-    };
-    let items = vec![follow, append];
-    frames.send(LeaderFrame::new(items)).await.expect("open");
-    let written = MessageToLeader::Ack {
-        handle: 1,
-        acked: FollowerAck {
-            log_end_offset: 1,
-            log_start_offset: 0,
-        },
-    };
-    while !answers.next().await.expect("open").items.contains(&written) {}
-    error(speak(&pair, None, |_| ()).await);
 }

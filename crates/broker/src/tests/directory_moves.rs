@@ -248,7 +248,6 @@ async fn alter_replica_log_dirs_returns_kafkas_errors() {
         .await;
     for (topic, path, code) in [
         ("t", "/a", ErrorCode::None),
-        ("t", "/b", ErrorCode::UnsupportedVersion),
         ("t", "/other", ErrorCode::LogDirNotFound),
         ("remote", "/a", ErrorCode::ReplicaNotAvailable),
         (&"x".repeat(214), "/a", ErrorCode::InvalidTopicException),

@@ -2,8 +2,9 @@
 //! is old.
 
 use rpc::replication::{
-    AckReceiver, DialError, FollowerRejection, FrameSender, LeaderFrame, LeaderOffsets,
-    MessageToLeader, ReconcileAction, ReplicationLane, StreamHello, WireMessageToFollower, dial,
+    AckReceiver, DialError, FollowerRejection, FrameSender, IncarnationToken, LeaderFrame,
+    LeaderOffsets, MessageToLeader, ReconcileAction, ReplicationLane, StreamHello,
+    WireMessageToFollower, dial,
 };
 use rpc::transport::{PeerConnector, TransportConfig};
 use types::{BrokerEpoch, LeaderEpoch};
@@ -22,7 +23,7 @@ async fn speak_as(pair: &Pair, process: BrokerEpoch) -> Result<Stream, DialError
         follower: NodeId(2),
         follower_broker_epoch: pair.follower.state.core.broker_epoch(),
         lane: ReplicationLane::Live,
-        token: None,
+        token: Some(IncarnationToken::of(Uuid::from_bytes([2; 16]))),
     };
     let connector = PeerConnector::tcp(pair.follower.address.to_string());
     dial(&connector, &TransportConfig::bulk(), hello).await

@@ -328,12 +328,12 @@ fn an_authorizer_has_super_users_and_a_default() {
         (warned_keys(&full), full.why_ignored("super.users")),
         (Vec::<&str>::new(), None)
     );
-    let odd = with("super.users=User:a,User:b\nallow.everyone.if.no.acl.found=yes\n");
-    assert!(!odd.access.as_ref().is_some_and(|it| it.allows_without_acl));
     assert_eq!(
-        warned_keys(&odd),
-        ["allow.everyone.if.no.acl.found", "super.users"]
+        warned_keys(&with("super.users=User:a,User:b\n")),
+        ["super.users"]
     );
+    let refused = complaint(&format!("{authorizer}allow.everyone.if.no.acl.found=yes\n"));
+    assert!(refused.contains("either true or false"), "{refused}");
     let none = config(&format!("log.dirs=/d\nauthorizer.class.name=\n{rest}"));
     assert_eq!(none.access, None);
     assert!(none.why_ignored("super.users").is_some());

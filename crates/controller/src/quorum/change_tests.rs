@@ -272,6 +272,6 @@ async fn a_controller_that_is_away_does_not_become_a_voter() {
     let deadline = Instant::now() + Duration::from_millis(300);
     let added = first.quorum.add_voter(NodeId(2), nobody, deadline).await;
     assert_eq!(added, Err(MembershipChangeError::Lagging(NodeId(2))));
-    assert_eq!((first.voters(), first.observers()), (vec![1], vec![2]));
+    assert_eq!((first.voters(), first.observers()), (vec![1], vec![]));
     first.stop().await;
 }

@@ -82,5 +82,7 @@ async fn a_topic_that_version_0_5_0_replicated_through_the_bucket_is_served_and_
         "{end} records differ"
     );
     assert_eq!(produce(&admin, "bulk").await.expect("is acknowledged"), end);
-    eventually(TIMEOUT, || ok_if(!object.exists(), &object));
+    eventually(TIMEOUT, || {
+        ok_if(!object.try_exists().expect("is readable"), &object)
+    });
 }
