@@ -7,11 +7,13 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use x509_cert::Certificate;
 use x509_parser::extensions::GeneralName;
 
+use super::chain::rejection;
 use super::name_constraints::permits_host;
 use super::subject::string_value;
 
 /// An IP address has to be in `subjectAltName`. A host name may also be the common name, if the certificate has no DNS
-/// names and the name constraints on its validated `path` permit the host.
+/// names. The name constraints on the validated `path` must permit the host name itself, because a wildcard or a trailing
+/// dot can match an excluded host.
 pub(super) fn check(
     certificate: &CertificateDer<'_>,
     host: &ServerName<'_>,
@@ -32,7 +34,8 @@ pub(super) fn check(
             _ => {}
         }
     }
-    if names.is_empty() && permits_host(path, &host.to_str()) {
+    let is_permitted = permits_host(path, &host.to_str());
+    if names.is_empty() && is_permitted {
         let most_specific = certificate.subject().iter_common_name().last();
         names.extend(most_specific.and_then(|name| string_value(name.attr_value())));
     }
@@ -41,6 +44,12 @@ pub(super) fn check(
         ServerName::IpAddress(host) => addresses.contains(&IpAddr::from(*host)),
         _ => false,
     };
+    if is_named && !is_permitted && matches!(host, ServerName::DnsName(_)) {
+        let host = host.to_str();
+        return Err(rejection(format!(
+            "the host {host:?} is outside the name constraints of its chain"
+        )));
+    }
     if is_named {
         return Ok(());
     }

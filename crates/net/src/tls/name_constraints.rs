@@ -1,10 +1,14 @@
 //! The checks of name constraints that Java makes and `pkix-path` omits.
 //!
+//! Each CA's constraints are checked on their own. The crate intersects them, and lets a lower CA refill an empty intersection.
+//!
 //! Each function takes a validated path, from the peer's certificate to the CA in the truststore.
 
 use std::mem::discriminant;
 use std::net::IpAddr;
+use std::slice;
 
+use http::Uri;
 use pkix_path::names_match;
 use x509_cert::der::asn1::{Ia5String, OctetString};
 use x509_cert::der::oid::ObjectIdentifier;
@@ -13,7 +17,7 @@ use x509_cert::der::{Encode as _, Tagged as _};
 use x509_cert::ext::pkix::constraints::name::GeneralSubtrees;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{NameConstraints, SubjectAltName};
-use x509_cert::name::Name;
+use x509_cert::name::{Name, RdnSequence};
 use x509_cert::{Certificate, TbsCertificate};
 
 use super::subject::{decode_string, distinguished_name};
@@ -21,7 +25,8 @@ use super::subject::{decode_string, distinguished_name};
 /// The error is the reason to reject the path.
 pub(super) fn check(path: &[Certificate]) -> Result<(), String> {
     for (ca_index, ca, constraints) in constrained_cas(path) {
-        // Java ignores the constraints of a trusted CA, so `CN=alice` below one must not count as a host name.
+        // Java ignores the constraints of a trusted CA. Below one, `CN=alice` therefore does not count as a host name,
+        // and a name that cannot be checked is accepted.
         let is_trusted = ca_index + 1 == path.len();
         for (index, certificate) in path.iter().enumerate().take(ca_index) {
             let fields = &certificate.tbs_certificate;
@@ -32,9 +37,10 @@ pub(super) fn check(path: &[Certificate]) -> Result<(), String> {
             let verdict = if excludes_subject(&constraints, &fields.subject) {
                 Some(false)
             } else if is_trusted {
-                continue;
+                let is_outside = |name| permits(&constraints, slice::from_ref(name)) == Some(false);
+                Some(!names(fields).iter().any(is_outside))
             } else {
-                permits(&constraints, &names(fields))
+                permits(&constraints, &names_with_host(fields))
             };
             let fault = match verdict {
                 Some(true) => continue,
@@ -66,44 +72,55 @@ fn constrained_cas(path: &[Certificate]) -> impl Iterator<Item = (usize, &Name, 
     })
 }
 
-/// Compares names as text. Otherwise another string type would evade an exclusion, and still give the excluded principal.
+/// Compares names as text in lower case. Otherwise another string type, or the case of a non-ASCII letter, would evade an
+/// exclusion, and could still give the excluded principal.
 fn excludes_subject(constraints: &NameConstraints, subject: &Name) -> bool {
-    let subject = format!(",{}", text(subject));
+    let suffix = |name| format!(",{}", text(name)).to_lowercase();
+    let subject = suffix(subject);
     let mut excluded = constraints.excluded_subtrees.iter().flatten();
-    excluded.any(|subtree| matches!(&subtree.base, GeneralName::DirectoryName(base) if subject.ends_with(&format!(",{}", text(base)))))
+    excluded.any(|subtree| matches!(&subtree.base, GeneralName::DirectoryName(base) if subject.ends_with(&suffix(base))))
 }
 
 fn text(name: &Name) -> String {
     distinguished_name(&name.to_der().unwrap_or_default())
 }
 
-/// The alternative names, and the attributes of the subject that stand in for missing ones.
+/// The values of an attribute, the most specific first.
+fn values(name: &Name, oid: ObjectIdentifier) -> impl Iterator<Item = String> {
+    let attributes = name.0.iter().rev().flat_map(|part| part.0.iter());
+    attributes
+        .filter(move |attribute| attribute.oid == oid)
+        .filter_map(|attribute| {
+            decode_string(attribute.value.tag().octet(), attribute.value.value())
+        })
+}
+
+/// The subject and the alternative names. Without the latter, the e-mail addresses of the subject stand in for them.
 fn names(fields: &TbsCertificate) -> Vec<GeneralName> {
-    let values = |oid: ObjectIdentifier| {
-        let most_specific_first = fields.subject.0.iter().rev().flat_map(|part| part.0.iter());
-        most_specific_first
-            .filter(move |attribute| attribute.oid == oid)
-            .filter_map(|attribute| {
-                decode_string(attribute.value.tag().octet(), attribute.value.value())
-            })
-    };
     let mut names = if let Ok(Some((_, SubjectAltName(names)))) = fields.get() {
         names
     } else {
-        let addresses = values(EMAIL_ADDRESS).filter_map(|address| Ia5String::new(&address).ok());
+        let addresses = values(&fields.subject, EMAIL_ADDRESS)
+            .filter_map(|address| Ia5String::new(&address).ok());
         addresses.map(GeneralName::Rfc822Name).collect()
     };
-    if let Some(host) = values(CN).next().as_deref().and_then(as_host)
+    if !fields.subject.is_empty() {
+        names.push(GeneralName::DirectoryName(fields.subject.clone()));
+    }
+    names
+}
+
+/// Adds the common name to [`names`], if it stands in for a missing host name or IP address.
+fn names_with_host(fields: &TbsCertificate) -> Vec<GeneralName> {
+    let mut names = names(fields);
+    if let Some(host) = values(&fields.subject, CN)
+        .next()
+        .as_deref()
+        .and_then(as_host)
         && !names.iter().any(|name| is_same_type(name, &host))
     {
         names.push(host);
     }
-    // `pkix-path` has checked these.
-    names.retain(|name| match name {
-        GeneralName::DirectoryName(_) => false,
-        GeneralName::UniformResourceIdentifier(uri) => !uri.as_str().contains("://"),
-        _ => true,
-    });
     names
 }
 
@@ -168,6 +185,19 @@ fn is_within(name: &GeneralName, base: &GeneralName) -> Option<bool> {
                 address.len() == network.len()
                     && bytes.all(|((byte, network), mask)| (byte ^ network) & mask == 0),
             )
+        }
+        (GeneralName::DirectoryName(name), GeneralName::DirectoryName(base)) => {
+            let prefix = name.0.iter().take(base.0.len()).cloned().collect();
+            Some(names_match(&RdnSequence(prefix), base))
+        }
+        (
+            GeneralName::UniformResourceIdentifier(uri),
+            GeneralName::UniformResourceIdentifier(base),
+        ) => {
+            let uri: Uri = uri.as_str().parse().ok()?;
+            let host = uri.scheme().and(uri.host())?.to_ascii_lowercase();
+            let base = base.as_str().to_ascii_lowercase();
+            Some(host == base || (base.starts_with('.') && host.ends_with(&base)))
         }
         (GeneralName::RegisteredId(_), _) => (name == base).then_some(true),
         _ => None,

@@ -2,16 +2,18 @@
 //!
 //! The crate gets adapted copies of the certificates. Signatures are always checked over the bytes that the peer sent.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use pkix_path::{Error, TrustAnchor, ValidationPolicy, names_match, validate_path};
 use rustls::CertificateError;
 use rustls::pki_types::UnixTime;
 use x509_cert::Certificate;
+use x509_cert::der::oid::ObjectIdentifier;
 use x509_cert::der::oid::db::rfc5280::ID_CE_CERTIFICATE_POLICIES;
 use x509_cert::der::referenced::OwnedToRef as _;
 use x509_cert::der::{Decode as _, Encode as _};
-use x509_cert::ext::pkix::CertificatePolicies;
+use x509_cert::ext::pkix::{CertificatePolicies, PolicyMappings};
 use x509_cert::name::Name;
 use x509_cert::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 
@@ -21,6 +23,8 @@ use super::signatures::SignatureChecker;
 
 /// The parser sorts the attributes of a name in quadratic time.
 const NAME_ATTRIBUTES_MAX: usize = 64;
+/// `pkix-path` builds the policy tree of RFC 5280, which can grow exponentially with the length of the path.
+const POLICY_TREE_WIDTH_MAX: usize = 4096;
 
 /// Validates paths that consist of the certificates of one handshake.
 pub(super) struct PathValidator {
@@ -48,6 +52,14 @@ impl PathValidator {
             return Err(unparsed("a name has too many attributes"));
         }
         let certificate = Certificate::from_der(der).map_err(unparsed)?;
+        let fields = &certificate.tbs_certificate;
+        if fields.issuer.is_empty() {
+            return Err(unparsed("the issuer is empty"));
+        }
+        let extensions = fields.extensions.iter().flatten();
+        if most_occurrences(extensions.map(|extension| extension.extn_id)) > 1 {
+            return Err(unparsed("an extension is repeated"));
+        }
         self.received.push((
             certificate.clone(),
             received.tbs_certificate.as_ref().to_vec(),
@@ -62,6 +74,11 @@ impl PathValidator {
         path: &[Certificate],
         trusted: &Certificate,
     ) -> Result<Vec<Certificate>, CertificateError> {
+        if policy_tree_width(path) > POLICY_TREE_WIDTH_MAX {
+            return Err(rejection(
+                "its chain has too many certificate policies and policy mappings",
+            ));
+        }
         let mut anchor = TrustAnchor::try_from(trusted.clone()).map_err(unparsed)?;
         let mut copies: Vec<Certificate> = path.iter().map(without_unparsed_policies).collect();
         // `pkix-path` takes a last certificate with its issuer's name for the anchor itself, but it may certify the CA's
@@ -129,6 +146,34 @@ fn unparsed(error: impl std::fmt::Display) -> CertificateError {
     rejection(format!(
         "a certificate of its chain is malformed or has an unsupported field: {error}"
     ))
+}
+
+/// How often the most frequent OID occurs; 1 if there is none.
+fn most_occurrences(oids: impl IntoIterator<Item = ObjectIdentifier>) -> usize {
+    let mut counts = BTreeMap::new();
+    for oid in oids {
+        *counts.entry(oid).or_insert(0) += 1;
+    }
+    counts.into_values().max().unwrap_or(1)
+}
+
+/// An upper bound for the policies on one level of the policy tree. Each policy or mapping can start a branch, and a
+/// branch forks only where a certificate repeats a policy or maps it to several others.
+fn policy_tree_width(path: &[Certificate]) -> usize {
+    let (mut branches, mut forks) = (0_usize, 1_usize);
+    for fields in path.iter().map(|certificate| &certificate.tbs_certificate) {
+        if let Ok(Some((_, CertificatePolicies(policies)))) = fields.get() {
+            branches += policies.len();
+            let oids = policies.iter().map(|policy| policy.policy_identifier);
+            forks = forks.saturating_mul(most_occurrences(oids));
+        }
+        if let Ok(Some((_, PolicyMappings(mappings)))) = fields.get() {
+            branches += mappings.len();
+            let oids = mappings.iter().map(|mapping| mapping.issuer_domain_policy);
+            forks = forks.saturating_mul(most_occurrences(oids));
+        }
+    }
+    branches.saturating_mul(forks)
 }
 
 /// The parser rejects valid OIDs such as `1.2.3` and `2.999.1`. Without policies, a path fails only if a CA requires one.

@@ -4,9 +4,14 @@ use rcgen::ExtendedKeyUsagePurpose::{Any, ClientAuth, ServerAuth};
 use rcgen::KeyUsagePurpose::{DigitalSignature, KeyEncipherment};
 use rcgen::{
     BasicConstraints, CustomExtension, DnType, DnValue, ExtendedKeyUsagePurpose, GeneralSubtree,
-    IsCa, KeyUsagePurpose, NameConstraints,
+    IsCa, KeyUsagePurpose, NameConstraints, SanType,
 };
 use tokio::net::{TcpListener, TcpStream};
+use x509_cert::der::Encode as _;
+use x509_cert::der::asn1::{Ia5String, ObjectIdentifier};
+use x509_cert::ext::pkix::certpolicy::PolicyInformation;
+use x509_cert::ext::pkix::name::GeneralName;
+use x509_cert::ext::pkix::{self, PolicyMapping};
 
 use super::certificates::{CertificateDraft, TestCertificate, ca, leaf};
 use super::handshake::{HOST, HandshakeCase};
@@ -189,16 +194,150 @@ fn rollover_cases(root: &TestCertificate) -> Vec<ChainCase> {
     ]
 }
 
-/// Each case in both roles and with both versions of TLS: its name, and whether it is accepted.
+/// Adds the extension `2.5.29.{id}`.
+fn with_extension(draft: CertificateDraft, id: u64, der: Vec<u8>) -> CertificateDraft {
+    let extension = CustomExtension::from_oid_content(&[2, 5, 29, id], der);
+    draft.with(|params| params.custom_extensions.push(extension))
+}
+
+/// Adds name constraints. rcgen cannot express those on URIs.
+fn constrained(
+    draft: CertificateDraft,
+    permitted: Option<GeneralName>,
+    excluded: Option<GeneralName>,
+) -> CertificateDraft {
+    let subtrees = |base| {
+        vec![pkix::constraints::name::GeneralSubtree {
+            base,
+            minimum: 0,
+            maximum: None,
+        }]
+    };
+    let constraints = pkix::NameConstraints {
+        permitted_subtrees: permitted.map(subtrees),
+        excluded_subtrees: excluded.map(subtrees),
+    };
+    with_extension(draft, 30, constraints.to_der().unwrap())
+}
+
+fn dns(name: &str) -> Option<GeneralName> {
+    Some(GeneralName::DnsName(Ia5String::new(name).unwrap()))
+}
+
+/// A chain in which each draft is signed by the next, and the last by `root`.
+fn descending(
+    name: &'static str,
+    accepted: [bool; 2],
+    drafts: Vec<CertificateDraft>,
+    root: &TestCertificate,
+) -> ChainCase {
+    let mut chain: Vec<TestCertificate> = Vec::new();
+    for draft in drafts.into_iter().rev() {
+        chain.push(draft.by(chain.last().unwrap_or(root)));
+    }
+    let chain: Vec<&TestCertificate> = chain.iter().rev().collect();
+    case(name, accepted, &chain, &[root])
+}
+
+/// Four CAs that have `count` policies. Each maps every policy to `targets` policies, and lists it `repeats` times.
+fn policy_chain(count: usize, targets: usize, repeats: usize) -> Vec<CertificateDraft> {
+    let oid = |n: usize| ObjectIdentifier::new(&format!("1.3.6.1.4.1.99999.{n}")).unwrap();
+    let policies: Vec<PolicyInformation> = (0..count * repeats)
+        .map(|n| PolicyInformation {
+            policy_identifier: oid(n % count),
+            policy_qualifiers: None,
+        })
+        .collect();
+    let mappings: Vec<PolicyMapping> = (0..count * targets)
+        .map(|n| PolicyMapping {
+            issuer_domain_policy: oid(n % count),
+            subject_domain_policy: oid((n + n / count + 1) % count),
+        })
+        .collect();
+    let cas = ["a", "b", "c", "d"].map(|name| {
+        let draft = with_extension(ca(name), 32, policies.to_der().unwrap());
+        with_extension(draft, 33, mappings.to_der().unwrap())
+    });
+    std::iter::once(host()).chain(cas).collect()
+}
+
+/// What a CA below the root can sign to evade its constraints.
+#[rustfmt::skip] // One case, one line.
+fn constraint_cases(root: &TestCertificate) -> Vec<ChainCase> {
+    let chain = |name, accepted, drafts| descending(name, accepted, drafts, root);
+    let only = |name, base| constrained(ca(name), base, None);
+    let except = |base| constrained(ca("i"), None, base);
+    let subject = |name: &str| Some(GeneralName::DirectoryName(name.parse().unwrap()));
+    let uri = |name: &str| Some(GeneralName::UniformResourceIdentifier(Ia5String::new(name).unwrap()));
+    let with_uri = |uri: &str| host().with(|params| params.subject_alt_names.push(SanType::URI(uri.try_into().unwrap())));
+    let with_mail = |mail: &str| host().with(|params| params.subject_alt_names.push(SanType::Rfc822Name(mail.try_into().unwrap())));
+    // Self-issued CAs are exempt from name constraints, but add their own.
+    let widened = |own, inner: Option<GeneralName>, outer| vec![own, only("i", inner.clone()), only("i", inner), only("i", outer)];
+    let unnamed = ca("").with(|params| params.distinguished_name = rcgen::DistinguishedName::new());
+    let shallow = ca("r").with(|params| params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0))).self_signed();
+    vec![
+        chain("subject permitted by three CAs", BOTH, widened(host(), subject("CN=node"), subject("CN=NODE"))),
+        chain("subject permitted only by lower CAs", NEITHER, widened(host(), subject("CN=node"), subject("CN=other"))),
+        chain("excluded subject in upper case", NEITHER, vec![leaf("JOSÉ", &[HOST]), except(subject("CN=josé"))]),
+        chain("host permitted only by lower CAs", NEITHER, widened(host(), dns("example.com"), dns("example.org"))),
+        chain("URI permitted only by lower CAs", NEITHER, widened(with_uri("spiffe://a.example/x"), uri("a.example"), uri("b.example"))),
+        chain("permitted URI", BOTH, vec![with_uri("spiffe://user@a.example:1/x"), only("i", uri("a.example"))]),
+        chain("URI in a permitted domain", BOTH, vec![with_uri("spiffe://a.example/x"), only("i", uri(".example"))]),
+        chain("URI below an excluded host", BOTH, vec![with_uri("spiffe://b.a.example/x"), except(uri("a.example"))]),
+        chain("permitted host in a URI's path", NEITHER, vec![with_uri("spiffe://b.example/@a.example"), only("i", uri("a.example"))]),
+        chain("excluded URI with @ in its path", NEITHER, vec![with_uri("spiffe://b.example/@a.example"), except(uri("b.example"))]),
+        chain("URI without a host", NEITHER, vec![with_uri("file:///x"), except(uri("b.example"))]),
+        chain("excluded e-mail address with two @", NEITHER, vec![with_mail("\"a@b\"@c.example"), except(Some(GeneralName::Rfc822Name(Ia5String::new("c.example").unwrap())))]),
+        chain("empty excluded DNS name", NEITHER, vec![host(), except(dns(""))]),
+        chain("empty permitted subtrees", BOTH, vec![host(), with_extension(ca("i"), 30, vec![0x30, 2, 0xa0, 0])]),
+        chain("wildcard beside an excluded host", BOTH, vec![leaf("node", &["*.example.com"]), except(dns("other.example.com"))]),
+        chain("name constraints twice", NEITHER, vec![host(), constrained(only("i", dns("example.com")), dns("example.org"), None)]),
+        chain("basicConstraints twice", NEITHER, vec![host(), with_extension(ca("i"), 19, vec![0x30, 0])]),
+        chain("intermediate without a subject", NEITHER, vec![host(), unnamed]),
+        chain("intermediate for e-mail only", BOTH, vec![host(), ca("i").with(|params| params.extended_key_usages = vec![ExtendedKeyUsagePurpose::EmailProtection])]),
+        chain("many policies", BOTH, policy_chain(12, 2, 1)),
+        descending("path length of the root exceeded", BOTH, vec![host(), ca("i")], &shallow),
+    ]
+}
+
+/// Chains that Java 17 accepts in both roles.
+#[rustfmt::skip] // One case, one line.
+fn stricter_cases(root: &TestCertificate) -> Vec<ChainCase> {
+    let only = |name, domain| constrained(ca(name), dns(domain), None);
+    let except_host = || constrained(ca("i"), None, dns(HOST));
+    let only_uri = |name| constrained(ca(name), Some(GeneralName::UniformResourceIdentifier(Ia5String::new("a.example").unwrap())), None);
+    let with_uri = host().with(|params| params.subject_alt_names.push(SanType::URI("spiffe://a.example/x".try_into().unwrap())));
+    let [own, other] = ["1.3.6.1.1", "1.3.6.1.2"].map(ObjectIdentifier::new_unwrap);
+    let with_policy = |draft| with_extension(draft, 32, vec![PolicyInformation { policy_identifier: own, policy_qualifiers: None }].to_der().unwrap());
+    let mappings = [own, other].map(|target| PolicyMapping { issuer_domain_policy: own, subject_domain_policy: target });
+    let requires_policy = with_extension(with_policy(ca("i")), 36, vec![0x30, 3, 0x80, 1, 0]);
+    vec![
+        descending("wildcard for an excluded host", CLIENT, vec![leaf("node", &["*.example.com"]), except_host()], root),
+        descending("host not permitted by the root", NEITHER, vec![host(), only("lower CA", "example.com"), only("upper CA", "example.com")], &only("r", "example.org").self_signed()),
+        descending("URI permitted by two CAs", NEITHER, vec![with_uri, only_uri("a"), only_uri("b")], root),
+        descending("required policy mapped to itself and another", NEITHER, vec![with_policy(host()), with_extension(requires_policy, 33, mappings.to_der().unwrap())], root),
+        descending("policy tree grown by mappings", NEITHER, policy_chain(6, 6, 1), root),
+        descending("policy tree grown by repetition", NEITHER, policy_chain(1, 1, 8), root),
+    ]
+}
+
+/// The handshakes in which the verdict is Kafka's.
 fn handshakes() -> Vec<(String, bool, HandshakeCase)> {
-    let root = ca("root").self_signed();
-    let cases = [
+    handshakes_of(&[
         direct_cases,
         truststore_cases,
         intermediate_cases,
         rollover_cases,
-    ]
-    .map(|cases| cases(&root));
+        constraint_cases,
+    ])
+}
+
+/// Each case in both roles and with both versions of TLS: its name, and whether it is accepted.
+fn handshakes_of(
+    tables: &[fn(&TestCertificate) -> Vec<ChainCase>],
+) -> Vec<(String, bool, HandshakeCase)> {
+    let root = ca("root").self_signed();
+    let cases: Vec<ChainCase> = tables.iter().flat_map(|table| table(&root)).collect();
     let judge = host().self_signed();
     let own = case("", BOTH, &[&judge], &[&judge]);
     let keys = |own: &ChainCase, trusted: &str, version: &str| -> Keys {
@@ -212,7 +351,7 @@ fn handshakes() -> Vec<(String, bool, HandshakeCase)> {
         ]
     };
     let mut handshakes = Vec::new();
-    for case in cases.iter().flatten() {
+    for case in &cases {
         for version in ["TLSv1.3", "TLSv1.2"] {
             let roles = [
                 ("server", Some(case.host), case.is_accepted_as_server),
@@ -237,7 +376,8 @@ fn handshakes() -> Vec<(String, bool, HandshakeCase)> {
 #[tokio::test]
 async fn each_chain_gets_the_verdict_of_the_table() {
     let mut mismatches = Vec::new();
-    for (name, is_accepted, handshake) in handshakes() {
+    let stricter = handshakes_of(&[stricter_cases]);
+    for (name, is_accepted, handshake) in handshakes().into_iter().chain(stricter) {
         let verdict = handshake.verdict().await;
         if verdict.is_ok() != is_accepted {
             mismatches.push(format!("{name}: {verdict:?}"));
@@ -261,6 +401,11 @@ mod kafka_oracle {
             );
             if ours.as_ref().ok() != kafkas.as_ref().ok() {
                 mismatches.push(format!("{name}: {ours:?}; Kafka: {kafkas:?}"));
+            }
+        }
+        for (name, _, handshake) in handshakes_of(&[stricter_cases]) {
+            if let Err(reason) = handshake.verdict_of(&mut kafka).await {
+                mismatches.push(format!("{name}: Kafka: {reason}"));
             }
         }
         assert!(mismatches.is_empty(), "{mismatches:#?}");
