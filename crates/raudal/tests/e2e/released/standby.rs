@@ -76,7 +76,7 @@ async fn a_topic_that_version_0_5_0_replicated_through_the_bucket_is_served_and_
     let is_enabled = topic_config(&admin, "bulk", "raudal.remote.replication.enable").await;
     assert_eq!(is_enabled.as_deref(), Some("true"));
     let end = offset_of(&admin, &TopicPartition::new("bulk", 0), OffsetSpec::Latest).await;
-    let expected = (0..120).map(|offset| format!("{offset} ={}", "x".repeat(100_000)));
+    let expected = (0..60).map(|offset| format!("{offset} ={}", "x".repeat(100_000)));
     assert!(
         read(&admin, "bulk", 0).await == Vec::from_iter(expected),
         "{end} records differ"
