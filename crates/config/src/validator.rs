@@ -24,6 +24,10 @@ pub enum ConfigValidator {
     OneOf(&'static [&'static str]),
     /// One of these words, in upper or lower case.
     OneOfAnyCase(&'static [&'static str]),
+    /// A list of these words, or of the full names of Java classes.
+    WordsOrClasses(&'static [&'static str]),
+    /// A list of host names.
+    HostNames,
     /// Not empty.
     NonEmpty,
     /// `partition:broker` pairs, or `*`.
@@ -66,6 +70,13 @@ impl ConfigValidator {
             (Self::OneOfAnyCase(words), ConfigValue::Text(text)) => {
                 check_word_any_case(text, words)
             }
+            (Self::WordsOrClasses(words), ConfigValue::List(items)) => items
+                .iter()
+                .filter(|item| !item.contains('.'))
+                .try_for_each(|item| check_word(item, words)),
+            (Self::HostNames, ConfigValue::List(items)) => {
+                items.iter().try_for_each(|item| check_host_name(item))
+            }
             (Self::NonEmpty, ConfigValue::Text(text)) if text.is_empty() => {
                 Err("String must be non-empty".to_owned())
             }
@@ -93,6 +104,18 @@ pub(crate) fn parse_rack_range(item: &str) -> Result<(Arc<str>, Host), String> {
         .ok_or_else(|| {
             format!("{item} is not a rack with an address range, such as zone-a:10.0.0.0/20")
         })
+}
+
+fn check_host_name(item: &str) -> Result<(), String> {
+    if item
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || "-._".contains(c))
+    {
+        return Ok(());
+    }
+    Err(format!(
+        "{item} is not a host name; give it without a scheme, a port or a wildcard"
+    ))
 }
 
 fn check_range(n: i64, min: i64, max: i64) -> Result<(), String> {

@@ -597,6 +597,8 @@ fn an_invalid_value_of_any_known_key_prevents_the_start() {
     let others = [
         "max.decompressed.message.bytes=1MB",
         "raudal.balance.mode=automatic",
+        "http.allowed.hosts=https://kafka.example",
+        "group.consumer.assignors=range,unifrom",
         "max.connections.per.ip.overrides=a:x,b:1",
         "listener.name.plaintext.max.connections=x",
     ];
