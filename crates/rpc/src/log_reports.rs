@@ -61,6 +61,7 @@ fn log_to_wire(
         topic_id: uuid_to_wire(topic_id.0),
         partition: *index,
         unreadable: report.log.intact().is_none(),
+        last_epoch: LeaderEpoch::NONE.0,
         log_end_offset: log.end,
         log_start_offset: log.start,
         high_watermark: log.high_watermark,

@@ -535,6 +535,9 @@ pub struct FoundLog {
     /// There may be a log that cannot be read. `damage` says which offsets and epochs are set then.
     #[prost(bool, tag = "3")]
     pub unreadable: bool,
+    /// Always -1. Version 0.5.0 takes any other value for the epoch of a log without `epochs`.
+    #[prost(int32, tag = "4")]
+    pub last_epoch: i32,
     /// Exclusive; 0 without a log.
     #[prost(int64, tag = "5")]
     pub log_end_offset: i64,

@@ -25,6 +25,8 @@ Run this last, when every node runs the new version. A downgrade is not possible
 
 /// The features that belong to the version of the servers. Other features are the operator's choice and stay.
 const LEVELS: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
+/// The level of `raudal.version` that brings transactions. The step to it also enables their protocol v2.
+const TRANSACTIONS_SINCE: i16 = 7;
 /// Kafka's upgrade type that never lowers a level.
 const UPGRADE: i8 = 1;
 /// How long one broker may take to say what it supports.
@@ -127,7 +129,18 @@ fn steps_to(
         let (from, to) = (*in_force.get(feature)?, *highest.get(feature)?);
         (to > from).then_some(FeatureUpgradeStep { feature, from, to })
     });
-    steps.collect()
+    let mut steps: Vec<_> = steps.collect();
+    let brings_transactions = |step: &FeatureUpgradeStep| {
+        step.feature == RAUDAL_VERSION && (step.from + 1..=step.to).contains(&TRANSACTIONS_SINCE)
+    };
+    if steps.iter().any(brings_transactions) {
+        steps.push(FeatureUpgradeStep {
+            feature: "transaction.version",
+            from: 0,
+            to: 2,
+        });
+    }
+    steps
 }
 
 /// Asks the controller to check that all nodes are ready, and to raise the levels unless only a check was asked for.
@@ -226,5 +239,17 @@ mod tests {
         };
         assert_eq!(steps_to(&in_force, &highest.into()), [step]);
         assert_eq!(steps_to(&BTreeMap::new(), &highest.into()), []);
+    }
+
+    #[test]
+    fn the_protocol_of_transactions_is_raised_only_in_the_step_that_brings_them() {
+        let raised = |from, to| {
+            let in_force = [(RAUDAL_VERSION.to_owned(), from)].into();
+            let steps = steps_to(&in_force, &[(RAUDAL_VERSION, to)].into());
+            let step = steps.iter().find(|it| it.feature == "transaction.version");
+            step.map(|it| (it.from, it.to))
+        };
+        assert_eq!([raised(6, 7), raised(2, 9)], [Some((0, 2)); 2]);
+        assert_eq!([raised(5, 6), raised(7, 7), raised(7, 8)], [None; 3]);
     }
 }
