@@ -38,6 +38,9 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// nothing about.
 pub const RAUDAL_VERSION: &str = "raudal.version";
 
+/// The remedy for a cluster below [`RaudalVersion::OLDEST`].
+pub const FULL_STOP: &str = "stop all nodes, upgrade all of them, and only then start them";
+
 /// Whether the cluster serves share groups.
 #[must_use]
 pub fn serves_share_groups(image: &MetadataImage) -> bool {

@@ -20,6 +20,7 @@ use broker::{
     RuntimeLoggerManager,
 };
 use config::server::ServerConfig;
+use metadata::feature::FULL_STOP;
 use metrics::{MetricsRegistry, MetricsSource};
 use rpc::{ShutdownRequest, ShutdownVerdict};
 use storage::LogDeps;
@@ -248,7 +249,7 @@ impl Node {
         let diallers = NodeDialers::new(&config).await?;
         let to_controllers = &diallers.to_controllers;
         if !data::has_run_this_version(&config, &deps).await? {
-            join_check::check(&config, to_controllers).await?;
+            join_check::check(&config, to_controllers, &deps).await?;
         }
         let unopened = UnopenedDirectories::inspect(&config, deps.clone()).await?;
         let adopted = Arc::clone(&config);
@@ -551,6 +552,11 @@ fn broker_failure(error: BrokerError) -> FatalError {
         | BrokerError::NoBucket(_) => FatalError::Config(error.to_string()),
         BrokerError::Register(ref cause) if cause.code() == Some(ErrorCode::DuplicateResource) => {
             FatalError::Copy(error.to_string())
+        }
+        BrokerError::Register(ref cause) if cause.code() == Some(ErrorCode::UnsupportedVersion) => {
+            FatalError::Cluster(format!(
+                "{error} If the other nodes run an older version, {FULL_STOP}"
+            ))
         }
         BrokerError::Register(_) => FatalError::Cluster(error.to_string()),
         BrokerError::NoLogDir => FatalError::Data(error.to_string()),

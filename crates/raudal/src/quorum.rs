@@ -7,6 +7,7 @@ use std::time::Duration;
 use broker::{ControllerApis, RuntimeLoggerManager};
 use config::server::{self, ListenerConfig, ServerConfig};
 use controller::{BoundListener, Controller, ControllerOptions, MissingStore};
+use futures_util::future::join_all;
 use metadata::{MetadataImage, replay};
 use metrics::MetricsRegistry;
 use net::server::serve_admitted;
@@ -325,6 +326,27 @@ async fn start_controller(
     let controller = Controller::start(options).await.map_err(failure)?;
     metrics.add(controller.metrics());
     Ok((controller, addresses))
+}
+
+/// Whether a registered broker calls one of the controller's listeners within a session timeout. The controller must not
+/// have started.
+pub(crate) async fn has_running_broker(config: &Arc<ServerConfig>) -> Result<bool, FatalError> {
+    let (admins, _unserved) = mpsc::channel(1);
+    let mut probes = Vec::new();
+    for listener in &config.listeners.controller {
+        let bound = listen(
+            config,
+            listener,
+            &MetricsRegistry::default(),
+            admins.clone(),
+        )
+        .await?;
+        probes.push(rpc::receives_heartbeat(
+            bound.incoming,
+            config.sessions.broker_session_timeout,
+        ));
+    }
+    Ok(join_all(probes).await.contains(&true))
 }
 
 /// Binds a listener, and reads its certificates if it has TLS.

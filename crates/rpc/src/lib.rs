@@ -25,6 +25,7 @@ mod controller_view;
 mod error;
 pub mod groups;
 mod health_reports;
+mod heartbeat_listener;
 mod http2;
 pub mod lag;
 pub mod load_reports;
@@ -53,6 +54,7 @@ pub use cluster::refuse_other_clusters;
 pub use controller_view::ControllerView;
 pub use error::Error;
 pub use health_reports::{BrokerHealthReport, ReplicaDamage};
+pub use heartbeat_listener::receives_heartbeat;
 pub use remote_storage::{
     RemoteStorageChange, RemoteStorageRequest, RemoteStorageResponse, TieredStateError,
     TieredStateProposal, TopicRestoration,

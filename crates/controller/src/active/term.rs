@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::topic::outvoted_min_insync_replicas;
-use metadata::feature::RaudalVersion;
+use metadata::feature::{FULL_STOP, RaudalVersion};
 use metadata::{ConfigResourceType, MetadataImage, MetadataOffset, MetadataRecord, v1};
 use rpc::batch;
 use types::TimestampMs;
@@ -93,7 +93,14 @@ impl ActiveTask {
         self.unless_deposed(term, quorum.catch_up()).await??;
         let base = quorum.published().image();
         if decide::needs_migration(&base) {
-            self.check_brokers_are_stopped(term, &base).await?;
+            if let Some(id) = self
+                .unless_deposed(term, quorum.find_older_member())
+                .await?
+            {
+                return Err(End::Fatal(format!(
+                    "controller {id} runs an older version, so the cluster cannot be migrated; {FULL_STOP}"
+                )));
+            }
             let (from, to) = (RaudalVersion::of(&base), RaudalVersion::OLDEST);
             tracing::info!(
                 from = from.level(),
@@ -141,43 +148,6 @@ impl ActiveTask {
             self.engine.lost_at_ms.insert(node, lost_at_ms);
         }
         Ok(())
-    }
-
-    /// Waits for one session timeout, and fails if a broker sends a heartbeat. This version cannot register before the
-    /// migration, so that broker runs an older one, which the migration would stop.
-    async fn check_brokers_are_stopped(
-        &mut self,
-        term: u64,
-        image: &MetadataImage,
-    ) -> Result<(), End> {
-        if image
-            .brokers()
-            .all(|broker| broker.id == self.quorum.node_id())
-        {
-            return Ok(());
-        }
-        let mut silence = std::pin::pin!(tokio::time::sleep(self.config.engine.session_timeout));
-        while self.still_leads(term) {
-            let message = tokio::select! {
-                biased;
-                () = self.stop.cancelled() => break,
-                () = &mut silence => return Ok(()),
-                () = self.leadership.changed() => continue,
-                message = self.mailbox.recv() => message.ok_or(End::Deposed)?,
-            };
-            if let MailboxMessage::Event(ControllerEvent::Heartbeat { broker, epoch, .. }) =
-                &message
-                && decide::registered_as(image, *broker, *epoch).is_ok()
-            {
-                return Err(End::Fatal(format!(
-                    "broker {broker} still runs an older version, at level {} of raudal.version. Stop all nodes before \
-                     you start any of them with this version. The level is unchanged",
-                    RaudalVersion::of(image).level()
-                )));
-            }
-            message.refuse(ControllerRequestError::NotActive);
-        }
-        Err(End::Deposed)
     }
 
     /// Starts a check in the background.

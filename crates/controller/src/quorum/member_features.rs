@@ -1,6 +1,9 @@
 //! Asks controllers which feature levels they support.
 
-use metadata::feature::{FeatureDefinition, feature};
+use std::collections::BTreeMap;
+
+use metadata::SupportedLevels;
+use metadata::feature::{FeatureDefinition, RAUDAL_VERSION, RaudalVersion, feature};
 use tokio::time::{Instant, sleep};
 use types::NodeId;
 
@@ -12,19 +15,44 @@ use crate::decide::QuorumMember;
 
 /// What every member of the quorum serves, as it says itself.
 pub(super) async fn ask_what_members_serve(local: &LocalQuorumNode) -> Vec<QuorumMember> {
+    let members = responses(local).await.into_iter();
+    let members = members.map(|(id, features)| QuorumMember {
+        id,
+        features: features.unwrap_or_default(),
+    });
+    members.collect()
+}
+
+/// A member that responds, and supports a level of `raudal.version` below this version's lowest, or reports none.
+pub(super) async fn find_older_member(local: &LocalQuorumNode) -> Option<NodeId> {
+    responses(local)
+        .await
+        .into_iter()
+        .find_map(|(id, features)| {
+            let lowest = features?.get(RAUDAL_VERSION).map(|levels| levels.min);
+            (lowest < Some(RaudalVersion::OLDEST.level())).then_some(id)
+        })
+}
+
+/// The supported levels of each member; `None` for one that does not respond.
+async fn responses(
+    local: &LocalQuorumNode,
+) -> Vec<(NodeId, Option<BTreeMap<String, SupportedLevels>>)> {
     let membership = local.membership();
     let asked = membership.nodes().map(|(id, node)| async move {
-        let features = match *id == local.id() {
-            true => own_features().filter_map(|it| levels(&it)).collect(),
-            false => {
-                let connector = local.peers.connector(*id, &node.address);
-                let answer = ask(local, &connector, IntroductionWish::None).await;
-                let answer = answer.filter(|it| it.node_id == node_id(*id));
-                answer.map(|it| it.features).unwrap_or_default()
-            }
+        let features = if *id == local.id() {
+            Some(
+                own_features()
+                    .filter_map(|feature| levels(&feature))
+                    .collect(),
+            )
+        } else {
+            let connector = local.peers.connector(*id, &node.address);
+            let answer = ask(local, &connector, IntroductionWish::None).await;
+            let answer = answer.filter(|answer| answer.node_id == node_id(*id));
+            answer.map(|answer| answer.features)
         };
-        let id = node_id(*id);
-        QuorumMember { id, features }
+        (node_id(*id), features)
     });
     futures_util::future::join_all(asked).await
 }

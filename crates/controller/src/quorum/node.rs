@@ -613,6 +613,14 @@ impl QuorumNode {
         member_features::ask_what_members_serve(&self.local).await
     }
 
+    /// A controller that responds, and runs an older version than this one.
+    ///
+    /// # Cancel safety
+    /// Cancel-safe.
+    pub(crate) async fn find_older_member(&self) -> Option<NodeId> {
+        member_features::find_older_member(&self.local).await
+    }
+
     /// Serves the other voters.
     pub(crate) fn service(&self) -> QuorumServer<QuorumService> {
         let size = self.config.transport.message_bytes_max;

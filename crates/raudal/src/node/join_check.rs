@@ -1,18 +1,22 @@
 //! Keeps this node out of a running cluster that is too old for a rolling upgrade. It only reads, and runs before the
 //! data directories are opened, so that the former version can start on them again.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use config::server::ServerConfig;
+use controller::Controller;
 use futures_util::future::join_all;
-use metadata::feature::{RAUDAL_VERSION, RaudalVersion};
+use metadata::feature::{FULL_STOP, RAUDAL_VERSION, RaudalVersion};
 use metadata::{Kind, MetadataRecord};
 use rpc::client::ControllerEndpoint;
 use rpc::transport::NodeDialler;
 use rpc::{ControllerClient, TailEvent};
+use storage::LogDeps;
 use tokio::time::timeout;
 use types::NodeId;
 
+use crate::data::blocking;
 use crate::failure::FatalError;
 use crate::quorum;
 
@@ -22,7 +26,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
 
 const REQUIRED_LEVEL: i32 = RaudalVersion::OLDEST.level() as i32;
-const FULL_STOP: &str = "stop all nodes before you start any of them with this version";
+const VIA_PREVIOUS_RELEASE: &str = "first run `kcli cluster upgrade` while all nodes run 0.5.0";
 
 /// Another controller that has responded.
 struct RunningController {
@@ -33,11 +37,26 @@ struct RunningController {
     max_level: i32,
 }
 
-/// Fails if a configured controller runs an older version, unless the cluster is at the level that this one requires.
-pub(super) async fn check(config: &ServerConfig, dialler: &NodeDialler) -> Result<(), FatalError> {
-    let endpoints = quorum::other_controllers(config, dialler).into_iter();
-    let responses = join_all(endpoints.map(|endpoint| introduce(config, dialler, endpoint))).await;
-    let running: Vec<RunningController> = responses.into_iter().flatten().collect();
+/// Fails if other nodes run an older version, unless the cluster is at the level that this one requires.
+pub(super) async fn check(
+    config: &Arc<ServerConfig>,
+    dialler: &NodeDialler,
+    deps: &LogDeps,
+) -> Result<(), FatalError> {
+    let mut running = running_controllers(config, dialler).await;
+    // Without another controller, only the heartbeats of brokers show that the cluster runs.
+    if running.is_empty()
+        && may_have_older_brokers(config, deps).await?
+        && quorum::has_running_broker(config).await?
+    {
+        // Controllers that have started meanwhile may have migrated the cluster.
+        running = running_controllers(config, dialler).await;
+        if running.is_empty() {
+            return Err(refusal(&format!(
+                "a broker still runs below level {REQUIRED_LEVEL} of {RAUDAL_VERSION}. Either {FULL_STOP}, or {VIA_PREVIOUS_RELEASE}"
+            )));
+        }
+    }
     let oldest = running
         .iter()
         .filter(|controller| controller.min_level < REQUIRED_LEVEL)
@@ -49,15 +68,13 @@ pub(super) async fn check(config: &ServerConfig, dialler: &NodeDialler) -> Resul
     let reason = match cluster_level(&running).await {
         Some(REQUIRED_LEVEL..) => return Ok(()),
         _ if oldest.max_level < REQUIRED_LEVEL => format!(
-            "the controller at {address} runs a version before 0.5.0. Either {FULL_STOP}, or first upgrade all \
-             nodes to 0.5.0 and run `kcli cluster upgrade`"
+            "the controller at {address} runs a version before 0.5.0. Either {FULL_STOP}, or {VIA_PREVIOUS_RELEASE}"
         ),
         // The cluster is being created, and will start at the required level.
         Some(0) => return Ok(()),
         Some(level) => format!(
             "the controller at {address} runs 0.5.0 at level {level} of {RAUDAL_VERSION}, and a rolling upgrade \
-             needs level {REQUIRED_LEVEL}. Either {FULL_STOP}, or first run `kcli cluster upgrade` while all \
-             nodes run 0.5.0"
+             needs level {REQUIRED_LEVEL}. Either {FULL_STOP}, or {VIA_PREVIOUS_RELEASE}"
         ),
         None => {
             return Err(FatalError::Other(format!(
@@ -66,9 +83,44 @@ pub(super) async fn check(config: &ServerConfig, dialler: &NodeDialler) -> Resul
             )));
         }
     };
-    Err(FatalError::Cluster(format!(
+    Err(refusal(&reason))
+}
+
+fn refusal(reason: &str) -> FatalError {
+    FatalError::Cluster(format!(
         "cannot join the running cluster: {reason}. This node's data is unchanged"
-    )))
+    ))
+}
+
+/// Whether this node is a controller whose stored metadata has other brokers, and is below the required level. That is
+/// assumed for a store that cannot be read before it is opened, such as one of version 0.1.0.
+async fn may_have_older_brokers(
+    config: &Arc<ServerConfig>,
+    deps: &LogDeps,
+) -> Result<bool, FatalError> {
+    if !config.roles.controller {
+        return Ok(false);
+    }
+    let (config, disk) = (Arc::clone(config), Arc::clone(&deps.disk));
+    blocking(move || {
+        let Ok(stored) = Controller::stored_image(&config, &*disk) else {
+            return Ok(true);
+        };
+        Ok(stored.is_some_and(|image| {
+            RaudalVersion::of(&image) < RaudalVersion::OLDEST
+                && image.brokers().any(|broker| broker.id != config.node_id)
+        }))
+    })
+    .await
+}
+
+async fn running_controllers(
+    config: &ServerConfig,
+    dialler: &NodeDialler,
+) -> Vec<RunningController> {
+    let endpoints = quorum::other_controllers(config, dialler).into_iter();
+    let responses = join_all(endpoints.map(|endpoint| introduce(config, dialler, endpoint))).await;
+    responses.into_iter().flatten().collect()
 }
 
 async fn introduce(
