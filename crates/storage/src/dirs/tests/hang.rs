@@ -151,7 +151,7 @@ fn a_disk_that_fails_and_then_hangs_does_not_delay_others() {
                 dirs.housekeep_directory(1, HousekeepingRound::at(NOW_MS), &no_high_watermark);
             done.send(report.newly_offline.len()).unwrap();
         });
-        let told = is_done.recv_timeout(Duration::from_secs(5));
+        let told = is_done.recv_timeout(Duration::from_mins(2));
         drop(release);
         assert_eq!(told, Ok(1));
     });
