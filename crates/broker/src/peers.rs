@@ -8,11 +8,13 @@ use config::server::ServerConfig;
 use metadata::BrokerRegistration;
 use parking_lot::Mutex;
 use protocol::{ApiKey, Request, frame};
-use rpc::requests::{self, CallOrigin, IncarnationToken, InterBrokerClient, InterBrokerError};
+use rpc::requests::{
+    self, CallOrigin, IncarnationToken, InterBrokerClient, InterBrokerError, PrivateRequest,
+};
 use rpc::transport::NodeDialler;
 use rpc::transport::address;
 use tracing::debug;
-use types::{BrokerEpoch, HostPort, NodeId};
+use types::{BrokerEpoch, HostPort, NodeId, TopicId, Uuid};
 
 use crate::gauges::ResponseWatch;
 use crate::metadata_cache::MetadataCache;
@@ -81,6 +83,22 @@ impl InterBrokerClients {
                 debug!(%node, api = %R::KEY, %failure, "a broker is not responding");
             });
             frame::decode_body(body.ok()?, version).ok()
+        }
+    }
+
+    /// As [`InterBrokerClients::call`], for a call that Kafka does not have.
+    pub(crate) fn call_private<R: PrivateRequest>(
+        &self,
+        own_epoch: BrokerEpoch,
+        node: NodeId,
+        request: &R,
+    ) -> impl Future<Output = Option<R::Response>> + Send + use<R> {
+        let call = self.call_raw(own_epoch, node, request.to_wire());
+        async move {
+            let body = call?.await.inspect_err(|failure| {
+                debug!(%node, api = R::API_KEY, %failure, "a broker is not responding");
+            });
+            R::response_from_wire(body.ok()?)
         }
     }
 
@@ -176,6 +194,14 @@ impl InterBrokerClients {
 
 const fn is_response(result: &Result<Bytes, InterBrokerError>) -> bool {
     matches!(result, Ok(_) | Err(InterBrokerError::NotServed))
+}
+
+pub(crate) fn topic_id_to_wire(id: TopicId) -> Bytes {
+    Bytes::copy_from_slice(id.0.as_bytes())
+}
+
+pub(crate) fn topic_id_from_wire(bytes: &[u8]) -> Option<TopicId> {
+    Some(TopicId(Uuid::from_bytes(bytes.try_into().ok()?)))
 }
 
 /// The address of a broker's listener, in the form that a [`NodeDialler`] takes.

@@ -1,5 +1,6 @@
 //! Serves the requests of other brokers about transactions, share groups, compaction, repairs and schemas.
 
+use std::future::ready;
 use std::sync::Arc;
 
 use protocol::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
@@ -9,8 +10,10 @@ use protocol::messages::read_share_group_state::ReadShareGroupStateRequest;
 use protocol::messages::read_share_group_state_summary::ReadShareGroupStateSummaryRequest;
 use protocol::messages::write_share_group_state::WriteShareGroupStateRequest;
 use protocol::{ApiKey, Message, frame};
+use rpc::proto::requests::v1::{CleanOffsetRequest, RepairFetchRequest, StrayLogsRequest};
 use rpc::requests::{
     CallOrigin, IncarnationToken, InterBrokerHandler, InterBrokerRequest, InterBrokerResponse,
+    PrivateRequest,
 };
 
 use crate::coordinators::group::end_offsets::serve_list_offsets;
@@ -18,7 +21,7 @@ use crate::coordinators::share_state::service::ShareStateApi;
 use crate::coordinators::transaction::{
     InterBrokerMarkersRequest, add_batched, find_by_id, write_requested,
 };
-use crate::replica::{clean_offsets, repair_fetch};
+use crate::replica::{clean_offsets, repair_fetch, strays};
 use crate::schema_registry;
 use crate::shares::dead_letters::serve_produce;
 use crate::state::BrokerState;
@@ -64,23 +67,43 @@ impl InterBrokerHandler for BrokerRpcHandler {
                 serve_share_state::<ReadShareGroupStateSummaryRequest>(state, request)
             }
             Some(ApiKey::ListOffsets) => serve(request, |list| {
-                let response = clean_offsets::serve(&state.replication, &list);
-                std::future::ready(
-                    response.unwrap_or_else(|| serve_list_offsets(&state.coordinators, &list)),
-                )
-            }),
-            Some(ApiKey::Fetch) => serve(request, |fetch| {
-                repair_fetch::serve(Arc::clone(&state.replication), fetch)
+                ready(serve_list_offsets(&state.coordinators, &list))
             }),
             Some(ApiKey::Produce) => {
                 serve(request, |produce| serve_produce(&state.shares, produce))
             }
-            None if request.api_key == schema_registry::API_KEY => {
-                Box::pin(schema_registry::for_broker(Arc::clone(state), request.body))
-            }
-            _ => Box::pin(std::future::ready(None)),
+            _ => match request.api_key {
+                RepairFetchRequest::API_KEY => {
+                    serve_private(request, |fetch: RepairFetchRequest| {
+                        repair_fetch::serve(Arc::clone(&state.replication), fetch)
+                    })
+                }
+                StrayLogsRequest::API_KEY => serve_private(request, |query: StrayLogsRequest| {
+                    ready(strays::serve(&state.replication, &query))
+                }),
+                CleanOffsetRequest::API_KEY => {
+                    serve_private(request, |query: CleanOffsetRequest| {
+                        ready(clean_offsets::serve(&state.replication, &query))
+                    })
+                }
+                schema_registry::API_KEY => {
+                    Box::pin(schema_registry::for_broker(Arc::clone(state), request.body))
+                }
+                _ => Box::pin(ready(None)),
+            },
         }
     }
+}
+
+fn serve_private<R: PrivateRequest, F>(
+    request: InterBrokerRequest,
+    start: impl FnOnce(R) -> F,
+) -> InterBrokerResponse
+where
+    F: Future<Output = Option<R::Response>> + Send + 'static,
+{
+    let started = R::from_wire(request).map(start);
+    Box::pin(async move { Some(R::response_to_wire(&started?.await?)) })
 }
 
 fn serve_share_state<R: ShareStateApi + 'static>(

@@ -9,22 +9,17 @@ use std::sync::{Arc, Weak, mpsc};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
-    ListOffsetsTopic, ListOffsetsTopicResponse,
-};
+use rpc::proto::requests::v1::clean_offset_response::Progress;
+use rpc::proto::requests::v1::{CleanOffsetRequest, CleanOffsetResponse};
 use storage::compact::{CompactionProgress, common_clean_offset};
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
-use types::{NodeId, Offset, PartitionEpoch, PartitionIndex, TopicPartition};
+use types::{NodeId, Offset, PartitionEpoch, PartitionIndex, TopicId, TopicPartition};
 
 use super::ReplicationState;
+use crate::peers::{topic_id_from_wire, topic_id_to_wire};
 
-const VERSION: i16 = 6;
-/// The timestamp with which a `ListOffsets` between brokers asks for the clean offset of one partition. The request has
-/// the partition epoch in place of the leader epoch, and the response has the log's generation in place of the timestamp.
-const CLEAN_OFFSET_TIMESTAMP: i64 = i64::MIN;
 /// How long a round of compaction waits for another replica.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// A broker that has not responded gets no request for this long, so that it does not delay each log.
@@ -55,24 +50,26 @@ impl CleanOffsetClient {
     pub(crate) fn lowest(&self, partition: &TopicPartition) -> Option<Offset> {
         let state = self.state.upgrade()?;
         let image = state.core.image();
-        let registration = image
-            .topic(&partition.topic)?
-            .partition(partition.partition)?;
+        let topic = image.topic(&partition.topic)?;
+        let registration = topic.partition(partition.partition)?;
         if registration.replicas.len() == 1 {
             return Some(Offset::MAX);
         }
         let epoch = registration.partition_epoch;
-        let request = request(partition, epoch);
+        let request = CleanOffsetRequest {
+            topic_id: topic_id_to_wire(topic.id()),
+            partition: partition.partition,
+            partition_epoch: epoch.0,
+        };
         let remote_progress = |node: &NodeId| {
-            let response = self.call(&state, *node, &request)?;
-            let reported = response.topics.first()?.partitions.first()?;
-            (reported.offset >= 0).then_some(CompactionProgress {
-                clean_offset: reported.offset,
-                generation: reported.timestamp.cast_unsigned(),
+            let reported = self.call(&state, *node, &request)?.progress?;
+            Some(CompactionProgress {
+                clean_offset: reported.clean_offset,
+                generation: reported.generation,
             })
         };
         common_clean_offset(|| {
-            let own = local_progress(&state, &partition.topic, partition.partition, epoch);
+            let own = local_progress(&state, topic.id(), partition.partition, epoch);
             let others = registration
                 .replicas
                 .iter()
@@ -87,8 +84,8 @@ impl CleanOffsetClient {
         &self,
         state: &ReplicationState,
         node: NodeId,
-        request: &ListOffsetsRequest,
-    ) -> Option<ListOffsetsResponse> {
+        request: &CleanOffsetRequest,
+    ) -> Option<CleanOffsetResponse> {
         let now = state.core.clock.monotonic();
         if self.retry_at.lock().get(&node).is_some_and(|at| now < *at) {
             return None;
@@ -97,7 +94,7 @@ impl CleanOffsetClient {
         let call = state
             .core
             .peers
-            .call(state.core.broker_epoch(), node, request, VERSION);
+            .call_private(state.core.broker_epoch(), node, request);
         // A timer of the runtime would not fire once the runtime has stopped.
         let (sender, receiver) = mpsc::sync_channel(1);
         let _task = AbortOnDropHandle::new(tokio::spawn(async move { sender.send(call.await) }));
@@ -110,57 +107,33 @@ impl CleanOffsetClient {
     }
 }
 
-fn request(partition: &TopicPartition, epoch: PartitionEpoch) -> ListOffsetsRequest {
-    ListOffsetsRequest {
-        topics: vec![ListOffsetsTopic {
-            name: (&*partition.topic).into(),
-            partitions: vec![ListOffsetsPartition {
-                partition_index: partition.partition,
-                current_leader_epoch: epoch.0,
-                timestamp: CLEAN_OFFSET_TIMESTAMP,
-            }],
-        }],
-        ..ListOffsetsRequest::default()
-    }
-}
-
-/// Serves another broker's `ListOffsets` if it asks for a clean offset, or about [stray logs](super::strays).
+/// Serves another broker. Returns `None` if the request is malformed.
 pub(crate) fn serve(
     state: &ReplicationState,
-    request: &ListOffsetsRequest,
-) -> Option<ListOffsetsResponse> {
-    let topic = request.topics.first()?;
-    let wanted = topic.partitions.first()?;
-    if wanted.timestamp != CLEAN_OFFSET_TIMESTAMP {
-        return super::strays::serve(state, request);
-    }
-    let epoch = PartitionEpoch(wanted.current_leader_epoch);
-    let progress = local_progress(state, &topic.name, wanted.partition_index, epoch);
-    Some(ListOffsetsResponse {
-        topics: vec![ListOffsetsTopicResponse {
-            name: topic.name.clone(),
-            partitions: vec![ListOffsetsPartitionResponse {
-                partition_index: wanted.partition_index,
-                offset: progress.map_or(-1, |progress| progress.clean_offset),
-                timestamp: progress.map_or(-1, |progress| progress.generation.cast_signed()),
-                ..ListOffsetsPartitionResponse::default()
-            }],
-        }],
-        ..ListOffsetsResponse::default()
+    request: &CleanOffsetRequest,
+) -> Option<CleanOffsetResponse> {
+    let topic_id = topic_id_from_wire(&request.topic_id)?;
+    let epoch = PartitionEpoch(request.partition_epoch);
+    let progress = local_progress(state, topic_id, request.partition, epoch);
+    Some(CleanOffsetResponse {
+        progress: progress.map(|progress| Progress {
+            clean_offset: progress.clean_offset,
+            generation: progress.generation,
+        }),
     })
 }
 
 fn local_progress(
     state: &ReplicationState,
-    topic: &str,
+    topic_id: TopicId,
     index: PartitionIndex,
     epoch: PartitionEpoch,
 ) -> Option<CompactionProgress> {
-    let partition = state.core.partitions.get_by_name(topic, index)?;
+    let partition = state.core.partitions.get(topic_id, index)?;
     let progress = partition.compaction_progress(LOCK_TIMEOUT)?;
     // The image is read last, so it has every replica that copied from this log before it was compacted.
     let image = state.core.metadata_cache.coming();
-    let registration = image.partition(partition.topic_id(), index)?;
+    let registration = image.partition(topic_id, index)?;
     let is_in_sync = registration.isr.len() == registration.replicas.len();
     (is_in_sync && registration.partition_epoch == epoch).then_some(progress)
 }

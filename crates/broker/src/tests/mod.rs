@@ -29,6 +29,7 @@ mod nearest;
 mod offline_log;
 mod offsets;
 mod pair;
+mod private_calls;
 mod produce;
 mod read_committed;
 mod replicas;

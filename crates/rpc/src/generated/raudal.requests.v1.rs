@@ -42,7 +42,7 @@ pub struct Request {
     pub api_key: i32,
     #[prost(int32, tag = "3")]
     pub version: i32,
-    /// The body of Kafka's request, without its header. 16 MiB at most.
+    /// The body of Kafka's request without its header, or a private request. 16 MiB at most.
     #[prost(bytes = "bytes", tag = "4")]
     pub body: ::prost::bytes::Bytes,
 }
@@ -52,9 +52,147 @@ pub struct Answer {
     pub id: u64,
     #[prost(enumeration = "Failure", tag = "2")]
     pub failure: i32,
-    /// The body of Kafka's response, without its header. 16 MiB at most.
+    /// The body of Kafka's response without its header, or a private response. 16 MiB at most.
     #[prost(bytes = "bytes", tag = "3")]
     pub body: ::prost::bytes::Bytes,
+}
+/// API key 32100. Reads batches from another replica for a segment repair. Served only if both brokers have a replica.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RepairFetchRequest {
+    /// The caller.
+    #[prost(int32, tag = "1")]
+    pub replica_id: i32,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub topic_id: ::prost::bytes::Bytes,
+    #[prost(int32, tag = "3")]
+    pub partition: i32,
+    #[prost(int64, tag = "4")]
+    pub offset: i64,
+    /// Exclusive, and a batch boundary.
+    #[prost(int64, tag = "5")]
+    pub end_offset: i64,
+    /// A leader epoch that reaches end_offset in the log under repair.
+    #[prost(int32, tag = "6")]
+    pub leader_epoch: i32,
+    /// Which 8 MiB of the batches to send, because one batch can be larger than a response.
+    #[prost(uint32, tag = "7")]
+    pub part_index: u32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RepairFetchResponse {
+    #[prost(oneof = "repair_fetch_response::Result", tags = "1, 2, 3")]
+    pub result: ::core::option::Option<repair_fetch_response::Result>,
+}
+/// Nested message and enum types in `RepairFetchResponse`.
+pub mod repair_fetch_response {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Part {
+        /// Another part follows if these are 8 MiB.
+        #[prost(bytes = "bytes", tag = "1")]
+        pub records: ::prost::bytes::Bytes,
+        /// The exclusive end of the batches. It is the same in all their parts.
+        #[prost(int64, tag = "2")]
+        pub next_offset: i64,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Result {
+        #[prost(message, tag = "1")]
+        Part(Part),
+        /// The replica cannot supply the offset. This is the next one that is worth a request.
+        #[prost(int64, tag = "2")]
+        UnavailableUntil(i64),
+        /// The leader quota is exhausted. The caller repeats the request after this time.
+        #[prost(uint64, tag = "3")]
+        ThrottleTimeMs(u64),
+    }
+}
+/// API key 32101. Asks whether the records of stray logs are replicated or deleted.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StrayLogsRequest {
+    /// 500 at most.
+    #[prost(message, repeated, tag = "1")]
+    pub logs: ::prost::alloc::vec::Vec<stray_logs_request::Log>,
+}
+/// Nested message and enum types in `StrayLogsRequest`.
+pub mod stray_logs_request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Log {
+        #[prost(bytes = "bytes", tag = "1")]
+        pub topic_id: ::prost::bytes::Bytes,
+        #[prost(int32, tag = "2")]
+        pub partition: i32,
+        /// The leader epoch of the stray's last record, or -1.
+        #[prost(int32, tag = "3")]
+        pub last_epoch: i32,
+    }
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StrayLogsResponse {
+    /// In the order of the request.
+    #[prost(message, repeated, tag = "1")]
+    pub logs: ::prost::alloc::vec::Vec<stray_logs_response::Log>,
+}
+/// Nested message and enum types in `StrayLogsResponse`.
+pub mod stray_logs_response {
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct TopicDeleted {}
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct CommittedEpoch {
+        /// The leader's largest epoch up to last_epoch.
+        #[prost(int32, tag = "1")]
+        pub leader_epoch: i32,
+        /// The exclusive end of that epoch's committed records.
+        #[prost(int64, tag = "2")]
+        pub end_offset: i64,
+    }
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Log {
+        /// Unset unless the callee has applied the topic's deletion, or leads the partition with all records and a full ISR.
+        #[prost(oneof = "log::Finding", tags = "1, 2, 3")]
+        pub finding: ::core::option::Option<log::Finding>,
+    }
+    /// Nested message and enum types in `Log`.
+    pub mod log {
+        /// Unset unless the callee has applied the topic's deletion, or leads the partition with all records and a full ISR.
+        #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
+        pub enum Finding {
+            #[prost(message, tag = "1")]
+            TopicDeleted(super::TopicDeleted),
+            #[prost(message, tag = "2")]
+            CommittedEpoch(super::CommittedEpoch),
+            /// The leader has only later epochs than last_epoch. This is the partition's log start offset.
+            #[prost(int64, tag = "3")]
+            DeletedBefore(i64),
+        }
+    }
+}
+/// API key 32102. Asks how far a replica is compacted.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CleanOffsetRequest {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub topic_id: ::prost::bytes::Bytes,
+    #[prost(int32, tag = "2")]
+    pub partition: i32,
+    #[prost(int32, tag = "3")]
+    pub partition_epoch: i32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CleanOffsetResponse {
+    /// Unset unless the callee's metadata have that partition epoch and a full ISR.
+    #[prost(message, optional, tag = "1")]
+    pub progress: ::core::option::Option<clean_offset_response::Progress>,
+}
+/// Nested message and enum types in `CleanOffsetResponse`.
+pub mod clean_offset_response {
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Progress {
+        /// Exclusive.
+        #[prost(int64, tag = "1")]
+        pub clean_offset: i64,
+        /// Changes with each repair and truncation.
+        #[prost(uint64, tag = "2")]
+        pub generation: u64,
+    }
 }
 /// Why an answer has no body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]

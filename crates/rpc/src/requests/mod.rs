@@ -1,5 +1,5 @@
 //! Kafka's requests from one broker to another, for transactions (verification and markers) and share groups (state,
-//! dead letters and lag). This module does not read their bodies.
+//! dead letters and lag), and each [`PrivateRequest`]. The stream does not read their bodies.
 //!
 //! ```text
 //!   InterBrokerClient
@@ -21,6 +21,7 @@ mod calls;
 mod model;
 mod newest_streams;
 mod outgoing_stream;
+mod private_calls;
 mod wire;
 
 pub use crate::token::IncarnationToken;
@@ -30,3 +31,4 @@ pub use model::{
     BODY_BYTES_MAX, CallOrigin, IN_FLIGHT_MAX, InterBrokerError, InterBrokerHandler,
     InterBrokerRequest, InterBrokerResponse, QUEUED_BYTES_MAX,
 };
+pub use private_calls::PrivateRequest;

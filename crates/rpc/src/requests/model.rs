@@ -14,10 +14,10 @@ pub const IN_FLIGHT_MAX: usize = 1 << 16;
 /// Bytes of requests that may wait to be sent by a caller.
 pub const QUEUED_BYTES_MAX: usize = 64 << 20;
 
-/// A Kafka request from one broker to another.
+/// A request from one broker to another.
 #[derive(Clone, Debug)]
 pub struct InterBrokerRequest {
-    /// Kafka's API key.
+    /// Kafka's API key, or that of a private call.
     pub api_key: i16,
     /// The version of the request, and of its response.
     pub version: i16,

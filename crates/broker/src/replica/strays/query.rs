@@ -1,32 +1,20 @@
-//! The `ListOffsets` with which a broker asks others about its stray logs.
-//!
-//! | Field | Meaning |
-//! |---|---|
-//! | `name` | The topic id |
-//! | `current_leader_epoch` | The epoch of the stray's last record |
-//! | `error_code` | `UNKNOWN_TOPIC_ID` if the broker has applied the deletion of the topic |
-//! | `leader_epoch` of the response | The leader's largest epoch up to the stray's, or -1 if all are later |
-//! | `offset` | The end of the committed records of that epoch |
-//! | `timestamp` of the response | The partition's log start offset |
+//! The call with which a broker asks others whether the records of its stray logs are replicated or deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use metadata::MetadataImage;
-use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
-    ListOffsetsTopic, ListOffsetsTopicResponse,
-};
+use rpc::proto::requests::v1::stray_logs_response::log::Finding;
+use rpc::proto::requests::v1::stray_logs_response::{self, CommittedEpoch, TopicDeleted};
+use rpc::proto::requests::v1::{StrayLogsRequest, StrayLogsResponse, stray_logs_request};
 use storage::{StrayContents, StrayLog};
-use types::{ErrorCode, LeaderEpoch, NodeId, PartitionIndex, TopicId};
+use types::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
 
 use super::verdict::StrayEvidence;
+use crate::peers::{topic_id_from_wire, topic_id_to_wire};
 use crate::replica::ReplicationState;
 
-const VERSION: i16 = 6;
-/// The timestamp that marks the request.
-const STRAY_TIMESTAMP: i64 = i64::MIN + 1;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// A request is served without a pause, so it is limited to this many logs.
 const LOGS_PER_REQUEST: usize = 500;
@@ -56,10 +44,10 @@ pub(super) async fn gather(
         }
     }
     let calls = (by_node.into_iter()).map(|(node, asked)| ask(state, node, Vec::from_iter(asked)));
-    let responses: BTreeMap<_, _> = join_all(calls).await.into_iter().flatten().collect();
+    let findings: BTreeMap<_, _> = join_all(calls).await.into_iter().flatten().collect();
     let evidence = |subject: Option<Subject>| {
         subject.map_or(StrayEvidence::UnknownPartition, |subject| {
-            evidence_of(image, subject, responses.get(&subject))
+            evidence_of(image, subject, findings.get(&subject))
         })
     };
     subjects.into_iter().map(evidence).collect()
@@ -80,38 +68,34 @@ fn subject_of(image: &MetadataImage, stray: &StrayLog) -> Option<Subject> {
 fn evidence_of(
     image: &MetadataImage,
     (topic_id, index, epoch): Subject,
-    response: Option<&ListOffsetsPartitionResponse>,
+    finding: Option<&Finding>,
 ) -> StrayEvidence {
-    if response.is_some_and(is_topic_deleted) {
-        return StrayEvidence::TopicDeleted;
-    }
-    let Some(registration) = image.partition(topic_id, index) else {
-        return StrayEvidence::UnknownPartition;
-    };
-    match response {
-        None => StrayEvidence::NoLeader,
-        Some(response) if response.leader_epoch < 0 => StrayEvidence::EpochDeleted {
-            log_start_offset: response.timestamp,
-        },
-        Some(response) if response.leader_epoch == epoch.0 => StrayEvidence::EpochCommitted {
-            end_offset: response.offset,
-            is_over: epoch < registration.leader_epoch,
-        },
-        Some(_) => StrayEvidence::EpochAbsent,
+    match (finding, image.partition(topic_id, index)) {
+        (Some(Finding::TopicDeleted(_)), _) => StrayEvidence::TopicDeleted,
+        (_, None) => StrayEvidence::UnknownPartition,
+        (None, _) => StrayEvidence::NoLeader,
+        (Some(&Finding::DeletedBefore(log_start_offset)), _) => {
+            StrayEvidence::EpochDeleted { log_start_offset }
+        }
+        (Some(Finding::CommittedEpoch(found)), Some(registration))
+            if found.leader_epoch == epoch.0 =>
+        {
+            StrayEvidence::EpochCommitted {
+                end_offset: found.end_offset,
+                is_over: epoch < registration.leader_epoch,
+            }
+        }
+        (Some(Finding::CommittedEpoch(_)), _) => StrayEvidence::EpochAbsent,
     }
 }
 
-fn is_topic_deleted(response: &ListOffsetsPartitionResponse) -> bool {
-    response.error_code == ErrorCode::UnknownTopicId.to_wire()
-}
-
-/// The responses of one broker that say something.
+/// The findings of one broker. A subject about which it knows nothing is left out.
 async fn ask(
     state: &ReplicationState,
     node: NodeId,
     subjects: Vec<Subject>,
-) -> Vec<(Subject, ListOffsetsPartitionResponse)> {
-    let mut responses = Vec::new();
+) -> Vec<(Subject, Finding)> {
+    let mut findings = Vec::new();
     for subjects in subjects.chunks(LOGS_PER_REQUEST) {
         let request = request(subjects);
         let response = if node == state.core.node_id() {
@@ -120,76 +104,58 @@ async fn ask(
             let call = state
                 .core
                 .peers
-                .call(state.core.broker_epoch(), node, &request, VERSION);
+                .call_private(state.core.broker_epoch(), node, &request);
             tokio::time::timeout(TIMEOUT, call).await.ok().flatten()
         };
-        let Some(response) = response.filter(|it| it.topics.len() == subjects.len()) else {
+        let Some(response) = response.filter(|response| response.logs.len() == subjects.len())
+        else {
             break;
         };
-        for (subject, topic) in subjects.iter().zip(response.topics) {
-            let partition = topic.partitions.into_iter().next();
-            let partition = partition.filter(|it| it.error_code == 0 || is_topic_deleted(it));
-            responses.extend(partition.map(|partition| (*subject, partition)));
+        for (subject, log) in subjects.iter().zip(response.logs) {
+            findings.extend(log.finding.map(|finding| (*subject, finding)));
         }
     }
-    responses
+    findings
 }
 
-fn request(subjects: &[Subject]) -> ListOffsetsRequest {
-    let topic = |(topic_id, index, epoch): &Subject| ListOffsetsTopic {
-        name: topic_id.0.to_string().into(),
-        partitions: vec![ListOffsetsPartition {
-            partition_index: *index,
-            current_leader_epoch: epoch.0,
-            timestamp: STRAY_TIMESTAMP,
-        }],
+fn request(subjects: &[Subject]) -> StrayLogsRequest {
+    let log = |&(topic_id, partition, last_epoch): &Subject| stray_logs_request::Log {
+        topic_id: topic_id_to_wire(topic_id),
+        partition,
+        last_epoch: last_epoch.0,
     };
-    ListOffsetsRequest {
-        topics: subjects.iter().map(topic).collect(),
-        ..ListOffsetsRequest::default()
+    StrayLogsRequest {
+        logs: subjects.iter().map(log).collect(),
     }
 }
 
-/// Serves another broker's `ListOffsets` if it asks about stray logs.
+/// Serves another broker. Returns `None` if the request is malformed.
 pub(crate) fn serve(
     state: &ReplicationState,
-    request: &ListOffsetsRequest,
-) -> Option<ListOffsetsResponse> {
-    let mut topics = Vec::new();
-    for topic in &request.topics {
-        let wanted = topic.partitions.first();
-        let wanted = wanted.filter(|wanted| wanted.timestamp == STRAY_TIMESTAMP)?;
-        let (topic_id, index) = (TopicId(topic.name.parse().ok()?), wanted.partition_index);
-        let failed = |code: ErrorCode| ListOffsetsPartitionResponse {
-            error_code: code.to_wire(),
-            ..ListOffsetsPartitionResponse::default()
-        };
-        let response = if state.strays.has_seen_deletion_of(topic_id) {
-            failed(ErrorCode::UnknownTopicId)
-        } else {
-            let subject = (topic_id, index, LeaderEpoch(wanted.current_leader_epoch));
-            describe_epoch(state, subject).unwrap_or_else(|| failed(ErrorCode::NotLeaderOrFollower))
-        };
-        topics.push(ListOffsetsTopicResponse {
-            name: topic.name.clone(),
-            partitions: vec![ListOffsetsPartitionResponse {
-                partition_index: index,
-                ..response
-            }],
-        });
+    request: &StrayLogsRequest,
+) -> Option<StrayLogsResponse> {
+    if request.logs.len() > LOGS_PER_REQUEST {
+        return None;
     }
-    Some(ListOffsetsResponse {
-        topics,
-        ..ListOffsetsResponse::default()
-    })
+    let mut logs = Vec::new();
+    for log in &request.logs {
+        let topic_id = topic_id_from_wire(&log.topic_id)?;
+        let finding = if state.strays.has_seen_deletion_of(topic_id) {
+            Some(Finding::TopicDeleted(TopicDeleted {}))
+        } else {
+            describe_epoch(
+                state,
+                (topic_id, log.partition, LeaderEpoch(log.last_epoch)),
+            )
+        };
+        logs.push(stray_logs_response::Log { finding });
+    }
+    Some(StrayLogsResponse { logs })
 }
 
 /// `None` unless this broker leads the partition with all its records, and all replicas are in sync. A single replica is
 /// not enough, because it may have damage that has not been found yet.
-fn describe_epoch(
-    state: &ReplicationState,
-    (topic_id, index, epoch): Subject,
-) -> Option<ListOffsetsPartitionResponse> {
+fn describe_epoch(state: &ReplicationState, (topic_id, index, epoch): Subject) -> Option<Finding> {
     let image = state.core.image();
     let registration = image.partition(topic_id, index)?;
     let partition = state.core.partitions.get(topic_id, index)?;
@@ -216,10 +182,14 @@ fn describe_epoch(
     };
     // Read last: a broker that still leads in this epoch has not truncated its log meanwhile.
     let view = partition.readable(registration.leader_epoch).ok()?;
-    view.is_latest_known.then(|| ListOffsetsPartitionResponse {
-        leader_epoch: found.0,
-        offset: end_offset.min(view.high_watermark),
-        timestamp: view.log_start_offset,
-        ..ListOffsetsPartitionResponse::default()
+    view.is_latest_known.then(|| {
+        if found.is_known() {
+            Finding::CommittedEpoch(CommittedEpoch {
+                leader_epoch: found.0,
+                end_offset: end_offset.min(view.high_watermark),
+            })
+        } else {
+            Finding::DeletedBefore(view.log_start_offset)
+        }
     })
 }
