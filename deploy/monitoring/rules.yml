@@ -139,7 +139,7 @@ groups:
       summary: "Log directory {{ $labels.dir }} on {{ $labels.instance }} is offline."
       runbook_url: "docs/monitoring.md#raudallogdiroffline"
   - alert: RaudalReplicasOffline
-    expr: "kafka_server_replicamanager_offlinereplicacount{job=~\"raudal.*\"} > 0 unless on (job, instance) raudal_log_dir_offline{job=~\"raudal.*\"} == 1"
+    expr: "kafka_server_replicamanager_offlinereplicacount{job=~\"raudal.*\"} > 0"
     for: "5m"
     labels:
       severity: critical

@@ -51,7 +51,7 @@ CASES = {
     "LeaderElectionsFrequent": (20, {"raudal_leader_elections_total": ("0+1x20", "0+5000x6 30000x13")}),
     "OffsetsTopicTooFewReplicas": (31, {OFFSETS_REPLICAS: (1, 3), "kafka_brokers@2": (2, 5)}),
     "LogDirOffline": (1, {'raudal_log_dir_offline{dir="/d"}': (1, 0)}),
-    "ReplicasOffline": (6, {REPLICAS + "offlinereplicacount": (1, 1), 'raudal_log_dir_offline{dir="/d"}': (0, 1)}),
+    "ReplicasOffline": (6, {REPLICAS + "offlinereplicacount": (1, 0), 'raudal_log_dir_offline{dir="/d"}': (1, 1)}),
     "DiskFull": (1, {"raudal_disk_full": (1, 0)}),
     "DiskLow": (6, {'raudal_log_dir_free_bytes{dir="/d"}': (14, 16), 'raudal_log_dir_size_bytes{dir="/d"}': (100, 100)}),
     "DiskFillingUp": (40, {'raudal_log_dir_free_bytes{dir="/d"}': ("300-1x40", "500-1x40")}),

@@ -71,7 +71,7 @@ impl AuditSource for ReplicaAuditService {
         let state = Arc::clone(&self.state);
         Box::pin(async move {
             let report = run_blocking(move || data_loss(&state)).await;
-            report.map_err(|error| AuditError::Unreadable(error.to_string()))
+            report.map_err(|error| AuditError::Unreadable(error.to_string()))?
         })
     }
 
@@ -94,7 +94,7 @@ impl AuditSource for ReplicaAuditService {
 }
 
 /// Blocks for the disk.
-fn data_loss(state: &BrokerState) -> DataLossReport {
+fn data_loss(state: &BrokerState) -> Result<DataLossReport, AuditError> {
     let id = |(topic_id, partition)| PartitionId {
         topic_id,
         partition,
@@ -117,18 +117,19 @@ fn data_loss(state: &BrokerState) -> DataLossReport {
         ranges.map(move |offsets| records(partition.key(), offsets))
     });
     let notes = state.core.log_dirs.discarded();
-    let notes = notes.inspect_err(|error| tracing::warn!(%error, "cannot list discarded records"));
-    let notes = notes.unwrap_or_default();
+    let notes = notes.map_err(|error| {
+        AuditError::Unreadable(format!("cannot list the discarded records: {error}"))
+    })?;
     let discarded = notes.into_iter().map(|note| {
         let key = (note.topic_id, note.partition);
         (records(key, note.offsets), note.last_epoch)
     });
-    DataLossReport {
+    Ok(DataLossReport {
         missing: missing.collect(),
         discarded: discarded.collect(),
         offline: offline.map(id).collect(),
         recovery_blockers: state.replication.recovery.blockers.lock().clone(),
-    }
+    })
 }
 
 /// Blocks for the disk.

@@ -5,15 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::Admin;
-use client::admin::{ClusterDescription, DescribedBroker};
+use client::admin::{AskError, ClusterDescription, DescribedBroker};
+use config::server::QuorumVoters;
 use futures_util::future::join_all;
 use serde::Deserialize;
-use tokio::time::timeout;
+use types::ErrorCode;
 
 use crate::broker_storage::{ProducerIdUsage, StrayLogUsage};
 use crate::groups::BlockedShareGroup;
 use crate::reasons::HealthReason;
-use crate::{ClusterSnapshot, brokers, time_spec};
+use crate::{ClusterSnapshot, UncheckedReport, brokers, time_spec, timeline};
 
 /// A fenced broker is usually down, so its timeout is divided by this number.
 const FENCED_TIMEOUT_DIVISOR: u32 = 5;
@@ -22,6 +23,7 @@ const SLOW_DISK_SECONDS: f64 = 1.0;
 /// This many blocked share groups are named, and the others are counted.
 const NAMED_GROUPS_MAX: usize = 20;
 
+const CONTENTS: &str = "full disks, wrong clocks, demotions and wrongly configured voters";
 const DEMOTED_REMEDY: &str = "repair that broker's machine or network; the controller reinstates \
     the broker when it has recovered (see docs/sick-brokers.md)";
 const SYNC_LAG_REMEDY: &str = "raise the disk's IOPS or throughput, or write to fewer partitions \
@@ -65,6 +67,16 @@ pub struct BrokerCondition {
     pub producer_ids: Option<ProducerIdUsage>,
     /// The stray logs on the broker's disks.
     pub stray_logs: Option<StrayLogUsage>,
+    /// Version 0.5.0 does not report it.
+    quorum_config: Option<QuorumConfig>,
+}
+
+/// The values of `controller.quorum.voters` and `controller.quorum.bootstrap.servers`.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct QuorumConfig {
+    voters: String,
+    bootstrap_servers: String,
 }
 
 #[derive(Debug, Deserialize)]
@@ -95,6 +107,11 @@ impl BrokerCondition {
         self.in_maintenance.iter().any(|entry| entry.broker == id)
     }
 
+    pub(crate) fn configured_voters(&self) -> Option<QuorumVoters> {
+        let config = self.quorum_config.as_ref()?;
+        QuorumVoters::parse(&config.voters, &config.bootstrap_servers)
+    }
+
     /// Queries a broker once, even if it is fenced. `None` if it does not respond in time, if it is Apache Kafka,
     /// or if the user may not describe the cluster.
     ///
@@ -105,6 +122,15 @@ impl BrokerCondition {
         described: &DescribedBroker,
         within: Duration,
     ) -> Option<Self> {
+        Self::try_query(admin, described, within).await.ok()?
+    }
+
+    /// `None` for Apache Kafka. The error says why there is no report.
+    async fn try_query(
+        admin: &Admin,
+        described: &DescribedBroker,
+        within: Duration,
+    ) -> Result<Option<Self>, String> {
         let (client, within) = if described.is_fenced == Some(true) {
             let client = admin.client().with_broker(&described.broker);
             (client, within / FENCED_TIMEOUT_DIVISOR)
@@ -113,22 +139,46 @@ impl BrokerCondition {
         };
         let admin = Admin::new(client);
         let request = admin.ask::<AboutResponse>(described.broker.id, "about", &());
-        let response = timeout(within, request).await.ok()?.ok()?;
-        response.condition
+        match timeline::within(within, described.broker.id, request).await {
+            Ok(AboutResponse { condition: None }) => Err(format!(
+                "{}: this needs the permission Describe on the cluster",
+                ErrorCode::ClusterAuthorizationFailed
+            )),
+            Ok(response) => Ok(response.condition),
+            Err(AskError::NotRaudal { .. }) => Ok(None),
+            Err(error) => Err(error.to_string()),
+        }
     }
 }
 
-/// The reports of all brokers that respond, by broker ID.
+/// The reports of all brokers that respond, by broker ID, and the live brokers without one.
 pub(crate) async fn of_brokers(
     admin: &Admin,
     cluster: &ClusterDescription,
     within: Duration,
-) -> BTreeMap<i32, BrokerCondition> {
-    let queries = cluster.brokers.iter().map(|described| async move {
-        let condition = BrokerCondition::query(admin, described, within).await?;
-        Some((described.broker.id, condition))
-    });
-    join_all(queries).await.into_iter().flatten().collect()
+) -> (BTreeMap<i32, BrokerCondition>, Vec<UncheckedReport>) {
+    let queries = cluster.brokers.iter();
+    let queries = queries.map(|described| BrokerCondition::try_query(admin, described, within));
+    let (mut conditions, mut unchecked) = (BTreeMap::new(), Vec::new());
+    for (described, result) in cluster.brokers.iter().zip(join_all(queries).await) {
+        let id = described.broker.id;
+        match result {
+            Ok(condition) => conditions.extend(condition.map(|condition| (id, condition))),
+            Err(_) if described.is_fenced == Some(true) => {}
+            Err(why) => unchecked.push(UncheckedReport::new(id, CONTENTS, why)),
+        }
+    }
+    (conditions, unchecked)
+}
+
+/// A warning for each broker whose version does not report its voters. A rolling upgrade must be able to pass health checks.
+pub(crate) fn unreported_voters(snapshot: &ClusterSnapshot) -> impl Iterator<Item = HealthReason> {
+    let conditions = snapshot.conditions.iter();
+    let outdated = conditions.filter(|(_, condition)| condition.quorum_config.is_none());
+    outdated.map(|(id, _)| {
+        let why = "its version does not report them";
+        UncheckedReport::new(*id, "wrongly configured voters", why).reason()
+    })
 }
 
 /// The report with the newest metadata. A broker that is cut off does not learn that it is demoted or fenced.
@@ -315,6 +365,7 @@ mod tests {
         let report = json!({
             "wallMs": 0,
             "isDiskFull": is_disk_full,
+            "quorumConfig": { "voters": "", "bootstrapServers": "" },
             "metadataOffset": metadata_offset,
             "demotedBrokers": Vec::from_iter(demoted),
             "fenced": [],

@@ -9,8 +9,7 @@ use client::admin::{ClusterDescription, LogDir, QuorumDescription};
 use client::metadata::{Cluster, Partition, Topic};
 use client::{Admin, Error};
 use config::server::{QuorumVoters, VoterMismatch};
-use futures_util::future::{OptionFuture, join, join_all, join3, join4};
-use protocol::messages::describe_cluster::DescribeClusterRequest;
+use futures_util::future::{join, join_all, join3};
 use types::{ErrorCode, NodeId, TopicPartition};
 
 use crate::broker_conditions::{self, BrokerCondition};
@@ -18,15 +17,12 @@ use crate::controllers::{self, QueryFailure, SilentBrokers};
 use crate::data_loss::{self, ClusterDataLoss};
 use crate::remote::ClusterRemoteStatus;
 use crate::topics::is_internal;
-use crate::{PartitionHealth, RAUDAL_VERSION, min_isr, quorum_configs};
+use crate::{PartitionHealth, UncheckedReport, min_isr};
 
 /// How long one broker or the quorum may take to answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// A broker with less free disk space than this refuses writes.
 const FULL_BELOW_BYTES: i64 = 16 << 20;
-/// Bits in a field of authorized operations.
-const CLUSTER_ACTION: i32 = 1 << 9;
-const DESCRIBE_CONFIGS: i32 = 1 << 10;
 
 /// The state of the brokers, quorum, partitions and log directories at one time.
 #[derive(Debug)]
@@ -43,14 +39,16 @@ pub struct ClusterSnapshot {
     pub quorum: Option<Result<QuorumDescription, QueryFailure>>,
     /// Log directories by live broker, or why they could not be described.
     pub log_dirs: BTreeMap<i32, Result<Vec<LogDir>, QueryFailure>>,
-    /// Records that brokers have lost or discarded. Empty if the user lacks `ClusterAction`.
+    /// Records that brokers have lost or discarded. Empty for Apache Kafka.
     pub data_loss: ClusterDataLoss,
-    /// The quorum settings by live broker. Empty for Apache Kafka, and if the user may not describe configs.
+    /// The quorum settings by live broker. Empty for Apache Kafka.
     pub quorum_configs: BTreeMap<i32, QuorumVoters>,
-    /// The state of tiered storage by live broker. Empty for Apache Kafka.
+    /// The state of tiered storage by live broker. Apache Kafka reports none.
     pub remote: ClusterRemoteStatus,
     /// The reports of the brokers that responded, including fenced ones. Empty for Apache Kafka.
     pub conditions: BTreeMap<i32, BrokerCondition>,
+    /// The live brokers that are missing from `conditions`.
+    pub unchecked_conditions: Vec<UncheckedReport>,
     /// Whether the user may not describe all topics, and the logs of some broker are unknown. That broker may then have
     /// topics that appear nowhere in this snapshot.
     pub has_unchecked_topics: bool,
@@ -72,8 +70,6 @@ impl ClusterSnapshot {
     pub async fn take_within(admin: &Admin, within: Duration) -> Result<Self, Error> {
         let cluster = admin.describe_cluster().await?;
         let topics = admin.client().all_topics().await?;
-        // Sent first, because it would otherwise wait behind a request to a hung disk.
-        let denied = Box::pin(denied_operations(admin, within)).await;
         let mut names: Vec<String> = topics.topics.keys().map(ToString::to_string).collect();
         names.sort();
         // Requests for the controllers use a connection of their own. A broker answers in order, so requests behind
@@ -87,35 +83,30 @@ impl ClusterSnapshot {
                 Err(error) => (BTreeMap::new(), Some(Err(QueryFailure::from(error)))),
             }
         };
-        // Apache Kafka has no audit service, and its static quorum is always the configured one.
-        let of_raudal = async {
-            if !is_raudal(admin, within).await {
-                return (None, None, ClusterRemoteStatus::default(), BTreeMap::new());
-            }
-            let data_loss = (denied & CLUSTER_ACTION == 0)
-                .then(|| data_loss::data_loss(admin, &cluster, &topics, within));
-            let quorum_configs = (denied & DESCRIBE_CONFIGS == 0)
-                .then(|| quorum_configs::of_brokers(admin, &cluster, within));
-            join4(
-                OptionFuture::from(data_loss),
-                OptionFuture::from(quorum_configs),
-                ClusterRemoteStatus::take(admin, &cluster, within),
-                broker_conditions::of_brokers(admin, &cluster, within),
-            )
-            .await
-        };
+        // The report of lost records comes last, because it may wait for a disk.
+        let of_raudal = join3(
+            broker_conditions::of_brokers(admin, &cluster, within),
+            ClusterRemoteStatus::take(admin, &cluster, within),
+            data_loss::data_loss(admin, &cluster, &topics, within),
+        );
         let of_brokers = join3(
             min_isr::of_topics(admin, &names),
             log_dirs(admin, &cluster, within),
             Box::pin(of_raudal),
         );
         let (
-            (min_isrs, log_dirs, (data_loss, quorum_configs, remote, conditions)),
+            (min_isrs, log_dirs, ((conditions, unchecked_conditions), remote, data_loss)),
             (adding, quorum),
         ) = join(of_brokers, of_controllers).await;
         let are_logs_known = log_dirs.values().flatten().count() == cluster.brokers.len();
         let has_unchecked_topics =
             !are_logs_known && !Box::pin(may_describe_all_topics(admin, within)).await;
+        let live = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
+        let quorum_configs = live.filter_map(|described| {
+            let id = described.broker.id;
+            Some((id, conditions.get(&id)?.configured_voters()?))
+        });
+        let quorum_configs = quorum_configs.collect();
         let mut snapshot = Self {
             cluster,
             topics,
@@ -123,10 +114,11 @@ impl ClusterSnapshot {
             adding,
             quorum,
             log_dirs,
-            data_loss: data_loss.unwrap_or_default(),
-            quorum_configs: quorum_configs.unwrap_or_default(),
+            data_loss,
+            quorum_configs,
             remote,
             conditions,
+            unchecked_conditions,
             has_unchecked_topics,
         };
         // A broker that is cut off still reports the former leaders and ISRs.
@@ -249,11 +241,6 @@ impl ClusterSnapshot {
     }
 }
 
-async fn is_raudal(admin: &Admin, within: Duration) -> bool {
-    let versions = tokio::time::timeout(within, admin.api_versions(None)).await;
-    matches!(versions, Ok(Ok(versions)) if versions.supported_features.contains_key(RAUDAL_VERSION))
-}
-
 /// Brokers authorize a topic name before they look it up, and only an ACL for all topics matches the name `*`.
 async fn may_describe_all_topics(admin: &Admin, within: Duration) -> bool {
     let lookup = tokio::time::timeout(within, admin.client().topic("*")).await;
@@ -261,21 +248,6 @@ async fn may_describe_all_topics(admin: &Admin, within: Duration) -> bool {
         error.code(),
         Some(ErrorCode::InvalidTopicException | ErrorCode::UnknownTopicOrPartition)
     ))
-}
-
-/// The bits of the operations on the cluster that the user may not perform. Brokers log each denied request, and the
-/// console polls. Without a response nothing counts as denied, so that no check is skipped.
-async fn denied_operations(admin: &Admin, within: Duration) -> i32 {
-    let request = DescribeClusterRequest {
-        include_cluster_authorized_operations: true,
-        ..DescribeClusterRequest::default()
-    };
-    match tokio::time::timeout(within, admin.raw(None, &request)).await {
-        Ok(Ok(response)) if response.error_code == ErrorCode::None.to_wire() => {
-            !response.cluster_authorized_operations
-        }
-        _ => 0,
-    }
 }
 
 fn why(error: &Error) -> String {

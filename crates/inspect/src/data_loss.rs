@@ -9,13 +9,10 @@ use client::metadata::Cluster;
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
 use rpc::audit::{MissingRecords, PartitionId};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use types::{LeaderEpoch, Offset, TopicPartition};
 
-use crate::audit::audit_service;
-
-/// How long a broker may take to answer. Other checks report brokers that do not answer.
-const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+use crate::{UncheckedReport, loss_reports};
 
 /// How many notes about discarded records are compared with their leaders at once.
 const CHECKS_AT_ONCE: usize = 64;
@@ -46,31 +43,24 @@ pub struct ClusterDataLoss {
     pub recovery_blockers: Vec<String>,
     /// By broker, the replicas whose logs cannot be opened or written, although their log directories are online.
     pub offline: BTreeMap<i32, Vec<TopicPartition>>,
+    /// The live brokers whose reports are not included.
+    pub unchecked_brokers: Vec<UncheckedReport>,
 }
 
-/// Asks all live brokers, which must be Raudal's. Where there is an authorizer, they respond only to users who may audit.
+/// Asks all live brokers, which needs `Describe` on the cluster.
 pub(crate) async fn data_loss(
     admin: &Admin,
     cluster: &ClusterDescription,
     topics: &Cluster,
     within: Duration,
 ) -> ClusterDataLoss {
-    let within = within.min(ANSWER_WITHIN);
     let up = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
-    let requests = up.map(|broker| async {
-        let broker = &broker.broker;
-        let service = audit_service(admin.client(), &broker.address);
-        match timeout(within, service.data_loss(within)).await {
-            Ok(Ok(report)) => Some((broker.id, report)),
-            response => {
-                tracing::debug!(
-                    broker = broker.id,
-                    ?response,
-                    "the broker returned no report of lost records"
-                );
-                None
-            }
-        }
+    let requests = up.map(|described| async move {
+        let broker = &described.broker;
+        (
+            broker.id,
+            loss_reports::of_broker(admin, broker, within).await,
+        )
     });
     let names: HashMap<_, _> = (topics.topics.values())
         .map(|topic| (topic.id, &*topic.name))
@@ -92,7 +82,14 @@ pub(crate) async fn data_loss(
     };
     let mut loss = ClusterDataLoss::default();
     let mut discarded = Vec::new();
-    for (broker, report) in join_all(requests).await.into_iter().flatten() {
+    for (broker, report) in join_all(requests).await {
+        let report = match report {
+            Ok(report) => report,
+            Err(unchecked) => {
+                loss.unchecked_brokers.push(unchecked);
+                continue;
+            }
+        };
         let missing = report.missing.into_iter();
         (loss.missing).extend(missing.filter_map(|records| named(broker, records)));
         for partition in report.offline.into_iter().filter_map(name_of) {

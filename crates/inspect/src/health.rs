@@ -97,6 +97,7 @@ impl ClusterHealth {
                 warnings.push(reason);
             }
         }
+        warnings.extend(broker_conditions::unreported_voters(snapshot));
         warnings.extend(snapshot.remote.mismatch());
         warnings.extend(broker_conditions::slow_disks(snapshot));
         warnings.extend(StalledLinks::of(snapshot).warning);

@@ -18,12 +18,12 @@ pub mod data_loss;
 pub mod group_records;
 pub mod groups;
 mod health;
+mod loss_reports;
 pub mod min_isr;
 pub mod numbers;
 pub mod offsets;
 mod partition_faults;
 pub mod quantity;
-mod quorum_configs;
 mod racks;
 pub mod reasons;
 pub mod reassignments;
@@ -43,12 +43,14 @@ pub mod topic_config_sources;
 pub mod topic_policy;
 pub mod topics;
 pub mod transactions;
+mod unchecked;
 
 pub use broker_conditions::BrokerCondition;
 pub use cluster_snapshot::{ClusterSnapshot, is_log_dir_full};
 pub use controllers::QueryFailure;
 pub use health::ClusterHealth;
 pub use state::PartitionHealth;
+pub use unchecked::UncheckedReport;
 
 /// The feature that Raudal's brokers have, and Apache Kafka's do not.
 pub const RAUDAL_VERSION: &str = "raudal.version";

@@ -61,6 +61,7 @@ mod tests {
             let report = json!({
                 "wallMs": 0,
                 "isDiskFull": false,
+                "quorumConfig": { "voters": "", "bootstrapServers": "" },
                 "metadataOffset": 1,
                 "demotedBrokers": demoted,
                 "fenced": fenced,

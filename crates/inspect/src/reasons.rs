@@ -12,7 +12,9 @@ use crate::controllers::{LOSS, REMEDY};
 use crate::data_loss::ReplicaDataLoss;
 use crate::partition_faults::{self, PartitionFault, PartitionFaultKind};
 use crate::topics::is_internal;
-use crate::{ClusterSnapshot, broker_conditions, brokers, racks, remote};
+use crate::{
+    ClusterSnapshot, UncheckedReport, broker_conditions, brokers, racks, remote, unchecked,
+};
 
 /// A voter that has fetched nothing for this long does not keep up.
 const VOTER_LAG_MS: i64 = 10_000;
@@ -90,7 +92,8 @@ impl HealthReason {
 
 /// The reasons of all nodes, then one for each faulty partition. Commands that restart nodes use these, because they
 /// need to know which node each fault is due to. Voter mismatches and a failing bucket are left out: a restart is how a
-/// corrected configuration takes effect. So are discarded records, which a restart does not affect.
+/// corrected configuration takes effect. So are discarded records, which a restart does not affect, and reports that
+/// only an upgrade makes available.
 pub fn all(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     let mut reasons = of_nodes(snapshot, now_ms);
     let topics = partition_faults::by_topic(snapshot);
@@ -118,6 +121,8 @@ pub(crate) fn summary(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReas
                 }),
         );
     }
+    let outdated = unchecked::reports(snapshot).filter(|report| report.needs_upgrade);
+    reasons.extend(outdated.map(UncheckedReport::reason));
     reasons.extend(snapshot.remote.failing());
     reasons.extend(snapshot.remote.replication_failing());
     reasons.extend(discarded(&snapshot.data_loss.discarded));
@@ -196,6 +201,8 @@ fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     reasons.extend(offline.map(|(broker, partitions)| offline_replicas(*broker, partitions)));
     reasons.extend(incomplete(&snapshot.data_loss.missing));
     reasons.extend(remote::unknown(snapshot));
+    let unavailable = unchecked::reports(snapshot).filter(|report| !report.needs_upgrade);
+    reasons.extend(unavailable.map(UncheckedReport::reason));
     reasons.extend(snapshot.remote.repairing());
     reasons
 }

@@ -161,6 +161,7 @@ mod tests {
             let report = json!({
                 "wallMs": 0,
                 "isDiskFull": false,
+                "quorumConfig": { "voters": "", "bootstrapServers": "" },
                 "metadataOffset": 1,
                 "fenced": [],
                 "interBrokerAddress": address,

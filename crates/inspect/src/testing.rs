@@ -61,6 +61,7 @@ pub(crate) fn snapshot(fenced: &[i32], topics: Vec<Topic>) -> ClusterSnapshot {
         quorum_configs: BTreeMap::new(),
         remote: crate::remote::ClusterRemoteStatus::default(),
         conditions: BTreeMap::new(),
+        unchecked_conditions: Vec::new(),
         has_unchecked_topics: false,
     }
 }

@@ -185,6 +185,16 @@ const reasons: Record<
     remedy:
       'Export the records that you need with “kcli debug dump-log --events”, then remove the directory “discarded” from the broker’s log directories.',
   },
+  discardedRecordsUnchecked: {
+    title: () => 'Discarded records could not be checked',
+    meaning: 'A broker has set aside records, and it is unknown whether the leader has them.',
+    remedy: 'If this lasts, check that the leaders respond, and run “kcli cluster health”.',
+  },
+  reportUnavailable: {
+    title: () => 'A broker could not be checked',
+    meaning: 'One of its reports has not arrived, so it may have faults that are not shown here.',
+    remedy: 'The details below name the report and the cause.',
+  },
   replicaOffline: {
     title: () => 'A broker cannot use some logs',
     meaning: 'They cannot be opened or written. A partition without another in-sync replica is unavailable.',

@@ -197,6 +197,16 @@ const es: typeof en = {
       remedy:
         'Exporta los registros que necesites con «kcli debug dump-log --events» y borra el directorio «discarded» de los directorios de logs del broker.',
     },
+    discardedRecordsUnchecked: {
+      title: () => 'No se han podido comprobar unos registros descartados',
+      meaning: 'Un broker ha apartado registros y no se sabe si el líder los tiene.',
+      remedy: 'Si persiste, comprueba que los líderes responden y ejecuta «kcli cluster health».',
+    },
+    reportUnavailable: {
+      title: () => 'No se ha podido comprobar un broker',
+      meaning: 'Falta uno de sus informes, así que puede tener fallos que no aparecen aquí.',
+      remedy: 'Los detalles indican el informe y la causa.',
+    },
     replicaOffline: {
       title: () => 'Un broker no puede usar algunos logs',
       meaning:

@@ -10,6 +10,7 @@ mod audit;
 mod balancer;
 mod charts;
 mod connections;
+mod data_loss;
 mod events;
 mod lag;
 mod redrive;
@@ -68,6 +69,7 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         }),
         "registry" => registry::answer(asking, body),
         "about" => call(asking, body, |asking, ()| ready(Ok(about::answer(&asking)))),
+        "data loss" => call(asking, body, |asking, ()| data_loss::answer(asking)),
         ConnectionListing::SUBJECT => call(asking, body, |asking, ()| connections::answer(asking)),
         RemoteBrokerStatus::SUBJECT => {
             call(asking, body, |asking, ()| remote::status::of_broker(asking))

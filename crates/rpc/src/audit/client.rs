@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use tonic::transport::Channel;
-use tonic::{Code, Request, Status, Streaming};
+use tonic::{Request, Status, Streaming};
 
 use super::model::{
     AuditError, AuditRange, AuditedReplica, BatchSummary, ChunkDigest, DataLossReport, PartitionId,
@@ -79,8 +79,7 @@ impl AuditClient {
         replicas.iter().map(read).collect()
     }
 
-    /// The records that the broker has lost or discarded. Empty if the broker's version does not support
-    /// the request.
+    /// The records that the broker has lost or discarded.
     ///
     /// # Errors
     /// [`Error::Unreachable`], also when there is no answer within `timeout`.
@@ -90,12 +89,8 @@ impl AuditClient {
     pub async fn data_loss(&self, timeout: Duration) -> Result<DataLossReport, Error> {
         let mut request = Request::new(wire::MissingRequest {});
         request.set_timeout(timeout);
-        let reply = match self.stub.clone().missing(request).await {
-            Err(status) if status.code() == Code::Unimplemented => {
-                return Ok(DataLossReport::default());
-            }
-            reply => reply.map_err(|status| Error::from_status(&status))?,
-        };
+        let reply = self.stub.clone().missing(request).await;
+        let reply = reply.map_err(|status| Error::from_status(&status))?;
         convert::data_loss_from_wire(reply.into_inner()).ok_or(Error::Malformed)
     }
 

@@ -1,6 +1,6 @@
 //! The subject `about`: what the console and `kcli` show of a broker beside the metadata.
 
-use config::server::{ListenerConfig, ServerConfig};
+use config::server::{ListenerConfig, QuorumVoters, ServerConfig};
 use rpc::transport::host_and_port;
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde_json::{Value, json};
@@ -63,7 +63,24 @@ fn condition(asking: &Asking) -> Value {
         "tlsWarnings": net::tls::file_warnings(state.core.clock.wall_ms()),
         "producerIds": producer_ids(asking),
         "strayLogs": stray_logs(asking),
+        "quorumConfig": quorum_config(&state.core.config.quorum),
     })
+}
+
+/// The values of `controller.quorum.voters` and `controller.quorum.bootstrap.servers`.
+fn quorum_config(quorum: &QuorumVoters) -> Value {
+    let (mut voters, mut servers) = (Vec::new(), Vec::new());
+    match quorum {
+        QuorumVoters::Embedded => {}
+        QuorumVoters::Voters(all) => {
+            voters.extend(
+                all.iter()
+                    .map(|voter| format!("{}@{}", voter.node_id, voter.endpoint)),
+            );
+        }
+        QuorumVoters::Bootstrap(all) => servers.extend(all.iter().map(ToString::to_string)),
+    }
+    json!({ "voters": voters.join(","), "bootstrapServers": servers.join(",") })
 }
 
 fn producer_ids(asking: &Asking) -> Value {

@@ -101,9 +101,10 @@ alerts! {
     LogDirOffline critical "0m"
         "raudal_log_dir_offline{@} == 1"
         "Log directory {{ $labels.dir }} on {{ $labels.instance }} is offline.";
-    // A partition keeps such a replica as its leader if no other is eligible. A failed directory has its own alert.
+    // A partition keeps such a replica as its leader if no other is eligible. It also fires beside `LogDirOffline`,
+    // which would otherwise hide the unusable logs of the broker's other directories.
     ReplicasOffline critical "5m"
-        "kafka_server_replicamanager_offlinereplicacount{@} > 0 unless on (job, instance) raudal_log_dir_offline{@} == 1"
+        "kafka_server_replicamanager_offlinereplicacount{@} > 0"
         "{{ $labels.instance }} cannot use the logs of {{ $value }} replicas.";
     DiskFull critical "0m"
         "raudal_disk_full{@} == 1"

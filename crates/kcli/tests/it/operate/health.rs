@@ -67,10 +67,39 @@ pub(super) fn a_node_that_ran_alone_is_unhealthy_with_a_file_of_three_voters(bin
     cluster
         .kcli("acl create ANONYMOUS describe-configs cluster --deny")
         .ok();
-    let health = cluster.kcli("cluster health --wait 60s").ok();
-    assert_eq!(health.stderr, "");
+    let health = cluster.kcli("cluster health").exits(10);
+    assert!(health.stderr.contains("add-voter"), "{}", health.stderr);
     let log = fs::read_to_string(cluster.path("dev/node-1/server.log")).expect("a log");
     assert!(!log.contains("api=DescribeConfigs"), "{log}");
+}
+
+pub(super) fn health_needs_only_describe_and_names_the_reports_that_it_lacks(binary: &Path) {
+    let cluster = Cluster::new(1);
+    cluster
+        .kcli(&format!("{} {AUTHORIZER}", cluster.start_line(binary)))
+        .ok();
+    cluster.kcli("topic create t -p 1 -r 1").ok();
+    for line in ["alter cluster", "describe-configs cluster --deny"] {
+        cluster.kcli(&format!("acl create ANONYMOUS {line}")).ok();
+    }
+    let health = cluster.kcli("cluster health --wait 60s").ok();
+    assert_eq!(health.stderr, "");
+
+    cluster
+        .kcli("acl create ANONYMOUS describe cluster --deny")
+        .ok();
+    let health = cluster.kcli("cluster health -o json").exits(10).json();
+    let reasons = health["reasons"].as_array().expect("reasons").iter();
+    let unavailable = reasons.filter(|reason| reason["code"] == "reportUnavailable");
+    let messages: Vec<_> = unavailable
+        .filter_map(|reason| reason["message"].as_str())
+        .collect();
+    assert_eq!(messages.len(), 2, "{health}");
+    for message in messages {
+        assert!(message.starts_with("cannot check broker 1"), "{message}");
+        // The console recognizes a denial by this name.
+        assert!(message.contains("AUTHORIZATION_FAILED"), "{message}");
+    }
 }
 
 pub(super) fn a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first(

@@ -33,6 +33,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
     health::{
         a_node_that_ran_alone_is_unhealthy_with_a_file_of_three_voters,
         a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first,
+        health_needs_only_describe_and_names_the_reports_that_it_lacks,
         cluster_snapshot_has_the_condition_of_a_real_broker,
     }
     host_maintenance::{
