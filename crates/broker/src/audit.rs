@@ -1,4 +1,5 @@
 //! Serves this broker's replicas to `kcli audit`. Reads stay below the high watermark and run on blocking threads.
+//! A segment in which a read finds damage is marked, so that it is repaired.
 
 use std::sync::Arc;
 
@@ -79,7 +80,16 @@ impl AuditSource for ReplicaAuditService {
         let id = range.partition;
         let found = self.state.core.partitions.get(id.topic_id, id.partition);
         let reading = found.ok_or(AuditError::Absent).and_then(|partition| {
-            let job = move || read(&partition, range);
+            let state = Arc::clone(&self.state);
+            let job = move || {
+                let portion = read(&partition, range);
+                if let Some(offset) = first_damage(&portion, range) {
+                    // The audit's read skips the log's own checks, so it has marked nothing.
+                    storage::scrub_step(partition.log(), offset);
+                    state.core.report_damage(&partition);
+                }
+                portion
+            };
             self.state
                 .core
                 .client_workers
@@ -167,6 +177,17 @@ fn read(partition: &Partition, range: AuditRange) -> Result<AuditPortion, AuditE
         checks_crc,
         found.next_offset,
     )
+}
+
+/// The offset at which a read has met damage. A portion lies within one segment, so one offset is enough.
+fn first_damage(portion: &Result<AuditPortion, AuditError>, range: AuditRange) -> Option<Offset> {
+    match portion {
+        Ok(portion) => {
+            let damaged = portion.batches.iter().find(|batch| batch.is_damaged);
+            damaged.map(|batch| batch.base_offset)
+        }
+        Err(error) => matches!(error, AuditError::Unreadable(_)).then_some(range.from_offset),
+    }
 }
 
 fn out_of_range(readable: &PartitionReadView) -> AuditError {

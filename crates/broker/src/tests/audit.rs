@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rpc::audit::{AuditError, AuditRange, AuditSource as _, PartitionId, ReplicaState};
+use rpc::audit::{
+    AuditError, AuditRange, AuditSource as _, MissingRecords, PartitionId, ReplicaState,
+};
 
 use super::*;
 use crate::audit::ReplicaAuditService;
@@ -104,7 +106,7 @@ async fn positions_tell_leaders_followers_and_strangers_apart() {
 }
 
 #[tokio::test]
-async fn a_deep_audit_names_the_damaged_batch() {
+async fn a_deep_audit_names_the_damaged_batch_and_marks_its_segment() {
     let (broker, id) = broker_with_batches().await;
     let path = Path::new("/data/t-0/00000000000000000000.log");
     let mut bytes = broker.disk.contents(path).expect("a segment");
@@ -116,4 +118,7 @@ async fn a_deep_audit_names_the_damaged_batch() {
     let replicas = ReplicaAuditService::new(Arc::clone(&broker.state));
     let found = read(&replicas, range(id, 0, 10)).await;
     assert_eq!(found, Ok((vec![0, 2, 4, 6, 8], vec![4])));
+    let report = replicas.data_loss().await.expect("a report");
+    let has_batch = |range: &MissingRecords| (range.from_offset..range.end_offset).contains(&4);
+    assert!(report.missing.iter().any(has_batch), "{report:?}");
 }

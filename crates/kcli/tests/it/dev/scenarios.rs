@@ -254,6 +254,33 @@ pub(super) fn an_audit_finds_the_batch_that_was_changed_on_one_replica(binary: &
     }
 }
 
+pub(super) fn audit_makes_brokers_repair_the_corrupt_segments_that_it_finds(binary: &Path) {
+    let cluster = Cluster::start(binary, 3);
+    let line = "topic create t --replica-assignment 1:2:3 -c segment.bytes=1048576";
+    cluster.kcli(line).ok();
+    // The damage is in two chunks of offsets.
+    cluster.kcli("perf produce t -n 40000 --size 100").ok();
+    cluster.kcli("dev stop 3 --timeout 60s").ok();
+    let files = fs::read_dir(cluster.path("dev/node-3/data/t-0")).expect("a log");
+    let mut segments: Vec<_> = files.map(|file| file.expect("listed").path()).collect();
+    segments.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
+    segments.sort();
+    let damaged = [&segments[0], &segments[segments.len() - 2]].map(|path| {
+        let intact = fs::read(path).expect("a segment");
+        let mut bytes = intact.clone();
+        bytes[100] ^= 1;
+        fs::write(path, bytes).expect("written");
+        (path, intact)
+    });
+    cluster.kcli("dev restart 3 --timeout 120s").ok();
+    cluster.kcli("audit t --deep").exits(11);
+    for (path, intact) in damaged {
+        testkit::eventually(testkit::TIMEOUT, || {
+            testkit::ok_if(fs::read(path).is_ok_and(|bytes| bytes == intact), path)
+        });
+    }
+}
+
 /// No other replica can lead, so the partition keeps its leader and a full ISR.
 pub(super) fn health_reports_the_only_replica_while_its_log_is_unusable(binary: &Path) {
     let cluster = Cluster::start(binary, 1);

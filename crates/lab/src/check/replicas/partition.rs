@@ -327,7 +327,19 @@ async fn compare(
                     .min(first.from_offset.saturating_add(CHUNK_OFFSETS)),
                 is_deep: span.is_deep,
             };
-            return pinpoint(sources, chunk).await;
+            let found = pinpoint(sources, chunk).await;
+            if span.is_deep {
+                // The result is the first fault. Brokers mark later ones as they read them.
+                join_all(streams.iter_mut().map(ReplicaDigests::verify_rest)).await;
+            }
+            // A broker may repair the damage before its batches are listed.
+            let mut damaged = sources.iter().zip(&chunks).filter_map(|(source, chunk)| {
+                Some((
+                    source.broker,
+                    ReplicaAuditError::corrupt(chunk.as_ref()?.damaged_offset?),
+                ))
+            });
+            return found.map_err(|error| damaged.next().unwrap_or(error));
         }
         audited.batches += first.batch_count;
         audited.bytes += first.bytes;
@@ -371,7 +383,7 @@ async fn pinpoint(
     let why = || {
         (
             sources.first().map_or(-1, |it| it.broker),
-            ReplicaAuditError::new("the replica changed during the audit"),
+            ReplicaAuditError::changed(),
         )
     };
     found.map(Some).ok_or_else(why)

@@ -34,6 +34,17 @@ impl ReplicaAuditError {
             is_damage: false,
         }
     }
+
+    pub(super) fn corrupt(offset: Offset) -> Self {
+        Self {
+            why: format!("the batch at offset {offset} does not match its checksum"),
+            is_damage: true,
+        }
+    }
+
+    pub(super) fn changed() -> Self {
+        Self::new("the replica changed during the audit")
+    }
 }
 
 impl From<rpc::audit::Error> for ReplicaAuditError {
@@ -278,6 +289,18 @@ pub(super) struct FetchedDigests {
 }
 
 impl ReplicaDigests {
+    /// Reads to the end, so that the broker finds and marks all damaged segments.
+    ///
+    /// # Errors
+    /// The first damage, or why the rest cannot be read.
+    pub(super) async fn verify_rest(&mut self) -> Result<()> {
+        let mut first = None;
+        while let Some(chunk) = self.next().await? {
+            first = first.or(chunk.damaged_offset);
+        }
+        first.map_or(Ok(()), |offset| Err(ReplicaAuditError::corrupt(offset)))
+    }
+
     /// The next digest; `None` at the end.
     pub(super) async fn next(&mut self) -> Result<Option<ChunkDigest>> {
         match self {
