@@ -12,7 +12,9 @@ use clap_complete::ArgValueCompleter;
 use client::Admin;
 use client::admin::{ConfigEntry, Resource};
 use futures_util::future::join_all;
-use lab::check::replicas::{self, AuditBroker, AuditRetention, PartitionAudit, ReplicaAuditState};
+use lab::check::replicas::{
+    self, AuditBroker, AuditMode, AuditRetention, PartitionAudit, ReplicaAuditState,
+};
 
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -55,7 +57,10 @@ pub(crate) async fn run(mut audit: AuditArgs, context: &CommandContext) -> Resul
     };
     let topic = topics::find(admin.client(), name).await?;
     let configs = configs(&admin, name).await;
-    refuse_compacted(&configs, name)?;
+    let mode = AuditMode {
+        is_deep: audit.deep,
+        is_compacted: is_compacted(&configs),
+    };
     let retention = AuditRetention::new(&configs, &admin);
     for wanted in &audit.partitions {
         if topic.partition(*wanted).is_none() {
@@ -87,8 +92,7 @@ pub(crate) async fn run(mut audit: AuditArgs, context: &CommandContext) -> Resul
         if context.interrupt.is_cancelled() {
             return Err(CommandFailure::reported(ExitReason::Interrupted));
         }
-        let audited =
-            replicas::audit(&topic, partition, &brokers, &retention, audit.deep, &bar).await;
+        let audited = replicas::audit(&topic, partition, &brokers, &retention, mode, &bar).await;
         all.push(audited);
     }
     bar.finish();
@@ -117,19 +121,10 @@ async fn configs(admin: &Admin, topic: &str) -> Vec<ConfigEntry> {
     configs.unwrap_or_default()
 }
 
-/// Each replica compacts its log on its own schedule, so compacted replicas differ legitimately.
-fn refuse_compacted(configs: &[ConfigEntry], topic: &str) -> Result {
+fn is_compacted(configs: &[ConfigEntry]) -> bool {
     let policy = configs
         .iter()
         .find(|config| config.name == "cleanup.policy");
     let policy = policy.and_then(|config| config.value.as_deref());
-    if policy.is_some_and(|policy| policy.contains("compact")) {
-        let message = format!(
-            "{topic} is compacted, so its replicas may differ: each replica compacts \
-                 independently"
-        );
-        return Err(CommandFailure::usage(message)
-            .hint("only topics with cleanup.policy=delete can be audited"));
-    }
-    Ok(())
+    policy.is_some_and(|policy| policy.contains("compact"))
 }

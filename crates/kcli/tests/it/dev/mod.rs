@@ -140,6 +140,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
         an_audit_finds_the_batch_that_was_changed_on_one_replica,
         health_reports_the_only_replica_while_its_log_is_unusable,
         audit_makes_brokers_repair_the_corrupt_segments_that_it_finds,
+        audit_compares_the_records_of_replicas_that_compact_independently,
         an_audit_tells_lost_records_from_those_that_retention_deletes,
         events_are_trimmed_once_a_follower_that_hangs_has_deleted_them_too,
     }

@@ -281,6 +281,55 @@ pub(super) fn audit_makes_brokers_repair_the_corrupt_segments_that_it_finds(bina
     }
 }
 
+pub(super) fn audit_compares_the_records_of_replicas_that_compact_independently(binary: &Path) {
+    let cluster = Cluster::new(3);
+    let start = cluster.start_line(binary);
+    cluster
+        .kcli(&format!("{start} -c log.cleaner.backoff.ms=100"))
+        .ok();
+    cluster.kcli("dev stop 3 --timeout 60s").ok();
+    let file = cluster.path("dev/node-3/server.properties");
+    let text = fs::read_to_string(&file).expect("written by kcli");
+    fs::write(&file, text.replace("backoff.ms=100", "backoff.ms=86400000")).expect("written");
+    cluster.kcli("dev restart 3 --timeout 120s").ok();
+    let line = "topic create t --replica-assignment 1:2:3 -c cleanup.policy=compact \
+                -c segment.ms=1 -c min.cleanable.dirty.ratio=0";
+    cluster.kcli(line).ok();
+    fs::write(cluster.path("value.txt"), "v\n").expect("written");
+    for key in ["a", "a", "a", "b", "c"] {
+        cluster
+            .kcli(&format!("produce t --key {key} value.txt"))
+            .ok();
+    }
+    let first_segment = |node| cluster.path(&format!("dev/node-{node}/data/t-0/{:020}.log", 0));
+    testkit::eventually(testkit::TIMEOUT, || {
+        let [compacted, original] = [1, 3].map(|node| fs::read(first_segment(node)).ok());
+        testkit::ok_if(compacted != original, "not compacted")
+    });
+    for how in ["", "--deep", "--fetch"] {
+        let same = cluster.kcli(&format!("audit t -o json {how}")).ok();
+        assert_eq!(same.json()["partitions"][0]["result"], "same", "{how}");
+    }
+
+    // Only broker 3 has the first record. With another key, no later record replaces it.
+    cluster.kcli("dev stop 3 --timeout 60s").ok();
+    let mut bytes = fs::read(first_segment(3)).expect("a segment");
+    let end = BatchHeader::parse(&bytes).expect("a batch").size_in_bytes();
+    assert_eq!(bytes[end - 4], b'a');
+    bytes[end - 4] = b'z';
+    let crc = crc32c(&bytes[21..end]);
+    bytes[17..21].copy_from_slice(&crc.to_be_bytes());
+    fs::write(first_segment(3), bytes).expect("written");
+    cluster.kcli("dev restart 3 --timeout 120s").ok();
+    let found = cluster.kcli("audit t -o json").exits(11).json();
+    let difference = &found["partitions"][0]["firstDifference"];
+    assert_eq!(difference["offset"], 0, "{found}");
+    assert_eq!(
+        difference["differs"][0],
+        "record missing without compaction"
+    );
+}
+
 /// No other replica can lead, so the partition keeps its leader and a full ISR.
 pub(super) fn health_reports_the_only_replica_while_its_log_is_unusable(binary: &Path) {
     let cluster = Cluster::start(binary, 1);

@@ -18,8 +18,10 @@ pub struct BatchVariant {
 /// The first position at which replicas differ.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaDifference {
-    /// The smallest base offset among the versions.
+    /// The smallest base offset among the versions, or in a compacted topic the offset of the record.
     pub offset: Offset,
+    /// In a compacted topic, what is wrong with the record.
+    pub record_fault: Option<&'static str>,
     /// The different versions of the batch, the one on most brokers first.
     pub versions: Vec<BatchVariant>,
 }
@@ -50,7 +52,11 @@ pub fn first(replicas: &[(i32, Vec<BatchSummary>)]) -> Option<ReplicaDifference>
         versions.sort_by_key(|version| std::cmp::Reverse(version.brokers.len()));
         let batches = versions.iter().filter_map(|version| version.batch);
         let offset = batches.map(|batch| batch.base_offset).min()?;
-        Some(ReplicaDifference { offset, versions })
+        Some(ReplicaDifference {
+            offset,
+            record_fault: None,
+            versions,
+        })
     })
 }
 
@@ -64,7 +70,7 @@ impl ReplicaDifference {
             let first = values.next();
             values.any(|value| Some(value) != first)
         };
-        let mut fields = Vec::new();
+        let mut fields = Vec::from_iter(self.record_fault);
         if batches().any(|batch| batch.is_none()) {
             fields.push("missing");
         }

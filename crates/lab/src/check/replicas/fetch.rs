@@ -6,7 +6,7 @@ use client::{Admin, Error, Result};
 use protocol::Str;
 use protocol::frame;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
-use protocol::records::{BatchHeader, verify_crc};
+use protocol::records::{Batch, BatchHeader, verify_crc};
 use rpc::audit::BatchSummary;
 use types::{ErrorCode, Offset, PartitionIndex};
 
@@ -53,6 +53,18 @@ pub async fn fetch_first_batch(
     Ok(records.map(|set| set.to_bytes()).unwrap_or_default())
 }
 
+pub(super) fn summary(Batch { header, bytes }: &Batch) -> BatchSummary {
+    BatchSummary {
+        base_offset: header.base_offset,
+        last_offset: header.last_offset(),
+        leader_epoch: header.partition_leader_epoch,
+        crc: header.crc,
+        size_bytes: u32::try_from(bytes.len()).unwrap_or(u32::MAX),
+        // The bytes are in memory, so the CRC costs little.
+        is_damaged: !verify_crc(bytes),
+    }
+}
+
 impl ReplicaFetchClient {
     /// The replica's log start offset and high watermark. The request needs an offset within its log.
     pub(super) async fn position(&self, at: Offset) -> Result<FetchedLogRange> {
@@ -66,43 +78,45 @@ impl ReplicaFetchClient {
     /// Batches from the one with offset `from` on, as many as one answer holds. None if there are none below the high
     /// watermark.
     pub(super) async fn batches(&self, from: Offset) -> Result<Vec<BatchSummary>> {
+        let (batches, _) = self.read(from).await?;
+        Ok(batches.iter().map(summary).collect())
+    }
+
+    /// As [`batches`](Self::batches), with their contents and the replica's high watermark.
+    pub(super) async fn read(&self, from: Offset) -> Result<(Vec<Batch>, Offset)> {
         let answer = self.fetch(from, PIECE_BYTES).await?;
-        let bytes = answer
+        let malformed = |reason| Error::Malformed {
+            what: format!(
+                "batch at offset {from} of {}-{}",
+                self.topic, self.partition
+            ),
+            reason,
+        };
+        if answer.preferred_read_replica >= 0 {
+            let other = answer.preferred_read_replica;
+            return Err(malformed(format!(
+                "the broker redirects to broker {other} instead"
+            )));
+        }
+        let mut rest = answer
             .records
             .map(|records| records.to_bytes())
             .unwrap_or_default();
         let mut batches = Vec::new();
-        let mut rest: &[u8] = &bytes;
-        while !rest.is_empty() {
-            let Ok(header) = BatchHeader::parse(rest) else {
-                // The last batch of an answer may be cut off; the next request begins with it.
-                break;
-            };
-            let size = header.size_in_bytes();
-            let Some((batch, behind)) = rest.split_at_checked(size) else {
-                break;
-            };
-            batches.push(BatchSummary {
-                base_offset: header.base_offset,
-                last_offset: header.last_offset(),
-                leader_epoch: header.partition_leader_epoch,
-                crc: header.crc,
-                size_bytes: u32::try_from(size).unwrap_or(u32::MAX),
-                // The bytes are in memory, so the CRC costs little.
-                is_damaged: !verify_crc(batch),
-            });
-            rest = behind;
+        // The last batch of an answer may be cut off; the next request begins with it.
+        while let Ok(header) = BatchHeader::parse(&rest)
+            && header.size_in_bytes() <= rest.len()
+        {
+            let bytes = rest.split_to(header.size_in_bytes());
+            batches.push(Batch { header, bytes });
         }
-        if batches.is_empty() && !bytes.is_empty() {
-            return Err(Error::Malformed {
-                what: format!(
-                    "batch at offset {from} of {}-{}",
-                    self.topic, self.partition
-                ),
-                reason: format!("{} bytes that are not a complete batch", bytes.len()),
-            });
+        if batches.is_empty() && !rest.is_empty() {
+            return Err(malformed(format!(
+                "{} bytes that are not a complete batch",
+                rest.len()
+            )));
         }
-        Ok(batches)
+        Ok((batches, answer.high_watermark))
     }
 
     async fn fetch(&self, offset: Offset, bytes: i32) -> Result<PartitionData> {

@@ -8,13 +8,13 @@ use rpc::audit::ChunkDigest;
 use types::{Offset, TopicId, TopicPartition};
 
 use super::difference::{self, ReplicaDifference};
+use super::record_scan;
 use super::retention::AuditRetention;
 use super::source::{
-    AuditBroker, AuditPartition, DigestRange, DigestSource, ReplicaAuditError, ReplicaDigests,
+    AuditBroker, AuditPartition, CHUNK_OFFSETS, DigestRange, DigestSource, ReplicaAuditError,
+    ReplicaDigests,
 };
 
-/// Offsets in one chunk. All batches are listed only for the first chunk that differs.
-const CHUNK_OFFSETS: i64 = 20_000;
 /// How often the replicas are asked for their high watermark: followers learn it a moment after the leader.
 const LOOKS_MAX: u32 = 20;
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -27,6 +27,15 @@ pub trait AuditProgress {
     fn begin(&self, partition: i32, from: Offset, end: Offset);
     /// This offset has been reached.
     fn at(&self, offset: Offset);
+}
+
+/// How replicas are compared.
+#[derive(Debug, Clone, Copy)]
+pub struct AuditMode {
+    /// Whether brokers recompute every checksum.
+    pub is_deep: bool,
+    /// Whether the topic is compacted. Its records are then compared instead of its batches.
+    pub is_compacted: bool,
 }
 
 /// The result for one partition.
@@ -87,7 +96,7 @@ pub async fn audit(
     partition: &Partition,
     brokers: &[AuditBroker],
     retention: &AuditRetention<'_>,
-    is_deep: bool,
+    mode: AuditMode,
     bar: &dyn AuditProgress,
 ) -> PartitionAudit {
     let which = AuditPartition {
@@ -110,7 +119,16 @@ pub async fn audit(
         let sources = positions(&which, partition, brokers, &mut audited).await;
         audited.compared = sources
             .iter()
-            .map(|it| (it.broker, it.method_name()))
+            .map(|it| {
+                (
+                    it.broker,
+                    if mode.is_compacted {
+                        "fetch"
+                    } else {
+                        it.method_name()
+                    },
+                )
+            })
             .collect();
         warn_about_starts(&which, partition.leader, &sources, retention, &mut audited).await;
         let starts = sources.iter().map(|it| it.position.log_start_offset);
@@ -122,9 +140,17 @@ pub async fn audit(
         let span = DigestRange {
             from,
             end: audited.end,
-            is_deep,
+            is_deep: mode.is_deep,
         };
-        match compare(&sources, span, bar, &mut audited).await {
+        (audited.batches, audited.bytes) = (0, 0);
+        let compared = if span.from >= span.end {
+            Ok(None)
+        } else if mode.is_compacted {
+            compare_compacted(&which, brokers, &sources, span, bar, &mut audited).await
+        } else {
+            compare(&sources, span, bar, &mut audited).await
+        };
+        match compared {
             Ok(Some(difference)) => {
                 audited.state = ReplicaAuditState::Differs(difference);
                 return audited;
@@ -285,6 +311,28 @@ fn other_starts(starts: &[(i32, Offset)], leader: i32) -> Vec<OtherStart> {
     others.map(other).collect()
 }
 
+async fn compare_compacted(
+    which: &AuditPartition,
+    brokers: &[AuditBroker],
+    sources: &[DigestSource],
+    span: DigestRange,
+    bar: &dyn AuditProgress,
+    audited: &mut PartitionAudit,
+) -> Result<Option<ReplicaDifference>, (i32, ReplicaAuditError)> {
+    bar.begin(audited.partition, span.from, span.end);
+    if span.is_deep {
+        let results = join_all(sources.iter().map(|source| source.verify(span))).await;
+        for (source, result) in sources.iter().zip(results) {
+            result.map_err(|error| (source.broker, error))?;
+        }
+    }
+    let replicas = sources.iter().filter_map(|source| {
+        let broker = brokers.iter().find(|broker| broker.id == source.broker)?;
+        Some(broker.fetch_client(which))
+    });
+    record_scan::compare(&replicas.collect::<Vec<_>>(), span, bar, audited).await
+}
+
 /// Compares digests chunk by chunk on all replicas, and then the batches of the first chunk that differs.
 async fn compare(
     sources: &[DigestSource],
@@ -292,10 +340,6 @@ async fn compare(
     bar: &dyn AuditProgress,
     audited: &mut PartitionAudit,
 ) -> Result<Option<ReplicaDifference>, (i32, ReplicaAuditError)> {
-    (audited.batches, audited.bytes) = (0, 0);
-    if span.from >= span.end {
-        return Ok(None);
-    }
     bar.begin(audited.partition, span.from, span.end);
     let opened = sources.iter().map(|source| async move {
         let opened = source.digests(span, CHUNK_OFFSETS).await;

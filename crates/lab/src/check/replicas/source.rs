@@ -15,6 +15,8 @@ use super::fetch::ReplicaFetchClient;
 
 /// How long the audit service may take to answer. After that the broker is read with Fetch requests.
 const SERVICE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Offsets in one chunk. All batches are listed only for the first chunk that differs.
+pub(super) const CHUNK_OFFSETS: i64 = 20_000;
 /// At most so many batches are listed for one chunk.
 const BATCHES_MAX: usize = 1_000_000;
 
@@ -160,12 +162,7 @@ impl AuditBroker {
                 }
             }
         }
-        let replica = ReplicaFetchClient {
-            admin: self.admin.clone(),
-            broker: self.id,
-            topic: which.topic.clone(),
-            partition: which.partition,
-        };
+        let replica = self.fetch_client(which);
         let first = self.first_offset(which).await?;
         let position = replica.position(first).await?;
         Ok(DigestSource {
@@ -176,6 +173,15 @@ impl AuditBroker {
             },
             method: DigestMethod::Fetch(replica),
         })
+    }
+
+    pub(super) fn fetch_client(&self, which: &AuditPartition) -> ReplicaFetchClient {
+        ReplicaFetchClient {
+            admin: self.admin.clone(),
+            broker: self.id,
+            topic: which.topic.clone(),
+            partition: which.partition,
+        }
     }
 
     /// Asks the leader for the log start offset: followers do not answer `ListOffsets`.
@@ -208,6 +214,16 @@ impl DigestSource {
         match self.method {
             DigestMethod::Service(..) => "audit",
             DigestMethod::Fetch(_) => "fetch",
+        }
+    }
+
+    /// Makes a broker with the audit service verify all its batches. A fetch does not verify those that it has cached.
+    pub(super) async fn verify(&self, span: DigestRange) -> Result<()> {
+        match self.method {
+            DigestMethod::Service(..) => {
+                self.digests(span, CHUNK_OFFSETS).await?.verify_rest().await
+            }
+            DigestMethod::Fetch(_) => Ok(()),
         }
     }
 
