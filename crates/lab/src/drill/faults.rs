@@ -1,4 +1,4 @@
-//! Faults that leave a node of `kcli dev` running: isolation, and a corrupt replica.
+//! Faults of a node of `kcli dev`: isolation, and damage to a replica.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -19,6 +19,10 @@ const FIRST_SEGMENT: &str = "00000000000000000000.log";
 /// of a batch that it has written and that is still in the page cache.
 const FLIPPED_BYTE: u8 = 8;
 const FLIPPED_BIT: u8 = 0x40;
+/// An entry of the offset index for the first record, whose position is in the middle of a batch header.
+const WRONG_OFFSET_ENTRY: [u8; 8] = [0, 0, 0, 0, 0, 0, 0, 1];
+/// An entry of the time index, according to which the segment's newest record is from 1970.
+const WRONG_TIME_ENTRY: [u8; 12] = [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1];
 
 /// Keeps a node cut off from all other nodes, until this value is dropped or this process ends.
 #[derive(Debug)]
@@ -83,6 +87,34 @@ impl CorruptedBatch {
         let file = RealDisk.open_to_read(&self.segment)?;
         Ok(file.read_at(&mut stored, 0)? == stored.len() && self.original == stored)
     }
+}
+
+/// Removes all files of a stopped broker's replica, and `partition_dir` itself unless `keeps_folder` is set.
+///
+/// # Errors
+/// The folder cannot be listed, or a file cannot be removed.
+pub fn remove_log_files(partition_dir: &Path, keeps_folder: bool) -> io::Result<()> {
+    if !keeps_folder {
+        return RealDisk.remove_dir(partition_dir);
+    }
+    for entry in RealDisk.list(partition_dir)? {
+        RealDisk.remove(&partition_dir.join(entry.name))?;
+    }
+    Ok(())
+}
+
+/// Replaces both indexes of the first segment of a stopped broker's replica with well-formed but wrong ones.
+///
+/// # Errors
+/// An index cannot be written.
+pub fn damage_indexes(partition_dir: &Path) -> io::Result<()> {
+    let segment = partition_dir.join(FIRST_SEGMENT);
+    RealDisk.replace(&segment.with_extension("index"), &WRONG_OFFSET_ENTRY, false)?;
+    RealDisk.replace(
+        &segment.with_extension("timeindex"),
+        &WRONG_TIME_ENTRY,
+        false,
+    )
 }
 
 #[cfg(test)]

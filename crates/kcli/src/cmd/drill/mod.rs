@@ -54,7 +54,7 @@ pub(crate) enum Command {
     #[command(mut_arg("target", |target| target.help(
         "The broker that gets the fault: leader, controller, both, follower, broker:N or random"
     )))]
-    Corrupt(Box<SickBrokerArgs>),
+    Corrupt(Box<sick_broker::DrillCorruptArgs>),
     /// Restart the brokers one at a time while producing
     RollingRestart(Box<rolling::DrillRollingRestartArgs>),
     /// Verify that the records acknowledged in an earlier drill can still be read
@@ -66,7 +66,8 @@ impl Command {
     fn cluster_dir(&self) -> dev::DevClusterDir {
         match self {
             Self::Kill(kill) => kill.cluster_dir().clone(),
-            Self::Isolate(args) | Self::Corrupt(args) => args.dev_dir.clone(),
+            Self::Isolate(args) => args.dev_dir.clone(),
+            Self::Corrupt(args) => args.common.dev_dir.clone(),
             Self::RollingRestart(rolling) => rolling.cluster_dir().clone(),
             Self::Verify(verify) => verify.place.clone(),
         }
@@ -86,8 +87,8 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         }
         Command::Corrupt(args) => {
             Box::pin(sick_broker::run(
-                SickBrokerFault::Corruption,
-                &args,
+                SickBrokerFault::Corruption(args.damage),
+                &args.common,
                 context,
             ))
             .await

@@ -153,6 +153,8 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
         drill_isolate_fails_over_and_heals,
         drill_isolates_and_kills_a_rack,
         drill_corrupt_is_found_and_rebuilt,
+        drill_corrupt_removes_a_replica_which_is_rebuilt,
+        drill_corrupt_damages_indexes_without_harm,
     }
     topic_policy::{
         a_topic_policy_is_applied_with_its_topics_and_reported,

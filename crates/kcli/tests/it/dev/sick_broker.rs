@@ -24,6 +24,20 @@ pub(crate) fn drill_corrupt_is_found_and_rebuilt(binary: &Path) {
     );
 }
 
+pub(crate) fn drill_corrupt_removes_a_replica_which_is_rebuilt(binary: &Path) {
+    let cluster = Cluster::start(binary, 3);
+    for damage in ["files", "folder"] {
+        let command = format!("corrupt --damage {damage}");
+        drill(&cluster, &command, &["restored", "replicaRebuilt"]);
+        cluster.kcli("cluster health --wait 60s").ok();
+    }
+}
+
+pub(crate) fn drill_corrupt_damages_indexes_without_harm(binary: &Path) {
+    let cluster = Cluster::start(binary, 3);
+    drill(&cluster, "corrupt --damage index", &["restored", "isrFull"]);
+}
+
 pub(crate) fn drill_isolates_and_kills_a_rack(binary: &Path) {
     let cluster = Cluster::new(4);
     let start = cluster.start_line(binary);

@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bytes::Bytes;
+use clap::ValueEnum;
 use client::Acks;
 use lab::check::replicas::fetch_first_batch;
 use lab::drill::{CorruptedBatch, DrillEventKind};
@@ -16,7 +18,46 @@ use crate::cmd::drill::topic_plan::DrillPartitionState;
 use crate::cmd::drill::watch::ObservedCluster;
 use crate::failure::{CommandFailure, Result};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// What `kcli drill corrupt` does to a replica.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum DrillDamage {
+    /// Flip a bit in a batch while the broker runs
+    Batch,
+    /// Stop the broker, and remove the replica's files
+    Files,
+    /// Stop the broker, and remove the replica's folder
+    Folder,
+    /// Stop the broker, and write wrong entries into the replica's indexes
+    Index,
+}
+
+impl DrillDamage {
+    pub(super) fn describe(self, partition: i32, broker: &str) -> String {
+        match self {
+            Self::Batch => format!("a bit of partition {partition} is flipped on {broker}"),
+            Self::Files => format!("the files of partition {partition} are removed from {broker}"),
+            Self::Folder => format!("the folder of partition {partition} is removed from {broker}"),
+            Self::Index => format!("the indexes of partition {partition} are damaged on {broker}"),
+        }
+    }
+
+    /// What the broker has to do.
+    pub(super) const fn expectation(self) -> &'static str {
+        match self {
+            Self::Batch => {
+                "the broker must find the damage, give up the leadership and repair the log"
+            }
+            Self::Files | Self::Folder => {
+                "the broker is stopped for the fault; after its restart, it must repair the log"
+            }
+            Self::Index => {
+                "the broker is stopped for the fault; after its restart, it must serve and keep all records"
+            }
+        }
+    }
+}
 
 /// The first partition that the broker leads.
 ///
@@ -59,7 +100,9 @@ pub(super) fn predict(
 pub(super) async fn run(progress: &mut FaultProgress<'_>) -> Result {
     let (node, state) = (progress.nodes[0].id, progress.cluster_state);
     let partition = choose_partition(state, node)?.index;
-    let batch = inject(progress, partition).await?;
+    let (dir, original) = prepare(progress, partition).await?;
+    let batch = CorruptedBatch::inject(&dir, original)
+        .map_err(|error| refusal(&format!("{}: {error}", dir.display())))?;
     progress.on_injected(node, "has a corrupt replica");
 
     // The drill's consumer has passed the batch, so only this read can reveal the damage.
@@ -100,10 +143,16 @@ pub(super) async fn run(progress: &mut FaultProgress<'_>) -> Result {
     Ok(())
 }
 
-/// Damages the first batch, once it is committed and all replicas are in sync.
-async fn inject(progress: &mut FaultProgress<'_>, partition: i32) -> Result<CorruptedBatch> {
+fn refusal(why: &str) -> CommandFailure {
+    CommandFailure::failed(format!("no fault was injected: {why}"))
+}
+
+/// Returns the replica's folder and its first batch, once that is committed and all replicas are in sync.
+pub(super) async fn prepare(
+    progress: &mut FaultProgress<'_>,
+    partition: i32,
+) -> Result<(PathBuf, Bytes)> {
     let (node, state) = (progress.nodes[0].id, progress.cluster_state);
-    let refusal = |why: &str| CommandFailure::failed(format!("no fault was injected: {why}"));
     let deadline = Instant::now() + REACTION_TIMEOUT;
     let original = loop {
         match fetch_first_batch(progress.admin, node, &state.topic, partition).await {
@@ -126,9 +175,7 @@ async fn inject(progress: &mut FaultProgress<'_>, partition: i32) -> Result<Corr
             "the leader has changed, or a replica is out of sync",
         ));
     }
-    let dir = partition_dir(progress, partition).await?;
-    CorruptedBatch::inject(&dir, original)
-        .map_err(|error| refusal(&format!("{}: {error}", dir.display())))
+    Ok((partition_dir(progress, partition).await?, original))
 }
 
 async fn partition_dir(progress: &FaultProgress<'_>, partition: i32) -> Result<PathBuf> {

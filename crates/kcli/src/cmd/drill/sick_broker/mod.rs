@@ -1,8 +1,9 @@
-//! `kcli drill isolate` and `kcli drill corrupt`: faults that leave a broker of `kcli dev` running.
+//! `kcli drill isolate` and `kcli drill corrupt`: faults of the network and the disk, for brokers of `kcli dev`.
 
 mod corrupt;
 mod isolate;
 mod progress;
+mod restart;
 
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use clap::Args;
 use client::Admin;
 use lab::cluster::LabNode;
 
+use self::corrupt::DrillDamage;
 use self::progress::FaultProgress;
 use super::args::{LoadArgs, duration};
 use super::cluster_state::DrillClusterState;
@@ -45,18 +47,28 @@ pub(crate) struct SickBrokerArgs {
     before: Option<Duration>,
 }
 
+/// The options of `kcli drill corrupt`.
+#[derive(Debug, Args)]
+pub(crate) struct DrillCorruptArgs {
+    #[command(flatten)]
+    pub(super) common: SickBrokerArgs,
+    /// What to damage
+    #[arg(long, value_name = "KIND", value_enum, default_value = "batch")]
+    pub(super) damage: DrillDamage,
+}
+
 /// The fault that a drill injects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SickBrokerFault {
     Isolation,
-    Corruption,
+    Corruption(DrillDamage),
 }
 
 impl SickBrokerFault {
     fn command(self) -> &'static str {
         match self {
             Self::Isolation => "isolate",
-            Self::Corruption => "corrupt",
+            Self::Corruption(_) => "corrupt",
         }
     }
 }
@@ -86,14 +98,19 @@ pub(super) async fn run(
                 preflight(&cluster_state, &ids, args.load.acks),
             )
         }
-        SickBrokerFault::Corruption => {
+        SickBrokerFault::Corruption(damage) => {
             let partition = corrupt::choose_partition(&cluster_state, ids[0])?;
-            let index = partition.index;
             (
-                format!("a bit of partition {index} is flipped on {target} after {before}"),
-                "the broker must find the damage, give up the leadership and repair the log"
-                    .to_owned(),
-                corrupt::predict(&cluster_state, partition, args.load.acks),
+                format!(
+                    "{} after {before}",
+                    damage.describe(partition.index, &target)
+                ),
+                damage.expectation().to_owned(),
+                if damage == DrillDamage::Batch {
+                    corrupt::predict(&cluster_state, partition, args.load.acks)
+                } else {
+                    preflight(&cluster_state, &ids, args.load.acks)
+                },
             )
         }
     };
@@ -138,7 +155,7 @@ impl SickBrokerArgs {
                 .hint("`kcli drill kill` works on any cluster"));
         };
         let is_rack = matches!(self.target, DrillTarget::Rack(_));
-        if is_rack && fault == SickBrokerFault::Corruption {
+        if is_rack && fault != SickBrokerFault::Isolation {
             let message = "--target selects a rack, but `kcli drill corrupt` damages one replica";
             return Err(CommandFailure::usage(message).hint("use --target broker:N"));
         }
@@ -175,7 +192,7 @@ impl SickBrokerArgs {
             session.finish().await?;
             return Err(CommandFailure::reported(ExitReason::Interrupted));
         }
-        if fault == SickBrokerFault::Isolation {
+        if fault != SickBrokerFault::Corruption(DrillDamage::Batch) {
             let planned = (cluster_state, &expected);
             look_again(admin, planned, &victims, self.load.acks, context).await?;
         }
@@ -190,13 +207,19 @@ impl SickBrokerArgs {
             session,
             events: Vec::new(),
             injected: Vec::new(),
+            is_stopped: false,
         };
         let steps = Box::pin(async {
             match fault {
                 SickBrokerFault::Isolation => {
                     isolate::run(&mut progress, self.isolation_time(), should_fail_over).await
                 }
-                SickBrokerFault::Corruption => corrupt::run(&mut progress).await,
+                SickBrokerFault::Corruption(DrillDamage::Batch) => {
+                    corrupt::run(&mut progress).await
+                }
+                SickBrokerFault::Corruption(damage) => {
+                    restart::run(&mut progress, damage, &self.dev_dir, self.duration).await
+                }
             }
         });
         // Dropping the steps ends an isolation.
@@ -205,6 +228,7 @@ impl SickBrokerArgs {
             let message = "the drill was interrupted";
             Err(CommandFailure::new(ExitReason::Interrupted, message))
         });
+        let result = result.and(restart::start_if_stopped(&mut progress, &self.dev_dir).await);
         let not_healed = match result {
             Err(failure) if progress.injected.is_empty() => return Err(failure),
             result => result.err().map(|failure| failure.message),

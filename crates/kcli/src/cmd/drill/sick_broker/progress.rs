@@ -27,6 +27,8 @@ pub(super) struct FaultProgress<'a> {
     pub(super) session: DrillSession,
     pub(super) events: Vec<DrillEvent>,
     pub(super) injected: Vec<InjectedFault>,
+    /// Whether the drill has to start its broker again.
+    pub(super) is_stopped: bool,
 }
 
 impl FaultProgress<'_> {
