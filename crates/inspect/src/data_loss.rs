@@ -9,11 +9,13 @@ use client::metadata::Cluster;
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
 use rpc::audit::{MissingRecords, PartitionId};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use types::{LeaderEpoch, Offset, TopicPartition};
 
-use crate::{UncheckedReport, loss_reports};
+use crate::{RAUDAL_VERSION, UncheckedReport, loss_reports};
 
+/// From this level of `raudal.version`, an unclean election accepts a loss in a partition that has a leader.
+const ACCEPTS_LOSS_LEVEL: i16 = 15;
 /// How many notes about discarded records are compared with their leaders at once.
 const CHECKS_AT_ONCE: usize = 64;
 
@@ -33,9 +35,10 @@ pub struct ReplicaDataLoss {
 /// What the live brokers know about lost records.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterDataLoss {
-    /// Records whose segment files were removed, in order of partition.
+    /// Records whose segment files are missing or damaged, in order of partition.
     pub missing: Vec<ReplicaDataLoss>,
-    /// Records that a broker has truncated or set aside, and that the partition's leader does not have.
+    /// Records that a broker has truncated or set aside, and that the partition's leader does not have, in order of
+    /// partition.
     pub discarded: Vec<ReplicaDataLoss>,
     /// How many further ranges of discarded records could not be compared with their leaders' logs.
     pub unchecked_count: usize,
@@ -45,10 +48,15 @@ pub struct ClusterDataLoss {
     pub offline: BTreeMap<i32, Vec<TopicPartition>>,
     /// The live brokers whose reports are not included.
     pub unchecked_brokers: Vec<UncheckedReport>,
+    /// Whether a loss is reported that can be accepted only after `kcli cluster upgrade`.
+    pub needs_upgrade: bool,
 }
 
 /// Asks all live brokers, which needs `Describe` on the cluster.
-pub(crate) async fn data_loss(
+///
+/// # Cancel safety
+/// Cancel-safe.
+pub async fn data_loss(
     admin: &Admin,
     cluster: &ClusterDescription,
     topics: &Cluster,
@@ -117,7 +125,19 @@ pub(crate) async fn data_loss(
     }
     loss.discarded.sort();
     loss.missing.sort();
+    let has_loss =
+        !loss.missing.is_empty() || !loss.discarded.is_empty() || loss.unchecked_count > 0;
+    loss.needs_upgrade = has_loss && is_level_too_low(admin, within).await;
     loss
+}
+
+/// This affects only advice, so it is `false` without a response.
+async fn is_level_too_low(admin: &Admin, within: Duration) -> bool {
+    let Ok(Ok(versions)) = timeout(within, admin.api_versions(None)).await else {
+        return false;
+    };
+    let level = versions.finalized_features.get(RAUDAL_VERSION);
+    level.is_some_and(|level| *level < ACCEPTS_LOSS_LEVEL)
 }
 
 /// Whether the records that end in `last_epoch` are absent from the leader's log; `None` if the request has failed. A

@@ -18,6 +18,7 @@ pub mod data_loss;
 pub mod group_records;
 pub mod groups;
 mod health;
+pub mod loss_preview;
 mod loss_reports;
 pub mod min_isr;
 pub mod numbers;

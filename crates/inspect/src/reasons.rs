@@ -9,7 +9,7 @@ use types::TopicPartition;
 use utoipa::ToSchema;
 
 use crate::controllers::{LOSS, REMEDY};
-use crate::data_loss::ReplicaDataLoss;
+use crate::data_loss::{ClusterDataLoss, ReplicaDataLoss};
 use crate::partition_faults::{self, PartitionFault, PartitionFaultKind};
 use crate::topics::is_internal;
 use crate::{
@@ -27,9 +27,9 @@ const RECOVERY_REMEDY: &str = "start all brokers; if that is not enough or they 
                                elect-unclean TOPIC` elects the most complete live replica, and may lose records";
 const OFFLINE_REMEDY: &str =
     "remove the cause that the broker has logged, and restart it if the replicas stay offline";
-const DISCARDED_REMEDY: &str = "a log that was set aside is in a `-stray` directory, which `kcli \
-    debug dump-log --events` reads; to accept the loss, remove the directory `discarded` from \
-    that broker's log directories";
+const MISSING_ADVICE: &str = "the broker repairs them from any live replica that has them, so start all replicas; if none has them,";
+const DISCARDED_ADVICE: &str = "a log that was set aside is in a `-stray` directory, which `kcli debug dump-log --events` reads; \
+    then remove that directory or";
 
 /// A reason why the cluster is unhealthy, or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
@@ -125,13 +125,13 @@ pub(crate) fn summary(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReas
     reasons.extend(outdated.map(UncheckedReport::reason));
     reasons.extend(snapshot.remote.failing());
     reasons.extend(snapshot.remote.replication_failing());
-    reasons.extend(discarded(&snapshot.data_loss.discarded));
+    reasons.extend(discarded(&snapshot.data_loss));
     if let count @ 1.. = snapshot.data_loss.unchecked_count {
         let message = format!(
             "logs that were set aside and could not be compared with their leaders: {count}"
         );
         reasons.push(HealthReason {
-            remedy: Some(DISCARDED_REMEDY.to_owned()),
+            remedy: Some(loss_remedy(DISCARDED_ADVICE, &snapshot.data_loss)),
             ..HealthReason::new("discardedRecordsUnchecked", message)
         });
     }
@@ -199,12 +199,26 @@ fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     reasons.extend(full_disks);
     let offline = snapshot.data_loss.offline.iter();
     reasons.extend(offline.map(|(broker, partitions)| offline_replicas(*broker, partitions)));
-    reasons.extend(incomplete(&snapshot.data_loss.missing));
+    let missing = incomplete(&snapshot.data_loss.missing).into_iter();
+    reasons.extend(missing.map(|reason| HealthReason {
+        remedy: Some(loss_remedy(MISSING_ADVICE, &snapshot.data_loss)),
+        ..reason
+    }));
     reasons.extend(remote::unknown(snapshot));
     let unavailable = unchecked::reports(snapshot).filter(|report| !report.needs_upgrade);
     reasons.extend(unavailable.map(UncheckedReport::reason));
     reasons.extend(snapshot.remote.repairing());
     reasons
+}
+
+/// Continues the advice with the command that accepts a loss.
+fn loss_remedy(advice: &str, loss: &ClusterDataLoss) -> String {
+    let upgrade = if loss.needs_upgrade {
+        "`kcli cluster upgrade` and then "
+    } else {
+        ""
+    };
+    format!("{advice} accept the loss with {upgrade}`kcli partition elect-unclean TOPIC/N`")
 }
 
 /// One reason for each of the first replicas that lack records, and one that counts the others.
@@ -257,7 +271,8 @@ fn list_replicas(mut descriptions: impl ExactSizeIterator<Item = String>) -> Str
 }
 
 /// One reason for each broker that has discarded records which the leaders lack.
-fn discarded(records: &[ReplicaDataLoss]) -> Vec<HealthReason> {
+fn discarded(loss: &ClusterDataLoss) -> Vec<HealthReason> {
+    let records = &loss.discarded;
     let brokers: BTreeSet<i32> = records.iter().map(|range| range.broker).collect();
     let reason = |broker| {
         let mut own: Vec<_> = records
@@ -274,7 +289,7 @@ fn discarded(records: &[ReplicaDataLoss]) -> Vec<HealthReason> {
             list_replicas(named)
         );
         HealthReason {
-            remedy: Some(DISCARDED_REMEDY.to_owned()),
+            remedy: Some(loss_remedy(DISCARDED_ADVICE, loss)),
             ..HealthReason::new("recordsDiscarded", message).blames([broker])
         }
     };
@@ -488,6 +503,31 @@ mod tests {
             messages(&reasons[NAMED_REPLICAS_MAX..]),
             ["41 more replicas lack records"]
         );
+    }
+
+    #[test]
+    fn the_remedy_for_lost_records_names_the_commands_that_accept_the_loss() {
+        let mut snapshot = snapshot(&[], Vec::new());
+        let lost = ReplicaDataLoss {
+            partition: TopicPartition::new("t", 0),
+            broker: 1,
+            from_offset: 0,
+            end_offset: 1,
+        };
+        snapshot.data_loss.missing = vec![lost.clone()];
+        snapshot.data_loss.discarded = vec![lost];
+        for needs_upgrade in [false, true] {
+            snapshot.data_loss.needs_upgrade = needs_upgrade;
+            let reasons = summary(&snapshot, 0);
+            assert_eq!(reasons.len(), 2);
+            for remedy in reasons
+                .into_iter()
+                .map(|reason| reason.remedy.expect("a remedy"))
+            {
+                assert!(remedy.contains("kcli partition elect-unclean"), "{remedy}");
+                assert_eq!(remedy.contains("kcli cluster upgrade"), needs_upgrade);
+            }
+        }
     }
 
     #[test]

@@ -183,7 +183,7 @@ const reasons: Record<
     title: () => 'A broker has discarded records',
     meaning: 'It has truncated or set aside records that the leader lacks.',
     remedy:
-      'Export the records that you need with “kcli debug dump-log --events”, then remove the directory “discarded” from the broker’s log directories.',
+      'Export the records that you need with “kcli debug dump-log --events”, then remove the “-stray” directory, or accept the loss with “kcli partition elect-unclean”.',
   },
   discardedRecordsUnchecked: {
     title: () => 'Discarded records could not be checked',
@@ -203,7 +203,8 @@ const reasons: Record<
   recordsMissing: {
     title: () => 'Log files are missing or damaged',
     meaning: 'A replica has lost records that it had stored.',
-    remedy: 'The details below list the missing records. Other replicas may still have them.',
+    remedy:
+      'Start all replicas, so that the broker can repair its log. If none has the records, “kcli partition elect-unclean” accepts the loss; after an upgrade, run “kcli cluster upgrade” first.',
   },
 };
 

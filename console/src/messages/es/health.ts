@@ -195,7 +195,7 @@ const es: typeof en = {
       title: () => 'Un broker ha descartado registros',
       meaning: 'Ha truncado o apartado registros que el líder no tiene.',
       remedy:
-        'Exporta los registros que necesites con «kcli debug dump-log --events» y borra el directorio «discarded» de los directorios de logs del broker.',
+        'Exporta los registros que necesites con «kcli debug dump-log --events». Después, borra el directorio «-stray» o acepta la pérdida con «kcli partition elect-unclean».',
     },
     discardedRecordsUnchecked: {
       title: () => 'No se han podido comprobar unos registros descartados',
@@ -217,7 +217,8 @@ const es: typeof en = {
     recordsMissing: {
       title: () => 'Hay archivos de log perdidos o dañados',
       meaning: 'Una réplica ha perdido registros que tenía guardados.',
-      remedy: 'Los detalles indican qué registros faltan. Puede que otras réplicas aún los tengan.',
+      remedy:
+        'Arranca todas las réplicas para que el broker repare su log. Si ninguna tiene los registros, «kcli partition elect-unclean» acepta la pérdida; tras una actualización, ejecuta antes «kcli cluster upgrade».',
     },
   },
   other: 'Otro problema',

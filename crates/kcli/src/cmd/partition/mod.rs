@@ -2,6 +2,7 @@
 
 mod cancel;
 mod elect;
+mod elect_unclean;
 mod list;
 mod r#move;
 pub(crate) mod moves;
@@ -39,8 +40,8 @@ pub(crate) enum Command {
     /// Run a preferred leader election: return leadership to the first replica of each partition
     #[command(after_help = elect::EXAMPLES)]
     ElectPreferred(elect::ElectPreferredArgs),
-    /// Run an unclean leader election for offline partitions, which can lose records
-    ElectUnclean(elect::ElectUncleanArgs),
+    /// Run an unclean leader election: accept the loss of records in offline or damaged partitions
+    ElectUnclean(elect_unclean::ElectUncleanArgs),
     /// Balance replicas and leaders across brokers and racks, after a preview and a confirmation
     #[command(after_help = rebalance::EXAMPLES)]
     Rebalance(rebalance::PartitionRebalanceArgs),
@@ -63,7 +64,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::SetReplicationFactor(set) => replication_factor::run(set, context).await,
         Command::Transfer(transfer) => transfer::run(transfer, context).await,
         Command::ElectPreferred(elect) => elect::preferred(elect, context).await,
-        Command::ElectUnclean(elect) => elect::unclean(elect, context).await,
+        Command::ElectUnclean(elect) => elect_unclean::run(elect, context).await,
         Command::Rebalance(rebalance) => rebalance::run(rebalance, context).await,
         Command::Status(status) => status::run(status, context).await,
         Command::Cancel(cancel) => cancel::run(cancel, context).await,

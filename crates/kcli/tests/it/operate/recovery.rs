@@ -7,6 +7,30 @@ use testkit::{eventually, ok_if};
 
 use crate::cluster::Cluster;
 
+pub(super) fn elect_unclean_previews_the_offsets_that_an_only_replica_has_lost(binary: &Path) {
+    let cluster = Cluster::start(binary, 1);
+    cluster
+        .kcli("topic create t -p 1 -r 1 -c segment.ms=1")
+        .ok();
+    for _ in 0..3 {
+        cluster.kcli("perf produce t -n 1 --size 10").ok();
+    }
+    let intact = cluster
+        .kcli("partition elect-unclean t --dry-run -o json")
+        .ok();
+    assert_eq!(intact.json(), serde_json::json!([]));
+    cluster.kcli("dev stop --timeout 60s").ok();
+    fs::remove_file(cluster.path("dev/node-1/data/t-0/00000000000000000001.log")).expect("removed");
+    cluster.kcli("dev restart 1 --timeout 120s").ok();
+    let health = cluster.kcli("cluster health").exits(10).stderr;
+    assert!(health.contains("kcli partition elect-unclean"), "{health}");
+    let preview = cluster.kcli("partition elect-unclean t").exits(5).stderr;
+    assert!(
+        preview.contains("offsets 1-1 would be given up"),
+        "{preview}"
+    );
+}
+
 pub(super) fn durable_topics_return_from_a_power_cut_and_health_says_why_others_do_not(
     binary: &Path,
 ) {
