@@ -15,10 +15,12 @@ use crate::executor::throttler::IoThrottler;
 use crate::state::BrokerState;
 
 const RATE_KEY: &str = "raudal.scrub.bytes.per.second";
-/// How often the thread checks whether a pass is due. It also waits this long first, because a broker that has just
-/// started needs its disks to catch up.
-const CHECK_INTERVAL: Duration = Duration::from_hours(1);
-const PASS_PAUSE_MS: i64 = 24 * 60 * 60 * 1000;
+const PASS_PAUSE: Duration = Duration::from_hours(24);
+/// The pause ends early if the rate allows this many bytes within it. That takes more than 10 GB/s, so only tests see it.
+const PASS_PAUSE_BYTES: f64 = 1e15;
+/// How often in each pause the thread checks whether a pass is due. It also waits for the first check, because a broker
+/// that has just started needs its disks to catch up.
+const CHECKS_PER_PAUSE: u32 = 24;
 /// A crash loses at most this much of a pass.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_mins(1);
 /// Each read is charged at least this much, so that many small logs cause no burst of reads.
@@ -44,7 +46,10 @@ impl LogScrubberThread {
             state
                 .scrub_completed_ms
                 .store(progress.completed_ms, Ordering::Relaxed);
-            while throttler.wait(CHECK_INTERVAL).is_continue() {
+            while throttler
+                .wait(pass_pause(&state) / CHECKS_PER_PAUSE)
+                .is_continue()
+            {
                 scrub_if_due(&state, &throttler, &mut progress);
             }
         })?;
@@ -76,7 +81,9 @@ pub(crate) fn scrub_if_due(
         .clock
         .wall_ms()
         .saturating_sub(progress.completed_ms);
-    let is_pausing = progress.position.is_none() && (0..PASS_PAUSE_MS).contains(&age_ms);
+    let is_pausing = progress.position.is_none()
+        && u64::try_from(age_ms)
+            .is_ok_and(|age_ms| Duration::from_millis(age_ms) < pass_pause(state));
     if is_pausing || rate(state).is_none() {
         return;
     }
@@ -139,6 +146,12 @@ fn checkpoint(state: &BrokerState, progress: &ScrubProgress) {
     if let Err(error) = state.core.log_dirs.write_scrub_progress(progress) {
         warn!(%error, "cannot write the scrubber checkpoint");
     }
+}
+
+fn pass_pause(state: &BrokerState) -> Duration {
+    rate(state).map_or(PASS_PAUSE, |rate| {
+        PASS_PAUSE.min(Duration::from_secs_f64(PASS_PAUSE_BYTES / rate))
+    })
 }
 
 /// Bytes per second; `None` if scrubbing is disabled.
