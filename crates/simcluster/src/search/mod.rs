@@ -7,6 +7,8 @@
 
 mod damage;
 mod faults;
+mod file_damage;
+mod integrity;
 mod mirroring;
 mod plan;
 mod schedule;
@@ -42,6 +44,8 @@ pub(crate) async fn run(args: &SearchArgs) -> Result<()> {
     let schedule = FaultSchedule::new(&args.without);
     if args.mirror {
         Box::pin(mirroring::run(&schedule)).await?;
+    } else if args.damage {
+        Box::pin(integrity::run(&schedule, args.intact)).await?;
     } else {
         Box::pin(run_workloads(args, &schedule)).await?;
     }

@@ -38,6 +38,12 @@ pub(crate) struct SearchArgs {
     /// Run a mirror that preserves offsets between two clusters
     #[arg(long, conflicts_with_all = ["scenario", "workloads", "faults", "overlap"])]
     pub(super) mirror: bool,
+    /// Damage any files of a small cluster, and account for every committed record
+    #[arg(long, conflicts_with_all = ["scenario", "workloads", "faults", "overlap", "mirror"])]
+    pub(super) damage: bool,
+    /// Run the histories of --damage without their damage, as a control
+    #[arg(long, requires = "damage")]
+    pub(super) intact: bool,
     /// Run these workloads instead of drawing some
     #[arg(
         long,
