@@ -40,6 +40,12 @@ pub struct StrayLogUsage {
     pub kept_count: u64,
     /// The largest of those.
     pub largest_kept: Vec<StrayLogDescription>,
+    /// How many topics that the metadata lack have stray logs there.
+    #[serde(default)]
+    pub unknown_topic_count: usize,
+    /// The names of the first of them.
+    #[serde(default)]
+    pub unknown_topics: Vec<String>,
 }
 
 /// A stray log that its broker keeps.

@@ -45,6 +45,7 @@ pub mod topic_policy;
 pub mod topics;
 pub mod transactions;
 mod unchecked;
+mod unknown_topics;
 
 pub use broker_conditions::BrokerCondition;
 pub use cluster_snapshot::{ClusterSnapshot, is_log_dir_full};

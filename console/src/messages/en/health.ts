@@ -156,6 +156,11 @@ const reasons: Record<
     meaning: 'A broker cannot read the records that were uploaded to another bucket.',
     remedy: 'Set the same raudal.remote.url on every node.',
   },
+  topicsUnknown: {
+    title: () => 'Warning: brokers have logs of unknown topics',
+    meaning: 'The metadata lack these topics, as after a restore from an older backup.',
+    remedy: 'Restore a newer backup, or export the records and remove the -stray directories.',
+  },
   tlsFileOutdated: {
     title: () => 'Warning: a TLS file needs renewal',
     meaning:

@@ -166,6 +166,11 @@ const es: typeof en = {
       meaning: 'Un broker no puede leer los registros que se subieron a otro bucket.',
       remedy: 'Configura el mismo raudal.remote.url en todos los nodos.',
     },
+    topicsUnknown: {
+      title: () => 'Aviso: hay brokers con logs de topics desconocidos',
+      meaning: 'Estos topics faltan en los metadatos, como tras restaurar una copia de seguridad anterior.',
+      remedy: 'Restaura una copia más reciente, o exporta los registros y elimina los directorios -stray.',
+    },
     tlsFileOutdated: {
       title: () => 'Aviso: hay que renovar un archivo de TLS',
       meaning:

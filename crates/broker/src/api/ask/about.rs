@@ -101,6 +101,7 @@ fn producer_ids(asking: &Asking) -> Value {
 }
 
 fn stray_logs(asking: &Asking) -> Value {
+    const NAMED_TOPICS_MAX: usize = 20;
     let report = asking.state.replication.strays.report();
     let kept = report.kept.iter().map(|kept| {
         json!({
@@ -109,11 +110,14 @@ fn stray_logs(asking: &Asking) -> Value {
             "reason": kept.reason.to_string(),
         })
     });
+    let unknown = report.unknown_topics.iter().take(NAMED_TOPICS_MAX);
     json!({
         "count": report.count,
         "bytes": report.size_bytes,
         "keptCount": report.kept_count,
         "largestKept": kept.collect::<Vec<_>>(),
+        "unknownTopicCount": report.unknown_topics.len(),
+        "unknownTopics": unknown.map(|name| &**name).collect::<Vec<_>>(),
     })
 }
 

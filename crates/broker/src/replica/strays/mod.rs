@@ -56,6 +56,8 @@ pub(crate) struct StrayLogReport {
     pub(crate) kept_count: usize,
     /// The largest of those.
     pub(crate) kept: Vec<KeptStrayLog>,
+    /// The topics that the metadata lack, and whose deletion no broker has seen.
+    pub(crate) unknown_topics: BTreeSet<Arc<str>>,
 }
 
 /// A stray log that is not about to be deleted.
@@ -199,6 +201,11 @@ fn carry_out(
             && let Err(error) = state.core.log_dirs.keep_stray(&log.path)
         {
             warn!(%error, "cannot mark a stray log");
+        }
+        let is_known = |id| state.core.image().topic_by_id(id).is_some();
+        if reason == Some(StrayKeepReason::UnknownPartition) && !log.topic_id.is_some_and(is_known)
+        {
+            (report.unknown_topics).insert(Arc::clone(&log.partition.topic));
         }
         report.count += 1;
         report.size_bytes += log.size_bytes;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use inspect::ClusterSnapshot;
+use inspect::{ClusterHealth, ClusterSnapshot};
 use storage::disk::Disk as _;
 use tokio::time::sleep;
 
@@ -116,5 +116,10 @@ async fn a_stray_log_of_a_topic_that_a_restore_has_lost_is_kept() -> Result<()> 
     let other = TrackedTopic::create(&cluster, "orders", &[1], "").await?;
     let names = [other.name.clone()];
     only_result(other.admin.delete_topics(&names).await?)?;
-    check_kept(&cluster, 1, "does not know").await
+    check_kept(&cluster, 1, "does not know").await?;
+    let snapshot = Box::pin(ClusterSnapshot::take(&other.admin)).await?;
+    let warnings = ClusterHealth::of(&snapshot, 0).warnings;
+    let is_named = (warnings.iter()).any(|warning| warning.message.ends_with("lack: orders"));
+    check!("M9", is_named, "the warnings are {warnings:?}");
+    Ok(())
 }
