@@ -9,6 +9,7 @@
 //! metadata show it, so lost responses and concurrent `DeleteRecords` requests need no handling of their own.
 
 mod collector;
+mod lost_segments;
 mod retention;
 
 use std::ops::Range;
@@ -19,10 +20,11 @@ use metadata::{RemoteObjectId, TieredState, TieringMode};
 use types::{ExponentialBackoff, LeaderEpoch, Offset, TimestampMs, TopicId};
 
 use crate::{
-    LocalLogView, LocalSegment, RemoteManifest, RemoteObject, RetentionLimits, TieringPolicy,
-    UploadedSegment,
+    LocalLogView, LocalSegment, RemoteManifest, RemoteObject, RemoteSegment, RetentionLimits,
+    TieringPolicy, UploadedSegment,
 };
 use collector::GarbageCollector;
+use lost_segments::LostSegments;
 
 /// What the archiver decides from.
 #[derive(Clone, Copy, Debug)]
@@ -102,6 +104,7 @@ pub struct PartitionArchiver {
     must_rewrite: bool,
     pending: Option<PendingManifest>,
     collector: GarbageCollector,
+    lost: LostSegments,
     /// Whether the cleaner has passed the end of a copy, so that the copy cannot be continued.
     must_replace: bool,
     /// Whether the bucket has lost the committed manifest, so that the whole log is uploaded again.
@@ -136,6 +139,7 @@ impl PartitionArchiver {
             must_rewrite: false,
             pending: None,
             collector: GarbageCollector::default(),
+            lost: LostSegments::default(),
             must_replace: false,
             is_manifest_lost: false,
             inherited_end: None,
@@ -156,6 +160,9 @@ impl PartitionArchiver {
             let mut local_start = retention::local_start_offset(state, input);
             if self.is_unverified(state, input) || self.is_manifest_lost {
                 local_start = local_start.min(state.start_offset);
+            }
+            if let Some(lost) = self.lost.first_local(state, input) {
+                local_start = local_start.min(lost.base_offset.max(state.start_offset));
             }
             if local_start > input.log.start_offset {
                 return Some(ArchiverAction::TrimLocal(local_start));
@@ -193,12 +200,19 @@ impl PartitionArchiver {
         (self.manifest, self.released) = (Some(manifest), None);
     }
 
-    /// Makes a new manifest due, in case the bucket has lost the committed one.
+    /// Makes a listing and a new manifest due, in case the bucket has lost objects.
     pub const fn rewrite_manifest(&mut self) {
         self.must_rewrite = true;
+        self.lost.check_at(TimestampMs::MIN);
     }
 
-    /// Whether that manifest is not committed yet.
+    /// The committed segments that lacked an object at the last listing, and have not been uploaded again.
+    #[must_use]
+    pub fn lost_segments(&self) -> &[RemoteSegment] {
+        self.lost.all()
+    }
+
+    /// Whether the manifest that [`PartitionArchiver::rewrite_manifest`] has asked for is not committed yet.
     #[must_use]
     pub const fn is_rewriting(&self) -> bool {
         self.must_rewrite
@@ -251,6 +265,17 @@ impl PartitionArchiver {
         let (Some(state), Some(first)) = (input.state, uploaded.first()) else {
             return;
         };
+        let is_replacement = state.mode == TieringMode::Tiered
+            && !self.is_manifest_lost
+            && first.segment.base_offset < state.end_offset;
+        if is_replacement {
+            if self.lost.accept_replacement(&first.segment, first.has_gaps) {
+                self.prepare_manifest(state, true, uploaded, input.policy);
+            } else {
+                self.collector.discard(&first.segment, input.now_ms);
+            }
+            return;
+        }
         let is_whole_log = first.segment.base_offset <= state.start_offset;
         if is_whole_log {
             self.clean_period = Some(input.now_ms / input.policy.erasure_ms);
@@ -275,6 +300,8 @@ impl PartitionArchiver {
     pub fn on_listed(&mut self, objects: &[RemoteObject], input: &ArchiverInput<'_>) {
         if let Some(manifest) = &self.manifest {
             self.collector.on_listed(objects, manifest, input);
+            let generation = self.last_id.generation;
+            self.lost.on_listed(objects, manifest, generation, input);
         }
     }
 
@@ -298,9 +325,11 @@ impl PartitionArchiver {
         match action {
             // A missing permission to list or delete must not hold up uploads.
             ArchiverAction::List | ArchiverAction::Delete(_) => {
-                return self
-                    .collector
-                    .postpone(now_ms.saturating_add(policy.backoff_ms_max));
+                let until_ms = now_ms.saturating_add(policy.backoff_ms_max);
+                if *action == ArchiverAction::List {
+                    self.lost.postpone(until_ms);
+                }
+                return self.collector.postpone(until_ms);
             }
             ArchiverAction::Upload(_) => self.collector.on_abandoned(),
             _ => {}
@@ -315,6 +344,7 @@ impl PartitionArchiver {
 
     fn observe(&mut self, state: &TieredState, input: &ArchiverInput<'_>) {
         self.collector.observe(input);
+        self.lost.observe(state, input.now_ms);
         self.must_rewrite &= !state.is_empty();
         let Some(pending) = self.pending.take_if(|pending| {
             state.manifest == Some(pending.manifest.id) || state.mode != pending.manifest.mode
@@ -324,8 +354,10 @@ impl PartitionArchiver {
         if state.manifest == Some(pending.manifest.id) {
             self.collector
                 .on_committed(self.manifest.as_ref(), &pending.manifest, input);
+            self.lost.on_committed(&pending.manifest);
             (self.manifest, self.released) = (Some(pending.manifest), None);
-            (self.backoff, self.is_manifest_lost, self.must_rewrite) = (None, false, false);
+            (self.backoff, self.is_manifest_lost) = (None, false);
+            self.must_rewrite &= self.lost.first_local(state, input).is_some();
         } else {
             self.collector.on_abandoned();
         }
@@ -414,8 +446,10 @@ impl PartitionArchiver {
             // A listing finds the objects of the released manifest.
             self.collector.on_abandoned();
         }
-        match self.collector.next_action(input.now_ms) {
-            Some(ArchiverAction::List) if self.released.is_some() => {
+        let is_check_due = !self.is_manifest_lost && self.lost.is_check_due(state, input.now_ms);
+        let check = is_check_due.then_some(ArchiverAction::List);
+        match self.collector.next_action(input.now_ms).or(check) {
+            Some(ArchiverAction::List) if self.manifest.is_none() => {
                 return state.manifest.map(ArchiverAction::LoadManifest);
             }
             Some(action) => return Some(action),
@@ -455,7 +489,7 @@ impl PartitionArchiver {
             .then_some(ArchiverAction::Propose(cleaned))
     }
 
-    /// The next segment after the tiered end, or all segments of a copy that is replaced.
+    /// The next segment after the tiered end, else a lost one, or all segments of a copy that is replaced.
     fn plan_uploads(
         &mut self,
         state: &TieredState,
@@ -485,11 +519,14 @@ impl PartitionArchiver {
         }
         let is_replaced = state.mode == TieringMode::Copied
             && (self.must_replace
+                // Compaction may have removed tombstones from a lost segment, whose keys earlier segments still have.
+                || !self.lost.all().is_empty()
                 || (state.is_empty() && !due.is_empty())
                 || local_bytes < state.bytes / 4 * 3
                 || (local_bytes < state.bytes && is_erasure_due));
         if !is_replaced && !self.is_manifest_lost {
-            return Vec::from_iter(self.take_upload(state.end_offset, &mut due, policy));
+            let next = self.take_upload(state.end_offset, &mut due, policy);
+            return Vec::from_iter(next.or_else(|| self.upload_again(state, input)));
         }
         let (mut from, mut uploads) = (state.start_offset, Vec::new());
         let mut all = stable(RetentionLimits::ZERO, from);
@@ -501,6 +538,19 @@ impl PartitionArchiver {
             uploads.clear();
         }
         uploads
+    }
+
+    fn upload_again(
+        &mut self,
+        state: &TieredState,
+        input: &ArchiverInput<'_>,
+    ) -> Option<SegmentUpload> {
+        let lost = *self.lost.first_local(state, input)?;
+        (lost.end_offset <= input.log.stable_offset).then(|| SegmentUpload {
+            id: self.next_id(),
+            offsets: lost.base_offset..lost.end_offset,
+            newest_ms: lost.newest_ms,
+        })
     }
 
     /// Takes as many of `segments` as make up one remote segment.

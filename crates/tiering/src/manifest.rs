@@ -149,7 +149,8 @@ impl RemoteManifest {
         (is_complete && Some(last.id) < state.manifest).then_some(self)
     }
 
-    /// A new manifest with those segments of `base` that `state` has not deleted, followed by `uploaded`.
+    /// A new manifest with those segments of `base` that `state` has not deleted, followed by `uploaded`. An uploaded
+    /// segment replaces one with the same base offset.
     pub(crate) fn derive(
         id: RemoteObjectId,
         base: Option<&Self>,
@@ -165,6 +166,15 @@ impl RemoteManifest {
             ..base.cloned().unwrap_or_default()
         };
         for upload in uploaded {
+            let base_offset = |segment: &RemoteSegment| segment.base_offset;
+            if let Ok(index) =
+                (next.segments).binary_search_by_key(&upload.segment.base_offset, base_offset)
+            {
+                next.segments[index] = upload.segment;
+                // Pages are immutable, and one may name the former segment.
+                next.pages.clear();
+                continue;
+            }
             next.segments.push(upload.segment);
             next.epochs.extend(&upload.epochs);
             next.last_epoch = upload.last_epoch;

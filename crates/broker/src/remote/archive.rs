@@ -13,7 +13,7 @@ use tiering::{
 };
 use tokio::time::sleep;
 use tracing::warn;
-use types::{ErrorCode, NodeId, Offset, TimestampMs};
+use types::{ErrorCode, NodeId, Offset, TimestampMs, TopicPartition};
 
 use super::scheduler::ArchivedPartition;
 use super::switch_off::SwitchOffDelay;
@@ -51,6 +51,16 @@ pub(super) enum ArchiveError {
         .0.end - 1
     )]
     DamagedLog(Range<Offset>),
+    #[error(
+        "the bucket has lost objects of {partition} between the offsets {} and {}; recover them, or give the \
+         records up with `kcli topic trim`",
+        offsets.start,
+        offsets.end - 1
+    )]
+    LostObjects {
+        partition: TopicPartition,
+        offsets: Range<Offset>,
+    },
     #[error("a worker thread has panicked")]
     Panicked,
     #[error(transparent)]
@@ -241,6 +251,10 @@ impl<'a> ArchiveTurn<'a> {
         if snapshot.source.lacks_records && snapshot.policy.uploads {
             return Err(ArchiveError::MissingSegments);
         }
+        if let Some(offsets) = self.lost_offsets() {
+            let partition = self.led.partition.topic_partition().clone();
+            return Err(ArchiveError::LostObjects { partition, offsets });
+        }
         if !snapshot
             .pointer
             .is_some_and(|pointer| pointer.needs_cleanup)
@@ -248,6 +262,13 @@ impl<'a> ArchiveTurn<'a> {
             self.led.status.lock().error = None;
         }
         Ok(())
+    }
+
+    /// From the first to the last segment that the bucket has lost.
+    fn lost_offsets(self) -> Option<Range<Offset>> {
+        let archiver = self.led.archiver.lock();
+        let lost = archiver.lost_segments();
+        Some(lost.first()?.base_offset..lost.last()?.end_offset)
     }
 
     /// Shows a failure in the status until the same kind of step succeeds. It is logged when it begins.
@@ -412,6 +433,10 @@ impl<'a> ArchiveTurn<'a> {
             ArchiverAction::List => {
                 let objects = self.list(&folder, &snapshot.generation).await?;
                 archiver.lock().on_listed(&objects, &snapshot.input());
+                if let Some(offsets) = self.lost_offsets() {
+                    let partition = self.led.partition.topic_partition();
+                    warn!(%partition, ?offsets, "the bucket has lost objects; uploading those that the log still has");
+                }
             }
             ArchiverAction::Delete(objects) => {
                 let names: Vec<_> = objects.iter().map(|object| folder.name(*object)).collect();

@@ -55,6 +55,12 @@ impl BucketObjects {
         );
     }
 
+    /// Removes the `.log` objects, as a wrong lifecycle rule would.
+    pub(crate) fn lose_segments(&mut self) {
+        self.existing
+            .retain(|name| !matches!(parse(name), Some((_, RemoteObject::Log(..)))));
+    }
+
     pub(super) fn get(&self, name: &str) -> Option<Bytes> {
         self.contents.get(self.existing.get(name)?).cloned()
     }

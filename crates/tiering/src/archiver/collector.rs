@@ -55,7 +55,11 @@ impl GarbageCollector {
         if !due.is_empty() {
             return Some(ArchiverAction::Delete(due));
         }
-        matches!(self.sweep, Sweep::Due(due_ms) if due_ms <= now_ms).then_some(ArchiverAction::List)
+        self.is_sweep_due(now_ms).then_some(ArchiverAction::List)
+    }
+
+    const fn is_sweep_due(&self, now_ms: TimestampMs) -> bool {
+        matches!(self.sweep, Sweep::Due(due_ms) if due_ms <= now_ms)
     }
 
     /// Whether a manifest has to be committed even if there is nothing to upload.
@@ -98,8 +102,11 @@ impl GarbageCollector {
         committed: &RemoteManifest,
         input: &ArchiverInput<'_>,
     ) {
-        self.collect(objects.iter().copied(), committed, input.now_ms);
-        self.sweep = Sweep::Done;
+        // An earlier listing has objects that readers may still need.
+        if self.is_sweep_due(input.now_ms) {
+            self.collect(objects.iter().copied(), committed, input.now_ms);
+            self.sweep = Sweep::Done;
+        }
     }
 
     pub(super) fn on_deleted(&mut self, objects: &[RemoteObject]) {

@@ -6,6 +6,8 @@ use tiering::RetentionLimits;
 
 use crate::leader::{DELETE_DELAY_MS, TestLeader};
 
+const DAY_MS: i64 = 86_400_000;
+
 #[test]
 fn the_archiver_trims_and_deletes_only_after_the_commit() {
     let mut leader = TestLeader::new(&[10, 10]);
@@ -19,12 +21,15 @@ fn the_archiver_trims_and_deletes_only_after_the_commit() {
 }
 
 #[test]
-fn an_idle_archiver_does_nothing_even_after_an_election() {
+fn an_idle_archiver_only_lists_its_objects_once_a_day_even_after_an_election() {
     assert_eq!(TestLeader::new(&[]).run_after(1 << 40), "");
     let mut leader = TestLeader::settled(&[10, 10]);
-    assert_eq!(leader.run_after(1 << 40), "");
+    assert_eq!(leader.run_after(DAY_MS / 2), "");
     leader.reelect(1);
-    assert_eq!(leader.run_after(1 << 40), "");
+    assert_eq!(leader.run(), "");
+    assert_eq!(leader.run_after(DAY_MS / 2), "load, list");
+    assert_eq!(leader.run_after(DAY_MS / 2), "");
+    assert_eq!(leader.run_after(1 << 40), "list");
 }
 
 #[test]
@@ -32,7 +37,7 @@ fn a_released_manifest_is_loaded_only_when_it_is_needed() {
     let mut leader = TestLeader::settled(&[10]);
     leader.archiver.release_manifest();
     assert_eq!(leader.archiver.manifest_bytes(), 0);
-    assert_eq!(leader.run_after(1 << 40), "");
+    assert_eq!(leader.run_after(DAY_MS / 2), "");
     leader.add_segments(&[10]);
     assert_eq!(leader.run(), "load, upload 10..20, manifest, Tiered 0..20");
     leader.archiver.release_manifest();
@@ -311,7 +316,8 @@ proptest! {
         leader.delete_records(0);
         leader.run_after(1 << 30);
         leader.settle();
-        prop_assert_eq!(leader.run_after(1 << 30), "");
+        let is_empty = leader.state.is_some_and(|state| state.is_empty());
+        prop_assert_eq!(leader.run_after(1 << 30), if is_empty { "" } else { "list" });
         prop_assert!(leader.bucket.keys().eq(&leader.manifest().objects()));
     }
 }
@@ -452,4 +458,95 @@ fn a_rolled_back_leader_finds_its_segments_in_the_manifest_of_the_abandoned_hist
         leader.manifest().objects(),
         leader.bucket.keys().copied().collect()
     );
+}
+
+/// A settled leader with four segments, of which the first three are in a page. The bucket has lost the `.log` object of the
+/// second, and the `.aux` object of the fourth.
+fn with_lost_objects(mode: TieringMode) -> TestLeader {
+    let mut leader = TestLeader::new(&[10, 10, 10, 10]);
+    leader.policy.mode = Some(mode);
+    leader.settle();
+    let segments = leader.manifest().segments;
+    leader.bucket.remove(&segments[1].log());
+    leader.bucket.remove(&segments[3].index());
+    leader
+}
+
+fn assert_bucket_matches_manifest(leader: &mut TestLeader) {
+    leader.settle();
+    assert!(leader.bucket.keys().eq(&leader.manifest().objects()));
+    assert_eq!(leader.archiver.lost_segments(), []);
+}
+
+#[test]
+fn lost_objects_are_uploaded_again_before_their_records_leave_the_disk() {
+    let mut leader = with_lost_objects(TieringMode::Tiered);
+    let before = leader.manifest();
+    leader.reelect(1);
+    assert_eq!(leader.run(), "");
+    leader.now_ms += DAY_MS;
+    assert_eq!(leader.step().as_deref(), Some("load"));
+    assert_eq!(leader.step().as_deref(), Some("list"));
+    leader.policy.local_retention = RetentionLimits::ZERO;
+    assert_eq!(
+        leader.run(),
+        "trim 10, upload 10..20, manifest, Tiered 0..40, trim 30, upload 30..40, manifest, Tiered 0..40, trim 40"
+    );
+    assert_bucket_matches_manifest(&mut leader);
+    let after = leader.manifest();
+    assert_eq!(
+        (after.epochs, after.last_epoch),
+        (before.epochs, before.last_epoch)
+    );
+}
+
+#[test]
+fn a_flush_ends_when_all_lost_objects_are_uploaded_again() {
+    let mut leader = with_lost_objects(TieringMode::Tiered);
+    leader.archiver.rewrite_manifest();
+    while leader.archiver.is_rewriting() {
+        leader.step();
+    }
+    assert_eq!(leader.archiver.lost_segments(), []);
+    assert_bucket_matches_manifest(&mut leader);
+}
+
+#[test]
+fn a_copy_with_a_lost_object_is_replaced_as_a_whole() {
+    let mut leader = with_lost_objects(TieringMode::Copied);
+    assert_eq!(
+        leader.run_after(DAY_MS),
+        "list, upload 0..10 10..20 20..30 30..40, manifest, Copied 0..40"
+    );
+    assert_bucket_matches_manifest(&mut leader);
+}
+
+#[test]
+fn a_lost_object_is_reported_until_it_returns_unless_the_log_has_all_its_records() {
+    let changes: [fn(&mut TestLeader); 2] = [
+        |leader| leader.log.start_offset = 15,
+        |leader| (leader.log.segments[1].bytes, leader.compacted_below) = (9, 20),
+    ];
+    for change in changes {
+        let mut leader = with_lost_objects(TieringMode::Tiered);
+        let lost = leader.manifest().segments[1];
+        change(&mut leader);
+        leader.run_after(DAY_MS);
+        leader.settle();
+        let check_ms = leader.policy.retention_check_ms;
+        assert_eq!(leader.run_after(check_ms), "list");
+        assert_eq!(leader.archiver.lost_segments(), [lost]);
+        leader.bucket.insert(lost.log(), bytes::Bytes::new());
+        leader.run_after(check_ms);
+        assert_bucket_matches_manifest(&mut leader);
+    }
+}
+
+#[test]
+fn a_check_for_lost_objects_deletes_nothing_that_readers_may_need() {
+    let mut leader = TestLeader::new(&[10, 10]);
+    leader.run();
+    leader.reelect(1);
+    leader.archiver.rewrite_manifest();
+    assert_eq!(leader.run(), "load, list, manifest, Tiered 0..20");
 }

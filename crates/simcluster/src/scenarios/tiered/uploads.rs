@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use client::producer::Record;
 use client::{Producer, ProducerConfig};
+use inspect::ClusterSnapshot;
 use storage::disk::Disk as _;
 use tokio::time::{sleep, timeout};
 
@@ -27,6 +28,7 @@ scenarios![
     a_segment_that_a_restart_deleted_is_not_missing_after_its_download,
     a_lost_segment_is_not_missing_after_its_download,
     tiering_stays_on_while_only_the_bucket_has_a_lost_segment,
+    a_lost_object_is_uploaded_again_or_reported,
 ];
 
 async fn local_records_stay_readable_while_the_bucket_fails() -> Result<()> {
@@ -224,5 +226,44 @@ async fn download_and_upload_again(archive: &TrackedTopic) -> Result<()> {
     check!("upload", status.error.is_none(), "{status:?}");
     archive.wait_for_offload().await;
     archive.check_records("B1").await;
+    Ok(())
+}
+
+async fn a_lost_object_is_uploaded_again_or_reported() -> Result<()> {
+    const DAY_MS: i64 = 86_400_000;
+    let (cluster, bucket) = start(&[1], 1, "").await;
+    let archive = TrackedTopic::create(&cluster, "archive", &[1], BACKED_UP).await?;
+    archive.produce(1).await?;
+    archive.wait_for_upload().await;
+    sleep(ARCHIVE_CYCLE).await;
+    bucket.objects().lose_segments();
+    cluster.node(1).host.set_clock_offset_ms(DAY_MS);
+    sleep(ARCHIVE_CYCLE).await;
+    archive.set_configs(OFFLOADED).await?;
+    archive.wait_for_offload().await;
+    within("B1", 10, async || Ok(archive.read_committed(0).await?)).await;
+    archive.check_records("B1").await;
+
+    bucket.objects().lose_segments();
+    cluster.node(1).host.set_clock_offset_ms(2 * DAY_MS);
+    let failures = async || {
+        let snapshot = Box::pin(ClusterSnapshot::take(&archive.admin)).await?;
+        anyhow::Ok(snapshot.remote.failing())
+    };
+    within("R4", 120, async || {
+        let failures = failures().await?;
+        let is_named = |text: &str| text.contains("archive-0") && text.contains("lost objects");
+        let is_reported = failures.iter().any(|reason| is_named(&reason.message));
+        ensure!(is_reported, "{failures:?}");
+        Ok(())
+    })
+    .await;
+    archive.delete_records(1).await?;
+    within("R4", 30, async || {
+        let failures = failures().await?;
+        ensure!(failures.is_empty(), "{failures:?}");
+        Ok(())
+    })
+    .await;
     Ok(())
 }
