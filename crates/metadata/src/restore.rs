@@ -192,6 +192,11 @@ impl PartitionRegistration {
 }
 
 impl MetadataImage {
+    /// Whether the offset is as high as a restore sets it.
+    pub(crate) const fn may_be_restored(&self) -> bool {
+        self.offset >= LONG_LEAP
+    }
+
     /// Whether any partition still [waits for its logs](PartitionRegistration::awaits_logs).
     #[must_use]
     pub fn is_restore_pending(&self) -> bool {

@@ -325,7 +325,12 @@ impl Unfinished {
             let broker = image.broker(node).filter(|broker| !broker.fenced);
             broker.is_some_and(|broker| directory.is_none_or(|it| broker.has_online(it)))
         };
-        match self.partition().low_watermark(&is_alive) {
+        // An eligible replica can be elected without catching up. Only the start of a tiered log is in the metadata.
+        let is_awaited = |node: NodeId| {
+            is_alive(node)
+                || (!self.needs_commit && registration.is_some_and(|it| it.elr.contains(&node)))
+        };
+        match self.partition().low_watermark(&is_awaited) {
             Ok(Some(low_watermark)) if low_watermark >= self.before => Some((
                 ErrorCode::None,
                 self.partition().visible_start(low_watermark),

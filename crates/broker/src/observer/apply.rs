@@ -49,7 +49,7 @@ impl BrokerState {
         let image = Arc::new(image);
         self.replication
             .recovery
-            .update(&self.core.log_dirs, |state| state.add_brokers(&image));
+            .update(&self.core.log_dirs, |state| state.on_image(&image));
         let removed = delta
             .topics
             .iter()

@@ -76,7 +76,7 @@ fn collect(state: &ReplicationState) -> Vec<BrokerLogReport> {
         let _applying = state.core.applying.lock();
         let image = Arc::clone(&state.core.image());
         state.recovery.update(&state.core.log_dirs, |recovery| {
-            recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.core.node_id())
+            recovery.on_image(&image) | recovery.remove_outdated(&image, state.core.node_id())
         });
         image
     };

@@ -32,7 +32,7 @@ impl BrokerRecovery {
         let directories = log_dirs.status().into_iter().map(|dir| dir.directory_id);
         let is_lossy = log_dirs.restart() == RestartKind::MachineCrash;
         let mut state = RecoveryState::at_start(&copies, directories.collect(), is_lossy);
-        state.add_brokers(image);
+        state.on_image(image);
         state.remove_outdated(image, local);
         let is_everywhere = copies.len() == log_dirs.directory_count();
         let stored = StoredCopies {

@@ -6,10 +6,11 @@ use std::fmt;
 
 use types::{DirectoryId, NodeId, Offset};
 
+use super::deletions::without_deleted_records;
 use super::{LogPosition, RecoveryState};
 use crate::derive::ReplicaLoss;
 use crate::feature::ELIGIBLE_LEADER_REPLICAS;
-use crate::{MetadataImage, PartitionRegistration, TopicImage};
+use crate::{MetadataImage, PartitionRegistration, TieringMode, TopicImage};
 
 /// The reason that is recorded with an election that loses no acknowledged record.
 pub const LOSSLESS_REASON: &str = "a recovery without loss";
@@ -87,7 +88,7 @@ pub enum RecoveryBlocker {
     LogsUnreadable(Vec<NodeId>),
     /// These brokers have lost their [`RecoveryState`], so other brokers may be missing unnoticed.
     PeersUnknown(Vec<NodeId>),
-    /// Every replica that had all records may have lost unflushed ones.
+    /// Every replica that is known to have had all records may have lost unflushed ones.
     UnflushedLost,
     /// These brokers have lost a disk, or have older data than the cluster expects.
     DataLost(Vec<NodeId>),
@@ -95,6 +96,8 @@ pub enum RecoveryBlocker {
     LogsDiverge,
     /// A log of this broker has a later epoch than the metadata.
     LaterHistory(NodeId),
+    /// The most complete log has records below this offset, which another replica has deleted.
+    DeletionMissed(Offset),
 }
 
 impl fmt::Display for RecoveryBlocker {
@@ -138,22 +141,27 @@ impl fmt::Display for RecoveryBlocker {
                 "a log on broker {id} is newer than the metadata, which were restored while the clock \
                  was behind; set the clock and restore them again"
             ),
+            Self::DeletionMissed(offset) => write!(
+                f,
+                "the most complete log would serve deleted records; after the election, delete them \
+                 again with `kcli topic trim --before {offset}`"
+            ),
         }
     }
 }
 
 /// A readable log, with what its broker has reported.
 #[derive(Clone, Copy)]
-struct Candidate<'a> {
-    broker: NodeId,
-    log: &'a LogPosition,
+pub(super) struct Candidate<'a> {
+    pub(super) broker: NodeId,
+    pub(super) log: &'a LogPosition,
     is_durable: bool,
     state: &'a RecoveryState,
 }
 
 impl Candidate<'_> {
     /// Whether this replica's log equals `log`, except for its start offset.
-    fn has_log(&self, log: &LogPosition) -> bool {
+    pub(super) fn has_log(&self, log: &LogPosition) -> bool {
         self.log.end == log.end && self.log.covers(log)
     }
 }
@@ -260,10 +268,7 @@ pub fn decide<'a>(
     let is_lossless = match (accepted, last_complete) {
         (AcceptedLoss::Anything, _) => false,
         (_, Some(last)) => check_last_complete(&candidates, last)?,
-        (_, None) => {
-            let min_isr = image.min_insync_replicas(topic.name(), factor);
-            check_restored(&candidates, best, min_isr)?
-        }
+        (_, None) => check_restored(&candidates, best)?,
     };
     let is_lossless =
         is_lossless && (candidates.iter()).all(|found| found.log.high_watermark <= best.end);
@@ -271,6 +276,13 @@ pub fn decide<'a>(
     if !is_lossless && accepted == AcceptedLoss::Nothing && !is_only_copy(&candidates, factor) {
         return Err(RecoveryBlocker::UnflushedLost);
     }
+    // The metadata have the start offset of a tiered partition, whose replicas may keep more or less on their disks.
+    let mut pointers = image.tiered_states_of(topic.id());
+    let best = if is_lossless && !pointers.any(|(_, pointer)| pointer.mode == TieringMode::Tiered) {
+        without_deleted_records(intact, required, best)?
+    } else {
+        best
+    };
     let mut next = led_by(image, partition, intact, best)?;
     if let Some(required) = required.filter(|_| is_lossless) {
         for found in standby_replicas(image, (topic, &next), intact) {
@@ -425,12 +437,11 @@ fn check_last_complete(
         .ok_or_else(|| RecoveryBlocker::DataLost(vec![last]))
 }
 
-/// After a restore: at least `min_isr` brokers had all acknowledged records, and any of them may be among those. Returns
-/// whether one of them still has all, or only those that it had flushed.
+/// After a restore, any broker may have had the only copy of acknowledged records: the backup's `min.insync.replicas` and
+/// replicas may have been lowered since. Returns whether all brokers still have their records, or only the flushed ones.
 fn check_restored(
     candidates: &[Candidate<'_>],
     best: &LogPosition,
-    min_isr: usize,
 ) -> Result<bool, RecoveryBlocker> {
     let brokers_with = |is_counted: &dyn Fn(&Candidate<'_>) -> bool| -> Vec<NodeId> {
         let counted = candidates.iter().filter(|found| is_counted(found));
@@ -439,17 +450,14 @@ fn check_restored(
     let without_peers = brokers_with(&|found| found.state.brokers.is_none());
     block_if_any(without_peers, RecoveryBlocker::PeersUnknown)?;
     let lost_disk = brokers_with(&|found| found.state.loss == Some(ReplicaLoss::Everything));
-    let lost_count = lost_disk.len();
-    if lost_count >= min_isr {
-        block_if_any(lost_disk, RecoveryBlocker::DataLost)?;
-    }
+    block_if_any(lost_disk, RecoveryBlocker::DataLost)?;
     if !candidates.iter().all(|other| best.covers(other.log)) {
         return Err(RecoveryBlocker::LogsDiverge);
     }
     let lost_tail = brokers_with(&|found| {
         found.state.loss == Some(ReplicaLoss::Unflushed) && !found.is_durable
     });
-    Ok(lost_count + lost_tail.len() < min_isr)
+    Ok(lost_tail.is_empty())
 }
 
 fn is_only_copy(candidates: &[Candidate<'_>], replication_factor: usize) -> bool {

@@ -8,6 +8,7 @@
 //! ```
 
 mod bucket;
+mod deletions;
 mod election;
 mod missing_disks;
 mod placement;

@@ -17,6 +17,9 @@ pub struct RecoveryState {
     pub brokers: Option<BTreeSet<NodeId>>,
     /// What this broker may have lost since all its replicas were last in the ISR or ELR.
     pub loss: Option<ReplicaLoss>,
+    /// The largest `loss` during any restore. It is never forgotten, because that backup may have lacked the partitions
+    /// that it concerns, and the next one may have them. Only the file has it, and no report.
+    pub loss_at_restore: Option<ReplicaLoss>,
     /// The log directories at the last start, by which the next start detects a replaced disk.
     pub directories: BTreeSet<DirectoryId>,
 }
@@ -27,6 +30,7 @@ impl Default for RecoveryState {
         Self {
             brokers: None,
             loss: Some(ReplicaLoss::Everything),
+            loss_at_restore: None,
             directories: BTreeSet::new(),
         }
     }
@@ -53,13 +57,33 @@ impl RecoveryState {
         Self {
             brokers: known.reduce(|all, more| &all | &more),
             loss,
+            loss_at_restore: copies.iter().filter_map(|copy| copy.loss_at_restore).max(),
             directories,
         }
     }
 
-    /// Adds the brokers of an image. Returns whether the state has changed; it must then be stored before the broker
-    /// acts on the image.
-    pub fn add_brokers(&mut self, image: &MetadataImage) -> bool {
+    /// Adds the brokers of an image, and the losses that count if it was just restored. Returns whether the state has
+    /// changed; it must then be stored before the broker acts on the image.
+    pub fn on_image(&mut self, image: &MetadataImage) -> bool {
+        self.keep_loss_of_restore(image) | self.add_brokers(image)
+    }
+
+    fn keep_loss_of_restore(&mut self, image: &MetadataImage) -> bool {
+        if self.loss == self.loss_at_restore {
+            return false;
+        }
+        let before = (self.loss, self.loss_at_restore);
+        if image.is_restore_pending() {
+            self.loss = self.loss.max(self.loss_at_restore);
+            self.loss_at_restore = self.loss;
+        } else if image.may_be_restored() && image.partition_count() == 0 {
+            // A backup without partitions has none to wait for.
+            self.loss_at_restore = self.loss.max(self.loss_at_restore);
+        }
+        before != (self.loss, self.loss_at_restore)
+    }
+
+    fn add_brokers(&mut self, image: &MetadataImage) -> bool {
         // Restored metadata do not know all brokers, so they cannot replace a lost file.
         if self.brokers.is_none() && image.is_restore_pending() {
             return false;
@@ -100,11 +124,11 @@ impl RecoveryState {
             let mut pairs = text.lines().filter_map(|line| line.split_once('='));
             pairs.find_map(|(name, value)| (name == key).then_some(value))
         };
-        let loss = match value("loss")? {
-            "none" => None,
-            "unflushed" => Some(ReplicaLoss::Unflushed),
-            "everything" => Some(ReplicaLoss::Everything),
-            _ => return None,
+        let parse_loss = |text| match text {
+            "none" => Some(None),
+            "unflushed" => Some(Some(ReplicaLoss::Unflushed)),
+            "everything" => Some(Some(ReplicaLoss::Everything)),
+            _ => None,
         };
         let brokers = match value("brokers")? {
             "unknown" => None,
@@ -112,7 +136,8 @@ impl RecoveryState {
         };
         Some(Self {
             brokers,
-            loss,
+            loss: parse_loss(value("loss")?)?,
+            loss_at_restore: parse_loss(value("restore").unwrap_or("none"))?,
             directories: parse_list(value("directories")?, DirectoryId)?,
         })
     }
@@ -122,16 +147,16 @@ impl fmt::Display for RecoveryState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let brokers = self.brokers.as_ref();
         let brokers = brokers.map_or_else(|| "unknown".to_owned(), format_list);
-        let loss = match self.loss {
+        let [loss, restore] = [self.loss, self.loss_at_restore].map(|loss| match loss {
             None => "none",
             Some(ReplicaLoss::Unflushed) => "unflushed",
             Some(ReplicaLoss::Everything) => "everything",
-        };
+        });
         // `loss` comes last, so that a truncated file does not parse.
         let directories = format_list(&self.directories);
         writeln!(
             f,
-            "brokers={brokers}\ndirectories={directories}\nloss={loss}"
+            "brokers={brokers}\ndirectories={directories}\nrestore={restore}\nloss={loss}"
         )
     }
 }

@@ -63,7 +63,7 @@ impl Scene {
         let state = RecoveryState {
             brokers: Some(nodes(&[1, 2, 3]).into_iter().collect()),
             loss: None,
-            directories: BTreeSet::new(),
+            ..RecoveryState::default()
         };
         self.reports.insert(NodeId(id), (report, state));
         self.reports.get_mut(&NodeId(id)).expect("inserted")
@@ -383,16 +383,83 @@ fn the_fallback_replica_does_not_displace_a_longer_intact_log_of_a_fenced_broker
     );
 }
 
+/// The backup says that two replicas have each record, but `min.insync.replicas` may have been lowered since.
 #[test]
-fn a_restore_tolerates_fewer_lossy_brokers_than_min_insync_replicas() {
+fn a_restore_counts_on_no_second_copy_of_what_a_broker_has_lost() {
     let mut scene = Scene::restored(&[1, 2, 3]).with([prefix(3), prefix(7), prefix(5)]);
+    scene.lose(&[1], Some(ReplicaLoss::Everything), true);
+    let lost = RecoveryBlocker::DataLost(nodes(&[1]));
+    assert_eq!(scene.decide(AcceptedLoss::Unflushed), Err(lost));
     scene.lose(&[1], Some(ReplicaLoss::Unflushed), false);
-    assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
-    scene.lose(&[3], Some(ReplicaLoss::Unflushed), false);
     assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
     assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((2, Some(0))));
     scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
     assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
+}
+
+#[test]
+fn a_loss_that_one_restore_has_settled_counts_again_in_the_next() {
+    let pending = Scene::restored(&[1]).image;
+    let without_topics = restored(&cluster(3), NodeId(9), NOW_MS).expect("there is room");
+    for (first, kept) in [
+        (&pending, Some(ReplicaLoss::Everything)),
+        (&without_topics, Some(ReplicaLoss::Everything)),
+        (&cluster(3), None),
+    ] {
+        let mut state = RecoveryState::at_start(&[], BTreeSet::new(), false);
+        state.on_image(first);
+        state.remove_outdated(&cluster(3), NodeId(1));
+        assert_eq!(state.loss, None);
+        let stored = RecoveryState::parse(&state.to_string()).expect("it is intact");
+        let mut state = RecoveryState::at_start(&[stored], BTreeSet::new(), false);
+        state.on_image(&pending);
+        assert_eq!(state.loss, kept);
+    }
+}
+
+/// Offsets 5 and 6 of epoch 0, after a deletion.
+fn trimmed() -> LogPosition {
+    LogPosition::new(5, 7, 7, &[(LeaderEpoch(0), 5)])
+}
+
+#[test]
+fn a_longer_log_that_missed_a_deletion_does_not_lead_after_a_power_cut() {
+    let mut scene = Scene::power_cut().with([prefix(9), prefix(7), trimmed()]);
+    scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
+    assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((3, None)));
+    // Without `flush.messages=1`, its further records may have been acknowledged.
+    scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), false);
+    assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((1, Some(7))));
+}
+
+#[test]
+fn a_restore_leaves_it_to_the_operator_to_serve_deleted_records_again() {
+    let scene = Scene::restored(&[1, 2, 3]).with([prefix(7), prefix(7), trimmed()]);
+    assert_eq!(scene.lossless(), Ok(3));
+    let scene = Scene::restored(&[1, 2, 3]).with([prefix(9), prefix(7), trimmed()]);
+    assert_eq!(scene.lossless(), Err(RecoveryBlocker::DeletionMissed(5)));
+    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(0))));
+}
+
+/// Broker 3 was elected uncleanly, and gave offsets of broker 1 to other records, which have been deleted since.
+#[test]
+fn an_abandoned_history_does_not_replace_an_emptied_log() {
+    for scene in [Scene::restored(&[1, 2, 3]), Scene::power_cut()] {
+        let emptied = || LogPosition::new(60, 60, 60, &[]);
+        let mut scene = scene.with([log(&[(0, 0)], 100, 100), emptied(), emptied()]);
+        scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
+        assert_eq!(scene.lossless(), Err(RecoveryBlocker::DeletionMissed(60)));
+    }
+}
+
+#[test]
+fn the_local_start_offsets_of_a_tiered_partition_may_differ() {
+    let mut scene = Scene::restored(&[1, 2, 3]).with([prefix(9), prefix(7), trimmed()]);
+    let id = scene.image.topic("t").expect("exists").id();
+    let state = crate::TieredState::empty_after(None, id, crate::TieringMode::Tiered, 5);
+    let pointer = v1::TieredPartition::new(id, 0, &state);
+    scene.image = then(&scene.image, &[pointer.into()]);
+    assert_eq!(scene.lossless(), Ok(1));
 }
 
 #[test]
@@ -432,8 +499,9 @@ fn the_recovery_state_keeps_peers_and_losses_until_the_restore_is_over() {
     let disks = |ids: &[u8]| ids.iter().map(|id| DirectoryId(uuid(*id))).collect();
     let pending = Scene::restored(&[1]).image;
     let mut state = RecoveryState::at_start(&[], disks(&[1, 2]), false);
-    assert!(!state.add_brokers(&pending) && state.brokers.is_none());
-    assert!(state.add_brokers(&cluster(4)) && state.remove_outdated(&cluster(4), NodeId(1)));
+    state.on_image(&pending);
+    assert_eq!(state.brokers, None);
+    assert!(state.on_image(&cluster(4)) && state.remove_outdated(&cluster(4), NodeId(1)));
     let text = state.to_string();
     assert_eq!(RecoveryState::parse(&text).as_ref(), Some(&state));
     assert!((0..text.len() - 1).all(|end| RecoveryState::parse(&text[..end]).is_none()));

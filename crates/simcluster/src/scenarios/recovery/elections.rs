@@ -1,18 +1,19 @@
 //! Which log leads after a restore or a power cut, and when none may.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use client::OffsetSpec;
 use storage::disk::Disk as _;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::steps::{
     CONTROLLER, FLUSH_TIME, check_offline, data_loss, delete_before, elect_unclean, list_offset,
     lose_leader_after_append, reported_loss, start_in_order, wait_for_recovery,
 };
 use crate::cluster::SimCluster;
-use crate::node::{LOG_DIR, SimulatedNode};
+use crate::node::{LOG_DIR, SimulatedNode, empty_disk};
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
 
@@ -24,6 +25,9 @@ scenarios![
     a_restore_waits_for_a_broker_that_the_backup_lacks,
     a_late_broker_reports_the_records_that_it_sets_aside,
     a_restore_notices_that_one_of_two_disks_was_replaced,
+    a_second_restore_notices_a_disk_that_was_lost_before_the_first,
+    a_restore_does_not_rely_on_the_min_isr_of_its_backup,
+    an_eligible_replica_serves_no_records_whose_deletion_was_acknowledged,
     unflushed_records_are_given_up_only_by_the_operator,
     an_automatic_recovery_reports_the_first_lost_offset,
 ];
@@ -153,6 +157,56 @@ async fn a_restore_notices_that_one_of_two_disks_was_replaced() -> Result<()> {
     }
     cluster.start_all().await;
     check_offline("M9", &orders, "broker 2 may have had the only copy").await;
+    Ok(())
+}
+
+async fn a_second_restore_notices_a_disk_that_was_lost_before_the_first() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1], CONTROLLER, "").await;
+    let older = cluster.backup().await?;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1], "").await?;
+    let newer = cluster.backup().await?;
+    orders.produce(3).await?;
+    cluster.restore_backup(&older, "").await?;
+    cluster.node(1).replace_disk(empty_disk());
+    cluster.start_all().await;
+    cluster.restore_backup(&newer, "").await?;
+    cluster.start_all().await;
+    check_offline("M9", &orders, "broker 1 may have had the only copy").await;
+    Ok(())
+}
+
+async fn a_restore_does_not_rely_on_the_min_isr_of_its_backup() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2], CONTROLLER, "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "min.insync.replicas=2").await?;
+    let backup = cluster.backup().await?;
+    orders.set_configs("min.insync.replicas=1").await?;
+    cluster.node(2).stop().await;
+    orders.produce(3).await?;
+    cluster.node(1).cut_power();
+    cluster.restore_backup(&backup, "").await?;
+    cluster.start_all().await;
+    check_offline("M9", &orders, "unflushed records").await;
+    Ok(())
+}
+
+async fn an_eligible_replica_serves_no_records_whose_deletion_was_acknowledged() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], CONTROLLER, "").await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
+    orders.produce(3).await?;
+    cluster.node(3).stop().await;
+    cluster.node(2).stop().await;
+    let deletion = timeout(Duration::from_secs(5), delete_before(&orders, 2)).await;
+    let is_acknowledged = deletion.is_ok_and(|result| result.is_ok());
+    cluster.node(1).stop().await;
+    start_in_order(&cluster, &[2]).await;
+    let start = list_offset("election", &orders, OffsetSpec::Earliest).await;
+    check!(
+        "deletion",
+        start == 2 || !is_acknowledged,
+        "the log starts at {start}"
+    );
+    cluster.start_all().await;
+    within("deletion", 30, async || delete_before(&orders, 2).await).await;
     Ok(())
 }
 

@@ -1,7 +1,6 @@
 //! A history that the seed draws: normal operation with failures, and up to three disasters.
 //!
-//! It stays within the limits that ADR 24 lists. The effective `min.insync.replicas` never changes, and a run ends with the
-//! first recovery that gives up records, because a later one could elect the abandoned history.
+//! A run ends with the first recovery that gives up records, because a later one may bring them back.
 
 use std::time::Duration;
 
@@ -70,11 +69,14 @@ struct DisasterHistory {
 
 /// What has happened that justifies a reported loss, or a wait for the operator.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the faults are independent")]
 struct HistoryDamage {
     has_lost_disk: bool,
     has_lost_unflushed: bool,
     /// A record may be uncommitted, or a log was emptied and so cannot be compared with a longer one.
     may_diverge: bool,
+    /// A deletion of records may not have reached every replica.
+    may_have_missed_deletion: bool,
 }
 
 impl HistoryDamage {
@@ -186,6 +188,8 @@ impl DisasterHistory {
         .await;
         if deleted.is_some() && self.joined.iter().all(|&id| self.is_running(id)) {
             self.deleted_before = start;
+        } else {
+            self.damage.may_have_missed_deletion = true;
         }
     }
 
@@ -197,8 +201,7 @@ impl DisasterHistory {
             self.damage.has_lost_unflushed |= !self.is_durable;
         }
         if is_restored {
-            // Under a backup without the topic, brokers would forget their losses.
-            if !self.damage.may_lack_records() && random_ratio(1, 4) {
+            if random_ratio(1, 4) {
                 self.advance_clocks();
                 self.cluster
                     .restore_backup(&self.backup_without_topic, "")
@@ -255,6 +258,7 @@ impl DisasterHistory {
             damage.has_lost_disk.then_some("may have had the only copy"),
             (damage.may_lack_records() && !self.has_auto_recovery).then_some("unflushed records"),
             damage.may_diverge.then_some("the logs diverge"),
+            (damage.may_have_missed_deletion && guarantee == "M9").then_some("deleted records"),
         ];
         let justified: Vec<_> = justified.into_iter().flatten().collect();
         if !wait_for_recovery(guarantee, topic, &justified).await {
