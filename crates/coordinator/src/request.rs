@@ -64,6 +64,9 @@ pub enum GroupRequest {
         group: OffsetFetchRequestGroup,
         /// Whether offsets of open transactions are an error.
         require_stable: bool,
+        /// Whether the broker has applied all metadata that was committed when the request arrived. If not, it may have
+        /// been replaced as the coordinator.
+        is_metadata_current: bool,
     },
     /// `OffsetDelete`.
     OffsetDelete(OffsetDeleteRequest),

@@ -2,8 +2,8 @@
 //!
 //! A broker that is cut off from the controllers does not learn that it has lost its leaderships.
 //! Its followers reject its writes, but its reads could be stale. So after a session timeout
-//! without an acknowledged heartbeat, it stops serving committed offsets from memory alone (G2 in `docs/promises.md`)
-//! and stops returning `OFFSET_OUT_OF_RANGE`, which would make consumers reset their positions.
+//! without an acknowledged heartbeat, its coordinators stop answering from memory alone,
+//! and it stops returning `OFFSET_OUT_OF_RANGE`, which would make consumers reset their positions.
 //!
 //! ```text
 //!  heartbeat sent ─► the controller, sure to be the active one, answers: at that offset you are live

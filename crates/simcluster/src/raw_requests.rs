@@ -1,7 +1,10 @@
 //! Requests to one chosen broker, for what a client would not send by itself.
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use client::Admin;
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -9,7 +12,7 @@ use protocol::messages::offset_commit::{
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::records::{BatchBuilder, Compression};
 use protocol::{Request, frame};
-use types::{Clock as _, ProducerIdAndEpoch, SystemClock};
+use types::{Clock as _, ProducerIdAndEpoch, SystemClock, TopicPartition};
 
 use crate::topic::TrackedTopic;
 
@@ -50,6 +53,31 @@ pub(crate) async fn commit_at(
     let topics = request_once(admin, broker, &request, 9).await?.topics;
     let partition = topics.iter().find_map(|topic| topic.partitions.first());
     Ok(partition.context("the response is empty")?.error_code)
+}
+
+/// Starts a reassignment through the first of the new replicas, which responds once it knows of it.
+pub(crate) async fn reassign_at(
+    admin: &Admin,
+    partition: &TopicPartition,
+    replicas: &[i32],
+) -> Result<()> {
+    let request = AlterPartitionReassignmentsRequest {
+        topics: vec![ReassignableTopic {
+            name: (&*partition.topic).into(),
+            partitions: vec![ReassignablePartition {
+                partition_index: partition.partition,
+                replicas: Some(replicas.to_vec()),
+            }],
+        }],
+        ..AlterPartitionReassignmentsRequest::default()
+    };
+    let response = admin.raw(replicas.first().copied(), &request).await?;
+    let result = (response.responses.iter()).find_map(|topic| topic.partitions.first());
+    ensure!(
+        result.is_some_and(|result| result.error_code == 0),
+        "{response:?}"
+    );
+    Ok(())
 }
 
 /// Adds one empty record to the batch, and returns a request for it with `acks=all`.

@@ -3,6 +3,7 @@
 pub(crate) mod cluster_clock;
 pub(crate) mod configs;
 pub(crate) mod lease;
+pub(crate) mod read_barrier;
 pub(crate) mod recently_lost;
 pub(crate) mod topic_listings;
 

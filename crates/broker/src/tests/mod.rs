@@ -129,6 +129,7 @@ impl TestBroker {
         let disk = FaultDisk::new(clock.clone());
         let mut state = BrokerState::new(options(properties, &disk, &clock), None);
         change(Arc::get_mut(&mut state).expect("not shared yet"));
+        state.core.read_barrier.open();
         let listener = bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("bound");
         let address = listener.local_addr().expect("bound");
         let stop = CancellationToken::new();

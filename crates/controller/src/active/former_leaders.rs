@@ -1,7 +1,7 @@
 //! Tracks which brokers may not know yet that they have lost a leadership.
 //!
 //! Until its lease expires, such a broker answers from its own state. It has to stay in the ISR for that long, or the
-//! new leader could commit offsets while it serves older ones (G2 in `docs/promises.md`).
+//! new leader could commit records while it answers from older state.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -172,6 +172,7 @@ impl Partition {
                 ..OffsetFetchRequestGroup::default()
             },
             require_stable: false,
+            is_metadata_current: true,
         };
         self.fetches += 1;
         let token = u64::MAX - self.fetches;

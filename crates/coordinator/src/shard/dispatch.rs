@@ -62,6 +62,7 @@ impl GroupState<'_> {
             GroupRequest::OffsetFetch {
                 group: request,
                 require_stable,
+                ..
             } => offsets.fetch(group, call, env, request, *require_stable),
             GroupRequest::OffsetDelete(request) => offsets.delete(group, call, env, request),
             GroupRequest::Delete(_) if group.as_share().is_some() => {

@@ -220,7 +220,12 @@ impl CoordinatorShard for GroupShard {
             step.respond_now(token, request.refused(ErrorCode::InvalidRequest));
             return Ok(());
         }
-        if matches!(request, GroupRequest::OffsetFetch { .. }) && !step.writer.has_leader_lease() {
+        if let GroupRequest::OffsetFetch {
+            is_metadata_current,
+            ..
+        } = request
+            && !is_metadata_current
+        {
             if let Err(code) = step.writer.check_writable() {
                 step.respond_now(token, request.refused(offset_fetch_error(code)));
                 return Ok(());
@@ -335,9 +340,9 @@ impl GroupShard {
         out
     }
 
-    /// Without a lease, another broker may have become the coordinator and accepted newer offsets. The group's responses
-    /// therefore wait for a new record, which only the real leader can commit. The record changes no state, and
-    /// compaction keeps one for the whole partition.
+    /// Unless the metadata is current, another broker may have become the coordinator and accepted newer offsets. The
+    /// group's responses therefore wait for a new record, which only the real leader can commit. The record changes no
+    /// state, and compaction keeps one for the whole partition.
     fn prove_leadership(
         &self,
         step: &mut ShardStep<'_, Self>,

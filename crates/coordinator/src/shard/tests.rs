@@ -118,6 +118,10 @@ fn commit() -> GroupRequest {
 }
 
 fn fetch() -> GroupRequest {
+    fetch_with(true)
+}
+
+fn fetch_with(is_metadata_current: bool) -> GroupRequest {
     GroupRequest::OffsetFetch {
         group: OffsetFetchRequestGroup {
             group_id: "g".into(),
@@ -125,6 +129,7 @@ fn fetch() -> GroupRequest {
             ..OffsetFetchRequestGroup::default()
         },
         require_stable: false,
+        is_metadata_current,
     }
 }
 
@@ -215,15 +220,14 @@ fn a_repeated_append_failure_delays_the_reload() {
 }
 
 #[test]
-fn without_a_lease_each_offset_fetch_waits_for_a_record_of_its_own() {
+fn without_current_metadata_each_offset_fetch_waits_for_a_record_of_its_own() {
     let mut scene = Scene::serving();
-    scene.owner.partition.has_lease = false;
     assert_eq!(scene.ask(1, &commit()), Ok(()));
     scene.commit_all();
-    assert_eq!(scene.ask(2, &fetch()), Ok(()));
+    assert_eq!(scene.ask(2, &fetch_with(false)), Ok(()));
     assert_eq!((scene.code(1), scene.code(2)), (Some(0), None));
     let end = scene.owner.partition.end();
-    assert_eq!(scene.ask(3, &fetch()), Ok(()));
+    assert_eq!(scene.ask(3, &fetch_with(false)), Ok(()));
     scene.run(|_, log, _| log.high_watermark = end);
     assert_eq!((scene.code(2), scene.code(3)), (Some(0), None));
     scene.commit_all();
@@ -241,13 +245,12 @@ fn an_offset_fetch_that_times_out_gets_an_error_that_clients_retry() {
 }
 
 #[test]
-fn an_offset_fetch_without_a_lease_is_redirected_only_if_the_broker_has_resigned() {
+fn an_unconfirmed_offset_fetch_is_redirected_only_if_the_broker_has_resigned() {
     let resigned = ErrorCode::NotCoordinator;
     for (cause, expected) in [(NOT_WRITABLE, LOADING), (resigned, resigned)] {
         let mut scene = Scene::serving();
-        scene.owner.partition.has_lease = false;
         scene.owner.partition.writable = Err(cause);
-        assert_eq!(scene.ask(1, &fetch()), Ok(()));
+        assert_eq!(scene.ask(1, &fetch_with(false)), Ok(()));
         assert_eq!(scene.code(1), Some(expected.to_wire()));
     }
 }

@@ -12,17 +12,19 @@ use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use simos::LinkFault;
 use tokio::time::{sleep, timeout};
-use types::{ErrorCode, Offset, TopicPartition};
+use types::{ErrorCode, OFFSETS_TOPIC, Offset, TopicPartition};
 
 use crate::cluster::{SimCluster, client_config, heal_links};
 use crate::node::{SimulatedNode, empty_disk};
-use crate::raw_requests::{commit_at, request_once};
+use crate::raw_requests::{commit_at, reassign_at, request_once};
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
 
 scenarios![
     a_replaced_coordinator_returns_no_old_offset,
     a_resigned_coordinator_returns_no_old_offset,
+    a_coordinator_that_misses_its_reassignment_returns_no_old_offset,
+    offsets_are_read_without_a_write_below_min_isr,
     a_coordinator_loads_commits_above_its_high_watermark,
     a_commit_of_an_older_generation_is_rejected,
     a_coordinator_that_is_cut_off_keeps_no_client_waiting,
@@ -64,6 +66,50 @@ async fn a_resigned_coordinator_returns_no_old_offset() -> Result<()> {
         offset != Some(1),
         "broker {former} returns offset 1 as a follower"
     );
+    Ok(())
+}
+
+/// The coordinator leaves the ISR with the record that deposes it, and its lease is still valid.
+async fn a_coordinator_that_misses_its_reassignment_returns_no_old_offset() -> Result<()> {
+    let (cluster, admin) = start_with_settings("broker.session.timeout.ms=60000").await?;
+    commit(&admin, 1).await?;
+    let former = coordinator(&admin, GROUP).await?;
+    let mut others = cluster.broker_ids.clone();
+    others.retain(|id| *id != former);
+    cluster.wait_for_recovery().await;
+    let (controller, broker) = (cluster.node(4).host, cluster.node(former).host);
+    simos::add_link_fault(LinkFault::Cut(controller, broker));
+    for index in 0..2 {
+        reassign_at(&admin, &TopicPartition::new(OFFSETS_TOPIC, index), &others).await?;
+    }
+    within("G1", 10, async || {
+        let mut codes = Vec::new();
+        for &id in &others {
+            codes.push(commit_at(&admin, id, GROUP, -1, String::new()).await?);
+        }
+        ensure!(codes.contains(&0), "{codes:?}");
+        Ok(())
+    })
+    .await;
+    let offset = fetch_offset(&admin, former).await.ok().flatten();
+    check!(
+        "G2",
+        offset != Some(1),
+        "broker {former} returns offset 1 after the reassignment"
+    );
+    Ok(())
+}
+
+async fn offsets_are_read_without_a_write_below_min_isr() -> Result<()> {
+    let (cluster, admin) = start_with_commit().await?;
+    let broker = coordinator(&admin, GROUP).await?;
+    for &id in cluster.broker_ids.iter().filter(|id| **id != broker) {
+        cluster.node(id).stop().await;
+    }
+    let code = commit_at(&admin, broker, GROUP, -1, String::new()).await?;
+    ensure!(code == ErrorCode::CoordinatorNotAvailable.to_wire());
+    let offset = fetch_offset(&admin, broker).await;
+    check!("G1", matches!(offset, Ok(Some(1))), "{offset:?}");
     Ok(())
 }
 
@@ -222,7 +268,11 @@ async fn start_with_commit() -> Result<(SimCluster, Admin)> {
 }
 
 async fn start_without_commit() -> Result<(SimCluster, Admin)> {
-    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], "").await;
+    start_with_settings("").await
+}
+
+async fn start_with_settings(settings: &str) -> Result<(SimCluster, Admin)> {
+    let cluster = SimCluster::start_with_roles(&[1, 2, 3], &[4], settings).await;
     let admin = TrackedTopic::create(&cluster, "orders", &[1], "")
         .await?
         .admin;

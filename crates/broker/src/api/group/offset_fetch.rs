@@ -30,10 +30,28 @@ const FIRST_VERSION_WITH_GROUPS: i16 = 8;
 const FIRST_VERSION_BY_ID: i16 = 10;
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply {
+    let core = Arc::clone(&ctx.state.core);
+    let confirm = async move {
+        let (clock, cache) = (&*core.clock, &core.metadata_cache);
+        // Without a lease, the controllers are probably unreachable.
+        core.lease.is_valid(clock, cache)
+            && (core.read_barrier.pass(clock, &core.controllers, cache)).await
+    };
+    ctx.defer(confirm, move |ctx, is_metadata_current| {
+        if ctx.version() < FIRST_VERSION_WITH_GROUPS {
+            single(ctx, request, is_metadata_current)
+        } else {
+            batched(ctx, request, is_metadata_current)
+        }
+    })
+}
+
+fn batched(
+    ctx: &RequestContext<'_>,
+    request: OffsetFetchRequest,
+    is_metadata_current: bool,
+) -> ServiceReply {
     let version = ctx.version();
-    if version < FIRST_VERSION_WITH_GROUPS {
-        return single(ctx, request);
-    }
     let require_stable = request.require_stable;
     let mut asked = Vec::with_capacity(request.groups.len());
     let mut unknown = Vec::with_capacity(request.groups.len());
@@ -47,6 +65,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> S
         asked.push(GroupRequest::OffsetFetch {
             group,
             require_stable,
+            is_metadata_current,
         });
     }
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
@@ -166,7 +185,11 @@ fn name_ids(image: &MetadataImage, group: &mut OffsetFetchResponseGroup) {
 }
 
 /// One group, in the words of older versions.
-fn single(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply {
+fn single(
+    ctx: &RequestContext<'_>,
+    request: OffsetFetchRequest,
+    is_metadata_current: bool,
+) -> ServiceReply {
     let version = ctx.version();
     let topics = request.topics.map(|topics| {
         let topics = topics.into_iter();
@@ -189,6 +212,7 @@ fn single(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply
     let request = GroupRequest::OffsetFetch {
         group,
         require_stable: request.require_stable,
+        is_metadata_current,
     };
     respond(ctx, &request, move |answer| {
         let GroupResponse::OffsetFetch(group) = answer else {

@@ -223,6 +223,7 @@ impl World {
         let request = GroupRequest::OffsetFetch {
             group: group.clone(),
             require_stable: true,
+            is_metadata_current: true,
         };
         let GroupResponse::OffsetFetch(answer) = self.ask(10, &request) else {
             panic!("not an answer to a fetch");

@@ -35,6 +35,7 @@ pub(super) fn fetch_of(require_stable: bool) -> GroupRequest {
     GroupRequest::OffsetFetch {
         group,
         require_stable,
+        is_metadata_current: true,
     }
 }
 

@@ -64,6 +64,7 @@ impl Fixture {
             &GroupRequest::OffsetFetch {
                 group,
                 require_stable: false,
+                is_metadata_current: true,
             },
         ) {
             GroupResponse::OffsetFetch(group) => !group.topics.is_empty(),
