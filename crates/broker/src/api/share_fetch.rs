@@ -5,7 +5,8 @@
 //! ```
 //!
 //! Acknowledgements are applied when the request is dispatched. Records are acquired only once the connection's earlier
-//! responses are complete, so that a fetch that cannot respond yet holds neither records nor a turn.
+//! responses are complete, so that a fetch that cannot respond yet holds neither records nor a turn. Records that are older
+//! than the request are sent only after a write of the share state, which a replaced leader cannot commit.
 
 mod acknowledgements;
 mod poll;
@@ -120,6 +121,7 @@ fn begin_fetch(
         )
         .map_err(without_message)?;
 
+    let received_at = state.core.clock.monotonic();
     let mut applied = AppliedAcknowledgements::default();
     for (id, partition) in named.filter(|_| has_acknowledgements) {
         applied.apply(
@@ -170,6 +172,7 @@ fn begin_fetch(
             .unwrap_or(0)
             .min(max_bytes),
         max_bytes,
+        received_at,
         due: due_of(request),
     };
     let mut responder = ShareResponder::new(ctx, session);

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use delivery::{AcquireRequest, AcquiredRange, DeliveryTime, ShareFetchPlan, ShareMemberId};
-use types::ErrorCode;
+use types::{ErrorCode, Offset};
 
 use super::SharePartitionManager;
 use super::chunk_read::ChunkRead;
-use super::led_partition::{FetchWaiter, LedSharePartition};
+use super::led_partition::{FetchWaiter, LedSharePartition, PendingCommit};
 use super::log_chunk::LogChunk;
 use super::sessions::ShareSession;
 use crate::fetch_session::FetchWait;
@@ -29,6 +29,8 @@ pub(crate) struct FetchAllowance {
     pub(crate) is_first: bool,
     /// Only measure what could be acquired, for `MinBytes`.
     pub(crate) is_probe: bool,
+    /// When the request arrived, on the monotonic clock.
+    pub(crate) received_at: Duration,
 }
 
 /// Acquired records, and the batches that contain them.
@@ -36,6 +38,8 @@ pub(crate) struct FetchAllowance {
 pub(crate) struct AcquiredBatches {
     pub(crate) ranges: Vec<AcquiredRange>,
     pub(crate) slices: Vec<Bytes>,
+    /// The records may be sent only if this write is committed.
+    pub(crate) proof: PendingCommit,
 }
 
 /// The result of [`FetchTurn::attempt`].
@@ -63,6 +67,9 @@ pub(crate) struct FetchTurn {
     share: Arc<LedSharePartition>,
     /// The fetch joins the queue only if the share partition was verified since then.
     verified_since: Duration,
+    /// The log end offset at the first attempt. Later records did not exist when the request was sent, so no other leader
+    /// can have had them accepted by then.
+    first_log_end: Option<Offset>,
     is_queued: bool,
     /// The wait that is registered with the share partition.
     wait: Option<Arc<FetchWait>>,
@@ -89,6 +96,7 @@ impl FetchTurn {
             session,
             share,
             verified_since,
+            first_log_end: None,
             is_queued: false,
             wait: None,
             log_end: None,
@@ -120,6 +128,7 @@ impl FetchTurn {
         let (Some(view), None) = (view, phase.unloaded) else {
             return TurnOutcome::Unloaded(phase.unloaded.unwrap_or(ErrorCode::None));
         };
+        self.first_log_end.get_or_insert(view.log_end_offset);
         let mut waiter = FetchWaiter {
             wait: Arc::clone(wait),
             session: Arc::clone(&self.session),
@@ -293,6 +302,12 @@ impl FetchTurn {
         let delivered_bytes = slices.iter().map(Bytes::len).sum();
         loaded.estimate = read.estimate;
         loaded.estimate.delivered_bytes = delivered_bytes;
+        let is_old = |range: &AcquiredRange| Some(range.first_offset) < self.first_log_end;
+        let proof = if ranges.iter().any(is_old) {
+            loaded.prove_leadership(allowance.received_at)
+        } else {
+            PendingCommit::NONE
+        };
         if !ranges.is_empty() {
             // The fetch is about to respond, so the next member need not wait for that.
             loaded.delivery.dequeue(member);
@@ -311,7 +326,11 @@ impl FetchTurn {
         let count: i64 = ranges.iter().map(AcquiredRange::count).sum();
         state.counters.acquired.add(count.unsigned_abs());
         share.partition.on_fetched(delivered_bytes);
-        TurnOutcome::Acquired(AcquiredBatches { ranges, slices })
+        TurnOutcome::Acquired(AcquiredBatches {
+            ranges,
+            slices,
+            proof,
+        })
     }
 
     /// Has the log wake the fetch when it has grown since the latest attempt. Only the fetch whose turn it is watches, so

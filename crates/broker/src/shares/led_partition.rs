@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use delivery::{
     AcknowledgeError, AcknowledgementBatch, ReadSizeEstimate, ShareMemberId, SharePartition,
-    StateWrite, WriteId,
+    WriteId,
 };
 use parking_lot::{Mutex, MutexGuard};
 use protocol::messages::write_share_group_state::{PartitionData, StateBatch};
@@ -82,6 +82,9 @@ pub(super) struct LoadedShare {
     pub(super) kept: [Option<Arc<LogChunk>>; 2],
     pub(super) estimate: ReadSizeEstimate,
     pub(super) events: EventLimiter,
+    /// The last write that was begun, with its monotonic time.
+    last_write: Option<(WriteId, Duration)>,
+    /// In the order of the writes.
     commit_waits: VecDeque<(WriteId, oneshot::Sender<ErrorCode>)>,
     timer: Option<(Duration, PurgatoryGuard)>,
 }
@@ -101,6 +104,7 @@ impl LoadedShare {
             kept: [None, None],
             estimate: ReadSizeEstimate::default(),
             events: EventLimiter::default(),
+            last_write: None,
             commit_waits: VecDeque::new(),
             timer: None,
         }
@@ -115,10 +119,30 @@ impl LoadedShare {
         }
         has_changed
     }
+
+    /// Waits for a write that begins at `since` or later, usually that of the request's own acknowledgements. A successor
+    /// fences all writes before it delivers anything, so none can have had a record accepted by then (Q3).
+    pub(super) fn prove_leadership(&mut self, since: Duration) -> PendingCommit {
+        let id = match self.last_write {
+            Some((id, began)) if began >= since => id,
+            _ => self.delivery.request_write(),
+        };
+        self.wait_for(id)
+    }
+
+    fn wait_for(&mut self, id: WriteId) -> PendingCommit {
+        if id <= self.delivery.committed() {
+            return PendingCommit::NONE;
+        }
+        let (sender, receiver) = oneshot::channel();
+        let index = self.commit_waits.partition_point(|(other, _)| *other <= id);
+        self.commit_waits.insert(index, (id, sender));
+        PendingCommit(Some(receiver))
+    }
 }
 
-/// Acknowledgements that were applied, and whose write may still fail.
-#[derive(Debug)]
+/// The write that a response waits for, and that may still fail.
+#[derive(Debug, Default)]
 pub(crate) struct PendingCommit(Option<oneshot::Receiver<ErrorCode>>);
 
 impl PendingCommit {
@@ -267,16 +291,9 @@ impl LedSharePartition {
             {
                 counter.add(count.unsigned_abs());
             }
-            PendingCommit(outcome.wait_for.map(|id| {
-                let (sender, receiver) = oneshot::channel();
-                loaded.commit_waits.push_back((id, sender));
-                receiver
-            }))
+            (outcome.wait_for).map_or(PendingCommit::NONE, |id| loaded.wait_for(id))
         });
-        let write = loaded
-            .delivery
-            .take_write()
-            .map(|write| self.write_request(loaded, write));
+        let write = self.take_write(state, loaded);
         self.settle(state, phase);
         if let Some(write) = write {
             // A local coordinator without followers commits at once, which saves a task and two wakeups.
@@ -345,10 +362,7 @@ impl LedSharePartition {
             waiter.wait.wake();
         }
         self.schedule(state, loaded);
-        let write = loaded
-            .delivery
-            .take_write()
-            .map(|write| self.write_request(loaded, write));
+        let write = self.take_write(state, loaded);
         let letters = loaded.delivery.take_dead_letters();
         let letters =
             (!letters.is_empty()).then(|| (letters, Arc::clone(&loaded.settings.current)));
@@ -388,21 +402,27 @@ impl LedSharePartition {
         }
     }
 
-    fn write_request(&self, loaded: &LoadedShare, write: StateWrite) -> PartitionData {
+    fn take_write(
+        &self,
+        state: &SharePartitionManager,
+        loaded: &mut LoadedShare,
+    ) -> Option<PartitionData> {
+        let write = loaded.delivery.take_write()?;
+        loaded.last_write = Some((write.id, state.core.clock.monotonic()));
         let batches = write.batches.iter().map(|batch| StateBatch {
             first_offset: batch.first_offset,
             last_offset: batch.last_offset,
             delivery_state: batch.state.code(),
             delivery_count: batch.delivery_count,
         });
-        PartitionData {
+        Some(PartitionData {
             partition: self.key.partition,
             state_epoch: loaded.state_epoch,
             leader_epoch: self.leader_epoch(),
             start_offset: write.start_offset,
             delivery_complete_count: write.delivery_complete_count,
             state_batches: batches.collect(),
-        }
+        })
     }
 
     async fn write(self: Arc<Self>, state: Arc<SharePartitionManager>, write: PartitionData) {

@@ -12,6 +12,7 @@
 //! - No record that the state covers is of a later leader epoch than the stored one, unless [`may_be_kafkas`].
 //! - The log start offset passes a record only when a later snapshot or tombstone of its key is committed.
 
+mod epoch_history;
 mod ranges;
 mod record;
 mod rules;
@@ -25,6 +26,7 @@ use protocol::data::share_snapshot::ShareSnapshotValue;
 use protocol::messages::write_share_group_state::PartitionData;
 use types::{ErrorCode, Offset};
 
+pub use self::epoch_history::LeaderEpochHistory;
 pub use self::rules::may_be_kafkas;
 pub use self::shard::ShareStateShard;
 
@@ -60,7 +62,7 @@ pub enum ShareStateRequest {
 ///
 /// One record stores both the truncation and the new leader epoch. If the epoch were stored first and the leader failed,
 /// the next leader could no longer tell which log the state refers to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShareStateTruncation {
     /// The state epoch of the summary.
     pub state_epoch: i32,
@@ -70,6 +72,8 @@ pub struct ShareStateTruncation {
     pub leader_epoch: i32,
     /// Where `previous_leader_epoch` ends in the new leader's log (exclusive).
     pub end_offset: Offset,
+    /// The epochs of the new leader's log. They are compared with the stored ones, and replace them.
+    pub history: LeaderEpochHistory,
 }
 
 /// The state after a request. It has state batches only after [`ShareStateRequest::Read`].

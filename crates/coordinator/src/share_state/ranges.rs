@@ -29,38 +29,36 @@ const fn progress(batch: &StateBatch) -> (i8, i16) {
     }
 }
 
-/// Merges a valid batch into the list, and returns whether any offset has made progress.
-pub(super) fn merge(batches: &mut Vec<StateBatch>, new: &StateBatch) -> bool {
+/// Merges a valid batch into the list.
+pub(super) fn merge(batches: &mut Vec<StateBatch>, new: &StateBatch) {
     // The window includes adjacent batches, which may be joined with the new one.
     let from = batches.partition_point(|old| old.last_offset + 1 < new.first_offset);
     let to = batches.partition_point(|old| old.first_offset <= new.last_offset + 1);
     let mut merged = Vec::new();
-    let mut has_changed = false;
     let mut next = new.first_offset;
     for old in &batches[from..to] {
         if progress(old) >= progress(new) {
-            has_changed |= push(&mut merged, new, next, old.first_offset - 1);
+            push(&mut merged, new, next, old.first_offset - 1);
             push(&mut merged, old, 0, Offset::MAX);
         } else {
             push(&mut merged, old, 0, new.first_offset - 1);
-            has_changed |= push(&mut merged, new, next, old.last_offset);
+            push(&mut merged, new, next, old.last_offset);
             push(&mut merged, old, new.last_offset + 1, Offset::MAX);
         }
         next = old.last_offset + 1;
     }
-    has_changed |= push(&mut merged, new, next, Offset::MAX);
+    push(&mut merged, new, next, Offset::MAX);
     batches.splice(from..to, merged);
-    has_changed
 }
 
-/// Appends the part of the batch within `first..=last`, and returns whether there is such a part.
+/// Appends the part of the batch within `first..=last`.
 ///
 /// Adjacent finished batches are always joined. The length of the list then depends only on the unfinished records,
 /// however many records are finished behind one that is not.
-fn push(batches: &mut Vec<StateBatch>, batch: &StateBatch, first: Offset, last: Offset) -> bool {
+fn push(batches: &mut Vec<StateBatch>, batch: &StateBatch, first: Offset, last: Offset) {
     let (first_offset, last_offset) = (first.max(batch.first_offset), last.min(batch.last_offset));
     if first_offset > last_offset {
-        return false;
+        return;
     }
     match batches.last_mut() {
         Some(previous)
@@ -77,7 +75,6 @@ fn push(batches: &mut Vec<StateBatch>, batch: &StateBatch, first: Offset, last: 
             ..*batch
         }),
     }
-    true
 }
 
 /// Removes the offsets below `start_offset`.

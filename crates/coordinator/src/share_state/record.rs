@@ -1,21 +1,25 @@
 //! Records as bytes, in the format of Kafka's `__share_group_state`.
 
-use bytes::Bytes;
+use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use protocol::Str;
 use protocol::data::share_snapshot::{ShareSnapshotKey, ShareSnapshotValue};
 use protocol::data::share_update::{ShareUpdateKey, ShareUpdateValue};
-use types::{SharePartitionKey, TopicId};
+use types::{LeaderEpoch, SharePartitionKey, TopicId};
 
+use super::LeaderEpochHistory;
 use crate::records::{CoordinatorRecordError, RawRecordFields, pair};
 use crate::runtime::EncodedKeyValue;
 
 const VALUE_VERSION: i16 = 0;
+/// The type of the record that follows a snapshot with its [`LeaderEpochHistory`]. Kafka has no such record.
+const HISTORY_TYPE: i16 = 0x5244;
 
 /// The value of a record that was read from the log.
 #[derive(Debug)]
 pub(super) enum ShareStateRecord {
     Snapshot(ShareSnapshotValue),
     Update(ShareUpdateValue),
+    History(LeaderEpochHistory),
     Tombstone,
 }
 
@@ -24,12 +28,47 @@ pub(super) fn encode_snapshot(
     key: &SharePartitionKey,
     value: Option<&ShareSnapshotValue>,
 ) -> Result<EncodedKeyValue, CoordinatorRecordError> {
-    let key = ShareSnapshotKey {
+    pair(
+        ShareSnapshotKey::RECORD_TYPE,
+        &snapshot_key(key),
+        VALUE_VERSION,
+        value,
+    )
+}
+
+pub(super) fn encode_history(
+    key: &SharePartitionKey,
+    history: &LeaderEpochHistory,
+) -> Result<EncodedKeyValue, CoordinatorRecordError> {
+    let no_value = None::<&ShareSnapshotValue>;
+    let (key, _) = pair(HISTORY_TYPE, &snapshot_key(key), VALUE_VERSION, no_value)?;
+    let mut value = BytesMut::new();
+    value.put_i16(VALUE_VERSION);
+    for (epoch, start_offset) in history.epochs() {
+        value.put_i32(epoch.0);
+        value.put_i64(*start_offset);
+    }
+    Ok((key, Some(value.freeze())))
+}
+
+fn decode_history(value: &[u8]) -> Option<LeaderEpochHistory> {
+    let mut rest = value.strip_prefix(&VALUE_VERSION.to_be_bytes())?;
+    let mut epochs = Vec::new();
+    while !rest.is_empty() {
+        epochs.push((
+            LeaderEpoch(rest.try_get_i32().ok()?),
+            rest.try_get_i64().ok()?,
+        ));
+    }
+    Some(LeaderEpochHistory::new(&epochs))
+}
+
+fn snapshot_key(key: &SharePartitionKey) -> ShareSnapshotKey {
+    ShareSnapshotKey {
         group_id: Str::from(&*key.group),
         topic_id: key.topic_id.0,
         partition: key.partition,
-    };
-    pair(ShareSnapshotKey::RECORD_TYPE, &key, VALUE_VERSION, value)
+    }
 }
 
 pub(super) fn encode_update(
@@ -49,7 +88,7 @@ pub(super) fn encode_update(
     )
 }
 
-/// Returns `None` for a record that Kafka 4.4 does not write.
+/// Returns `None` for an unknown record.
 pub(super) fn decode(
     key: &Bytes,
     value: Option<&Bytes>,
@@ -70,6 +109,13 @@ pub(super) fn decode(
             let (key, value) = fields.read::<ShareUpdateKey, ShareUpdateValue>()?;
             let key = key_of(&key.group_id, key.topic_id, key.partition);
             value.map(|value| (key, ShareStateRecord::Update(value)))
+        }
+        HISTORY_TYPE => {
+            let fields = RawRecordFields::new(key, None)?;
+            let (key, _) = fields.read::<ShareSnapshotKey, ShareSnapshotValue>()?;
+            let key = key_of(&key.group_id, key.topic_id, key.partition);
+            let history = value.and_then(|value| decode_history(value));
+            history.map(|history| (key, ShareStateRecord::History(history)))
         }
         _ => None,
     })

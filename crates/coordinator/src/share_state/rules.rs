@@ -4,9 +4,9 @@ use metadata::MetadataImage;
 use protocol::data::share_snapshot::{ShareSnapshotValue, StateBatch};
 use protocol::data::share_update::{self, ShareUpdateValue};
 use protocol::messages::write_share_group_state::PartitionData;
-use types::{ErrorCode, Offset};
+use types::{ErrorCode, LeaderEpoch, Offset};
 
-use super::{ShareStateRequest, ShareStateTruncation, UNSET, ranges};
+use super::{LeaderEpochHistory, ShareStateRequest, ShareStateTruncation, UNSET, ranges};
 
 /// A snapshot with this many batches still fits the smallest segment. A leader has at most 20,000 unfinished
 /// records, and so at most 40,000 batches.
@@ -66,6 +66,7 @@ pub(super) fn initial(state_epoch: i32, start_offset: Offset) -> ShareSnapshotVa
 /// Applies the request to an existing state. An error leaves the state unchanged.
 pub(super) fn decide(
     state: &mut ShareSnapshotValue,
+    history: &mut LeaderEpochHistory,
     request: &ShareStateRequest,
     image: &MetadataImage,
 ) -> Result<StateChange, ErrorCode> {
@@ -76,10 +77,13 @@ pub(super) fn decide(
         } => initialize(state, state_epoch, start_offset),
         ShareStateRequest::Read { leader_epoch } => {
             check_leader_epoch(state, leader_epoch)?;
+            if leader_epoch <= state.leader_epoch {
+                return Ok(StateChange::None);
+            }
             Ok(update(state, leader_epoch, UNSET.into(), Vec::new()))
         }
         ShareStateRequest::ReadSummary => Ok(StateChange::None),
-        ShareStateRequest::Truncate(truncation) => truncate(state, truncation, image),
+        ShareStateRequest::Truncate(ref truncation) => truncate(state, history, truncation, image),
         ShareStateRequest::Write(ref data) => write(state, data),
         ShareStateRequest::Delete => Ok(StateChange::Tombstone),
     }
@@ -105,7 +109,8 @@ fn initialize(
 
 fn truncate(
     state: &mut ShareSnapshotValue,
-    truncation: ShareStateTruncation,
+    history: &mut LeaderEpochHistory,
+    truncation: &ShareStateTruncation,
     image: &MetadataImage,
 ) -> Result<StateChange, ErrorCode> {
     let (leader_epoch, end_offset) = (truncation.leader_epoch, truncation.end_offset);
@@ -122,12 +127,14 @@ fn truncate(
     {
         return Err(ErrorCode::FencedStateEpoch);
     }
-    let last = state.state_batches.last();
     if may_be_kafkas(image, state) {
         state.state_epoch = state.state_epoch.max(0) | TAKEN_OVER;
-    } else if last.map_or(state.start_offset, |batch| batch.last_offset + 1) <= end_offset {
-        return Ok(update(state, leader_epoch, UNSET.into(), Vec::new()));
     }
+    let former = std::mem::replace(history, truncation.history.clone());
+    // After a reset, the state refers to no earlier log.
+    let divergence = (former.divergence(LeaderEpoch(state.leader_epoch), history))
+        .filter(|_| state.leader_epoch != UNSET);
+    let end_offset = divergence.map_or(end_offset, |offset| offset.clamp(0, end_offset));
     state.leader_epoch = leader_epoch;
     state.start_offset = state.start_offset.min(end_offset);
     ranges::remove_from(&mut state.state_batches, end_offset);
@@ -135,6 +142,8 @@ fn truncate(
     Ok(StateChange::Snapshot)
 }
 
+/// A write that changes nothing gets a record too. Its commit proves that neither the leader nor this coordinator was
+/// replaced.
 fn write(state: &mut ShareSnapshotValue, data: &PartitionData) -> Result<StateChange, ErrorCode> {
     check_leader_epoch(state, data.leader_epoch)?;
     // A group that is deleted and created again repeats its state epochs. A leader that has not read this state, or that
@@ -186,23 +195,19 @@ fn update(
         delivery_complete_count: UNSET,
         state_batches,
     };
-    if !apply_update(state, &value) {
-        return StateChange::None;
-    }
+    apply_update(state, &value);
     value.delivery_complete_count = state.delivery_complete_count;
     StateChange::Update(value)
 }
 
-/// Merges an update into the state, and returns whether that has changed.
-pub(super) fn apply_update(state: &mut ShareSnapshotValue, update: &ShareUpdateValue) -> bool {
-    let has_risen =
-        update.leader_epoch > state.leader_epoch || update.start_offset > state.start_offset;
+/// Merges an update into the state.
+pub(super) fn apply_update(state: &mut ShareSnapshotValue, update: &ShareUpdateValue) {
     state.leader_epoch = state.leader_epoch.max(update.leader_epoch);
     state.start_offset = state.start_offset.max(update.start_offset);
     ranges::remove_below(&mut state.state_batches, state.start_offset);
     let batches = update.state_batches.iter();
     let batches = batches.map(|batch| convert_batch!(batch => StateBatch));
-    merge_all(state, batches) || has_risen
+    merge_all(state, batches);
 }
 
 /// The state in a snapshot from the log, whose batches may be in any order.
@@ -212,16 +217,14 @@ pub(super) fn from_snapshot(mut state: ShareSnapshotValue) -> ShareSnapshotValue
     state
 }
 
-fn merge_all(state: &mut ShareSnapshotValue, batches: impl Iterator<Item = StateBatch>) -> bool {
-    let mut has_changed = false;
+fn merge_all(state: &mut ShareSnapshotValue, batches: impl Iterator<Item = StateBatch>) {
     for mut batch in batches {
         batch.first_offset = batch.first_offset.max(state.start_offset);
         if ranges::is_valid(&batch) {
-            has_changed |= ranges::merge(&mut state.state_batches, &batch);
+            ranges::merge(&mut state.state_batches, &batch);
         }
     }
     recount(state);
-    has_changed
 }
 
 /// The count follows from the batches. Taking it from the leader would let a late duplicate restore an older count.

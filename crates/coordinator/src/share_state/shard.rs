@@ -14,7 +14,9 @@ use types::{ErrorCode, Offset, PartitionIndex, SHARE_STATE_TOPIC, SharePartition
 
 use super::record::{self, ShareStateRecord};
 use super::rules::{self, StateChange};
-use super::{ShareStateAction, ShareStateRequest, ShareStateResponse, ShareStateSettings};
+use super::{
+    LeaderEpochHistory, ShareStateAction, ShareStateRequest, ShareStateResponse, ShareStateSettings,
+};
 use crate::records::{CoordinatorRecordError, NAME_BYTES_MAX};
 use crate::runtime::{
     AppendFailed, CoordinatorShard, EncodedKeyValue, PartitionWriter, ReplayEntry, RequestId,
@@ -42,6 +44,8 @@ struct StoredPartition {
     /// The key as the runtime knows it.
     name: Arc<str>,
     state: ShareSnapshotValue,
+    /// The epochs of the log that the state refers to, as of its last truncation.
+    history: LeaderEpochHistory,
     updates_since_snapshot: u32,
     /// The offset and the monotonic time of the last snapshot. `None` if it was replayed, since a replay has no offsets.
     snapshot: Option<(Offset, Duration)>,
@@ -65,8 +69,18 @@ impl StateLog {
         name: &Arc<str>,
         record: Result<EncodedKeyValue, CoordinatorRecordError>,
     ) -> Result<(), AppendFailed> {
-        self.end_offset = step.append([name], std::iter::once(record))?;
-        self.record_count += 1;
+        self.append_all(step, name, std::iter::once(record))
+    }
+
+    /// Appends the records as one batch.
+    fn append_all(
+        &mut self,
+        step: &mut ShareStateStep<'_>,
+        name: &Arc<str>,
+        records: impl ExactSizeIterator<Item = Result<EncodedKeyValue, CoordinatorRecordError>>,
+    ) -> Result<(), AppendFailed> {
+        self.record_count += records.len() as u64;
+        self.end_offset = step.append([name], records)?;
         self.schedule_round(step);
         Ok(())
     }
@@ -81,6 +95,7 @@ impl StoredPartition {
         Self {
             name: key.to_string().into(),
             state,
+            history: LeaderEpochHistory::default(),
             updates_since_snapshot: 0,
             snapshot: None,
         }
@@ -95,13 +110,13 @@ impl StoredPartition {
     ) -> Result<(), AppendFailed> {
         self.state.snapshot_epoch = self.state.snapshot_epoch.wrapping_add(1);
         self.state.write_timestamp = step.now.wall_ms;
-        log.append(
-            step,
-            &self.name,
-            record::encode_snapshot(key, Some(&self.state)),
-        )?;
+        let mut records = vec![record::encode_snapshot(key, Some(&self.state))];
+        let has_history = !self.history.epochs().is_empty();
+        records.extend(has_history.then(|| record::encode_history(key, &self.history)));
+        log.append_all(step, &self.name, records.into_iter())?;
         self.updates_since_snapshot = 0;
-        self.snapshot = Some((log.end_offset - 1, step.now.monotonic));
+        let offset = log.end_offset - 1 - i64::from(has_history);
+        self.snapshot = Some((offset, step.now.monotonic));
         Ok(())
     }
 
@@ -156,6 +171,9 @@ impl CoordinatorShard for ShareStateShard {
                 rules::apply_update(&mut stored.state, &value);
                 stored.updates_since_snapshot = stored.updates_since_snapshot.saturating_add(1);
             }
+            Some((key, ShareStateRecord::History(history))) => {
+                (self.partitions.entry(key)).and_modify(|stored| stored.history = history);
+            }
             Some((key, ShareStateRecord::Tombstone)) => drop(self.partitions.remove(&key)),
             None => {}
         }
@@ -195,10 +213,11 @@ impl CoordinatorShard for ShareStateShard {
         let Some(stored) = self.partitions.get_mut(key) else {
             return self.handle_unknown(step, id, key, request);
         };
-        let (change, result) = match rules::decide(&mut stored.state, request, step.image) {
-            Ok(change) => (change, Ok(())),
-            Err(code) => (StateChange::None, Err(code)),
-        };
+        let (change, result) =
+            match rules::decide(&mut stored.state, &mut stored.history, request, step.image) {
+                Ok(change) => (change, Ok(())),
+                Err(code) => (StateChange::None, Err(code)),
+            };
         let is_deleted = matches!(change, StateChange::Tombstone);
         let log = &mut self.log;
         match change {
@@ -342,7 +361,12 @@ impl ShareStateShard {
         }
         self.delete_where(step, |key| image.topic_by_id(key.topic_id).is_none())?;
         // Snapshots are written again only if that frees more records than it adds.
-        let is_worthwhile = self.log.record_count > 2 * self.partitions.len() as u64;
+        let histories = self
+            .partitions
+            .values()
+            .filter(|stored| !stored.history.epochs().is_empty());
+        let added_count = self.partitions.len() + histories.count();
+        let is_worthwhile = self.log.record_count > 2 * added_count as u64;
         if self.next_start.is_some() || is_worthwhile {
             self.log.schedule_round(step);
         }

@@ -82,12 +82,25 @@ fn write(leader_epoch: i32, start_offset: Offset, ranges: &[Range]) -> ShareStat
     })
 }
 
-const fn truncate(previous: i32, leader_epoch: i32, end_offset: Offset) -> ShareStateRequest {
+fn truncate(previous: i32, leader_epoch: i32, end_offset: Offset) -> ShareStateRequest {
+    truncate_with(previous, leader_epoch, end_offset, &[])
+}
+
+fn truncate_with(
+    previous: i32,
+    leader_epoch: i32,
+    end_offset: Offset,
+    epochs: &[(i32, Offset)],
+) -> ShareStateRequest {
+    let epochs = epochs
+        .iter()
+        .map(|(epoch, at)| (types::LeaderEpoch(*epoch), *at));
     ShareStateRequest::Truncate(ShareStateTruncation {
         state_epoch: STATE_EPOCH,
         previous_leader_epoch: previous,
         leader_epoch,
         end_offset,
+        history: LeaderEpochHistory::new(&epochs.collect::<Vec<_>>()),
     })
 }
 
@@ -219,7 +232,11 @@ fn a_write_and_its_repeat_and_a_read_wait_for_the_commit() {
     assert!(scene.owner.responses.is_empty());
     scene.commit();
     assert_eq!(scene.owner.responses.len(), 3);
-    assert_eq!(scene.record_types(), [0, 1, 1], "the repeat has no record");
+    assert_eq!(
+        scene.record_types(),
+        [0, 1, 1, 1],
+        "the repeat has a record"
+    );
 }
 
 #[test]
@@ -318,6 +335,21 @@ fn without_a_lease_a_read_waits_for_a_record_of_its_own() {
     scene.send("g", &read(1)).expect("accepted");
     scene.send("unknown", &Delete).expect("accepted");
     assert!(scene.owner.responses.is_empty());
+}
+
+#[test]
+fn the_epoch_history_survives_pruning_and_a_failover() {
+    let mut scene = Scene::new();
+    scene.apply(&truncate_with(1, 2, 5, &[(1, 0), (2, 5)]));
+    scene.apply(&write(2, 8, &[]));
+    (0..3).for_each(|_| {
+        scene.wait();
+        scene.commit();
+    });
+    assert!(scene.log_start.get() > 0);
+    scene.fail_over();
+    scene.apply(&truncate_with(2, 3, 9, &[(1, 0), (3, 9)]));
+    assert_eq!(scene.stored(), (5, vec![]));
 }
 
 #[test]

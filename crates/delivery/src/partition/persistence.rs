@@ -27,6 +27,8 @@ pub(super) struct WriteProgress {
     start_offset: Offset,
     /// The offsets that have changed since `issued`.
     changed: Vec<Span>,
+    /// The write that [`SharePartition::request_write`] has promised.
+    requested: WriteId,
     /// The write that stores the first start offset. Nothing is delivered before it is committed.
     opens_at: WriteId,
     /// Under order by key, the offsets that `issued` stores as finished.
@@ -143,7 +145,16 @@ impl SharePartition {
     }
 
     fn has_changes(&self) -> bool {
-        !self.writes.changed.is_empty() || self.writes.start_offset != self.ranges.start()
+        !self.writes.changed.is_empty()
+            || self.writes.start_offset != self.ranges.start()
+            || self.writes.requested > self.writes.issued
+    }
+
+    /// Makes the next write due even if nothing has changed, and returns it. Its commit proves that no later leader had
+    /// read the state at the time of this call.
+    pub fn request_write(&mut self) -> WriteId {
+        self.writes.requested = self.writes.next_id();
+        self.writes.requested
     }
 
     /// The write after whose commit all changes so far are stored, unless they already are.

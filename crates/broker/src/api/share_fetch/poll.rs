@@ -33,6 +33,8 @@ pub(super) struct DelayedShareFetch {
     pub(super) request: AcquireRequest,
     pub(super) min_bytes: usize,
     pub(super) max_bytes: usize,
+    /// On the monotonic clock, and no later than the write of the request's acknowledgements.
+    pub(super) received_at: Duration,
     pub(super) due: Instant,
 }
 
@@ -55,6 +57,15 @@ impl FetchedPartition {
             acquired: AcquiredBatches::default(),
             turn: None,
             is_skipped: false,
+        }
+    }
+
+    /// Drops the acquired records unless the share coordinator confirms that this broker still leads.
+    async fn confirm(&mut self) {
+        let code = std::mem::take(&mut self.acquired.proof).outcome().await;
+        if code != ErrorCode::None {
+            self.acquired = AcquiredBatches::default();
+            self.error = (code != ErrorCode::CoordinatorNotAvailable).then_some(code);
         }
     }
 }
@@ -115,6 +126,9 @@ impl DelayedShareFetch {
         }
         self.session
             .on_fetch_ended(self.state.core.clock.monotonic());
+        for partition in &mut self.partitions {
+            partition.confirm().await;
+        }
         self.partitions
     }
 
@@ -133,6 +147,7 @@ impl DelayedShareFetch {
             max_bytes: self.max_bytes.min(budget_bytes),
             is_first: true,
             is_probe,
+            received_at: self.received_at,
         };
         let mut pass = SharePass::default();
         for (index, partition) in self.partitions.iter_mut().enumerate() {

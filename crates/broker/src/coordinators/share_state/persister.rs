@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::share_state::{
-    ShareStateRequest, ShareStateResponse, ShareStateTruncation, may_be_kafkas,
+    LeaderEpochHistory, ShareStateRequest, ShareStateResponse, ShareStateTruncation, may_be_kafkas,
 };
 use protocol::messages::{
     read_share_group_state, read_share_group_state_summary, write_share_group_state,
@@ -44,6 +44,7 @@ pub(crate) async fn read(
     leader_epoch: i32,
 ) -> Result<read_share_group_state::PartitionResult, ErrorCode> {
     let summary = call(state, key, ShareStateRequest::ReadSummary).await?;
+    let mut truncated = None;
     if summary.leader_epoch < leader_epoch {
         let partition = state.core.partitions.get(key.topic_id, key.partition);
         let partition = partition.ok_or(ErrorCode::NotLeaderOrFollower)?;
@@ -53,29 +54,42 @@ pub(crate) async fn read(
             let elected = partition.elected_epoch();
             covered_epoch = covered_epoch.max(elected.ok_or(ErrorCode::NotLeaderOrFollower)?.0 - 1);
         }
+        // `epoch_end` then fails if this broker has not led all the while.
+        let history = LeaderEpochHistory::new(partition.log().lock().epochs());
         let end_offset = epoch_end(&partition, leader_epoch, covered_epoch)?;
-        let end_offset = end_offset.min(restored_end(state, key, summary.leader_epoch));
         let truncation = ShareStateTruncation {
             state_epoch: summary.state_epoch,
             previous_leader_epoch: summary.leader_epoch,
             leader_epoch,
-            end_offset,
+            end_offset: end_offset.min(restored_end(state, key, summary.leader_epoch)),
+            history,
         };
-        call(state, key, ShareStateRequest::Truncate(truncation)).await?;
-        if summary.start_offset > end_offset {
-            state
-                .core
-                .events
-                .record(local_events::share_start_offset_lowered(
-                    partition.topic_partition(),
-                    &key.group,
-                    summary.start_offset,
-                    end_offset,
-                ));
-        }
+        truncate(state, key, truncation).await?;
+        truncated = Some(partition);
     }
     let stored = call(state, key, ShareStateRequest::Read { leader_epoch }).await?;
+    let (before, after) = (summary.start_offset, stored.start_offset);
+    if let Some(partition) = truncated.filter(|_| after < before) {
+        let name = partition.topic_partition();
+        let event = local_events::share_start_offset_lowered(name, &key.group, before, after);
+        state.core.events.record(event);
+    }
     Ok(service::read_result(key.partition, &stored))
+}
+
+async fn truncate(
+    state: &Arc<BrokerCoordinators>,
+    key: &SharePartitionKey,
+    mut truncation: ShareStateTruncation,
+) -> ShareStateResponse {
+    match call(state, key, ShareStateRequest::Truncate(truncation.clone())).await {
+        // Version 0.5.0 rejects a truncation with a history as an invalid write, and changes nothing.
+        Err(ErrorCode::InvalidRequest | ErrorCode::FencedStateEpoch) => {
+            truncation.history = LeaderEpochHistory::default();
+            call(state, key, ShareStateRequest::Truncate(truncation)).await
+        }
+        response => response,
+    }
 }
 
 /// Where the records end that a leader of `stored_epoch` can have delivered, in this leader's log.

@@ -78,7 +78,7 @@ pub(super) async fn call(
             stored.start_offset = result.start_offset;
             stored.delivery_complete_count = result.delivery_complete_count;
         }
-        ShareStateRequest::Truncate(truncation) => {
+        ShareStateRequest::Truncate(ref truncation) => {
             let data = truncation_as_write(partition, truncation);
             send!(write::{WriteShareGroupStateRequest, WriteStateData}, VERSION_WITH_COUNT, data);
         }

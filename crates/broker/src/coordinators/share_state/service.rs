@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use coordinator::share_state::{ShareStateRequest, ShareStateTruncation};
+use coordinator::share_state::{LeaderEpochHistory, ShareStateRequest, ShareStateTruncation};
 use protocol::data::share_snapshot::ShareSnapshotValue;
 use protocol::messages::{
     delete_share_group_state as delete, initialize_share_group_state as initialize,
@@ -10,7 +10,7 @@ use protocol::messages::{
     write_share_group_state as write,
 };
 use protocol::{Request, Str};
-use types::{ErrorCode, PartitionIndex, SharePartitionKey, TopicId};
+use types::{ErrorCode, LeaderEpoch, PartitionIndex, SharePartitionKey, TopicId};
 
 use crate::coordinators::BrokerCoordinators;
 
@@ -121,39 +121,50 @@ share_state_api!(
     summary_result
 );
 
-/// Encodes a truncation as a write with one marked batch, whose offsets are the end offset and the previous leader epoch.
+/// Encodes a truncation as a write with marked batches, whose offsets are an offset and a leader epoch. The first has the
+/// end offset and the previous leader epoch, and the others have the history.
 pub(super) fn truncation_as_write(
     partition: PartitionIndex,
-    truncation: ShareStateTruncation,
+    truncation: &ShareStateTruncation,
 ) -> write::PartitionData {
+    let first = (
+        LeaderEpoch(truncation.previous_leader_epoch),
+        truncation.end_offset,
+    );
+    let pairs = std::iter::once(&first).chain(truncation.history.epochs());
+    let batches = pairs.map(|(epoch, offset)| write::StateBatch {
+        first_offset: *offset,
+        last_offset: epoch.0.into(),
+        delivery_state: TRUNCATION_MARK,
+        delivery_count: 0,
+    });
     write::PartitionData {
         partition,
         state_epoch: truncation.state_epoch,
         leader_epoch: truncation.leader_epoch,
         start_offset: -1,
         delivery_complete_count: -1,
-        state_batches: vec![write::StateBatch {
-            first_offset: truncation.end_offset,
-            last_offset: truncation.previous_leader_epoch.into(),
-            delivery_state: TRUNCATION_MARK,
-            delivery_count: 0,
-        }],
+        state_batches: batches.collect(),
     }
 }
 
 fn write_request(data: write::PartitionData) -> ShareStateRequest {
-    if let [batch] = &data.state_batches[..]
-        && batch.delivery_state == TRUNCATION_MARK
-        && let Ok(previous_leader_epoch) = i32::try_from(batch.last_offset)
-    {
-        return ShareStateRequest::Truncate(ShareStateTruncation {
-            state_epoch: data.state_epoch,
-            previous_leader_epoch,
-            leader_epoch: data.leader_epoch,
-            end_offset: batch.first_offset,
-        });
+    let pairs = data.state_batches.iter().map(|batch| {
+        let epoch = LeaderEpoch(i32::try_from(batch.last_offset).ok()?);
+        (batch.delivery_state == TRUNCATION_MARK).then_some((epoch, batch.first_offset))
+    });
+    match pairs.collect::<Option<Vec<_>>>().as_deref() {
+        Some([(previous, end_offset), history @ ..]) => {
+            ShareStateRequest::Truncate(ShareStateTruncation {
+                state_epoch: data.state_epoch,
+                previous_leader_epoch: previous.0,
+                leader_epoch: data.leader_epoch,
+                end_offset: *end_offset,
+                history: LeaderEpochHistory::new(history),
+            })
+        }
+        _ => ShareStateRequest::Write(data),
     }
-    ShareStateRequest::Write(data)
 }
 
 fn empty_result<R: Default>(_partition: PartitionIndex, _stored: &ShareSnapshotValue) -> R {
@@ -218,8 +229,9 @@ mod tests {
             previous_leader_epoch: -1,
             leader_epoch: 7,
             end_offset: 100,
+            history: LeaderEpochHistory::new(&[(LeaderEpoch(2), 0), (LeaderEpoch(7), 100)]),
         };
-        let decoded = write_request(truncation_as_write(0, truncation));
+        let decoded = write_request(truncation_as_write(0, &truncation));
         assert_eq!(decoded, ShareStateRequest::Truncate(truncation));
     }
 }

@@ -9,20 +9,24 @@ use client::share::AcknowledgeType::{Accept, Reject, Release};
 use client::share::{AcknowledgementResult, ShareRecord};
 use client::{ConsumerConfig, Producer, ProducerConfig, ShareConfig, ShareConsumer};
 use simos::LinkFault;
-use types::{ErrorCode, Offset, PartitionIndex};
+use types::{ErrorCode, Offset, PartitionIndex, SHARE_STATE_TOPIC, TopicPartition};
 
 use super::member::ScriptedMember;
 use super::queue::{ScriptedQueue, job, now_ms};
 use crate::cluster::SimCluster;
+use crate::raw_requests::reassign_at;
 use crate::share_group::{EARLIEST, GROUP, JOBS, configure_group};
-use crate::topic::only_result;
+use crate::topic::{only_result, wait_for_reassignments};
 use crate::violation::{check, within};
 
 scenarios![
     only_released_and_unacknowledged_records_return_after_a_crash,
     the_start_offset_of_latest_survives_a_crash_before_any_acknowledgement,
     a_replaced_leader_cannot_confirm_an_acknowledgement,
+    a_replaced_leader_delivers_no_accepted_record,
+    a_replaced_leader_and_share_coordinator_delivers_no_accepted_record,
     offsets_that_an_unclean_election_reuses_are_delivered_again,
+    records_that_a_second_unclean_election_brings_back_are_delivered,
     a_share_consumer_reports_the_acknowledgements_that_a_killed_leader_has_lost,
 ];
 
@@ -81,6 +85,45 @@ async fn a_replaced_leader_cannot_confirm_an_acknowledgement() -> Result<()> {
     current.acknowledge(0..=0, Accept).await
 }
 
+async fn a_replaced_leader_delivers_no_accepted_record() -> Result<()> {
+    fetch_from_replaced_leader(&[3]).await
+}
+
+async fn a_replaced_leader_and_share_coordinator_delivers_no_accepted_record() -> Result<()> {
+    fetch_from_replaced_leader(&[1, 2, 3]).await
+}
+
+/// Broker 1 misses the reassignments that remove it from the queue's partition and from the share state.
+async fn fetch_from_replaced_leader(state_replicas: &[i32]) -> Result<()> {
+    let queue = ScriptedQueue::start_replicated(&[1, 2], &[]).await?;
+    let (admin, node) = (&queue.jobs.admin, |id| queue.cluster.node(id));
+    let state = TopicPartition::new(SHARE_STATE_TOPIC, 0);
+    queue.move_state_to(state_replicas[0]).await?;
+    reassign_at(admin, &state, state_replicas).await?;
+    wait_for_reassignments(admin, std::slice::from_ref(&state)).await;
+    let mut former = queue.member("former", 10).await?;
+    former.receives("Q1", &[]).await?;
+    queue.append(&["k"; 2]).await?;
+    simos::add_link_fault(LinkFault::Cut(node(1).host, node(4).host));
+    if let [1, others @ ..] = state_replicas {
+        reassign_at(admin, &state, others).await?;
+    }
+    reassign_at(admin, &queue.jobs.partition(), &[2]).await?;
+    let mut current = ScriptedMember::connect(node(2), queue.topic_id, "current", 10).await?;
+    current.receives("Q1", &[(0, 1, 1)]).await?;
+    // The start offset stays, so a summary of the state shows no change.
+    current.acknowledge(1..=1, Accept).await?;
+    // An isolated broker closes its connections.
+    let response = former.fetch(500).await.unwrap_or_default();
+    let mut partitions = (response.responses.iter()).flat_map(|topic| &topic.partitions);
+    check!(
+        "Q3",
+        partitions.all(|partition| partition.acquired_records.is_empty()),
+        "broker 1 has delivered {response:?}"
+    );
+    Ok(())
+}
+
 async fn offsets_that_an_unclean_election_reuses_are_delivered_again() -> Result<()> {
     let queue = ScriptedQueue::start_replicated(&[1, 2], &[]).await?;
     let configs = "min.insync.replicas=1 unclean.leader.election.enable=true";
@@ -96,6 +139,30 @@ async fn offsets_that_an_unclean_election_reuses_are_delivered_again() -> Result
     queue.cluster.node(2).start();
     queue.jobs.wait_for_leader(2).await;
     queue.append(&["new"; 3]).await?;
+    let mut member = queue.member("a", 10).await?;
+    member.receives("Q1", &[(1, 3, 1)]).await
+}
+
+/// Broker 1 has never seen the epoch of broker 2, in which the group has finished offsets 1 and 2.
+async fn records_that_a_second_unclean_election_brings_back_are_delivered() -> Result<()> {
+    let queue = ScriptedQueue::start_replicated(&[1, 2], &[]).await?;
+    let node = |id| queue.cluster.node(id);
+    let configs = "min.insync.replicas=1 unclean.leader.election.enable=true";
+    queue.jobs.set_configs(configs).await?;
+    queue.move_state_to(3).await?;
+    queue.append(&["kept"]).await?;
+    node(2).stop().await;
+    queue.append(&["first"; 3]).await?;
+    node(1).stop().await;
+    node(2).start();
+    queue.jobs.wait_for_leader(2).await;
+    queue.append(&["second"; 2]).await?;
+    let mut member = queue.member("a", 10).await?;
+    member.receives("Q1", &[(0, 2, 1)]).await?;
+    member.acknowledge(0..=2, Accept).await?;
+    node(2).stop().await;
+    node(1).start();
+    queue.jobs.wait_for_leader(1).await;
     let mut member = queue.member("a", 10).await?;
     member.receives("Q1", &[(1, 3, 1)]).await
 }

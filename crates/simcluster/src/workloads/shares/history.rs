@@ -95,11 +95,9 @@ impl JobHistory {
                 continue;
             };
             for other in &self.deliveries {
-                let may_be_replaced = other.acquired.leader_id() != accepted.acquired.leader_id()
-                    && other.confirmation().is_none();
                 check!(
                     "Q3",
-                    other.acquired.requested_at() <= confirmed_at || may_be_replaced,
+                    other.acquired.requested_at() <= confirmed_at,
                     "{name} came again after {accepted:?}: {other:?}"
                 );
             }
