@@ -2,8 +2,8 @@
 
 use std::io;
 
-use protocol::records::{Batch, BatchHeader, ControlRecord, empty_batch};
-use types::{LeaderEpoch, Offset, TimestampMs};
+use protocol::records::{Batch, BatchHeader, ControlRecord, empty_batch, header_for_producer};
+use types::{LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
 
 use super::MarkerFate;
 use super::batches::SegmentBatches;
@@ -104,11 +104,18 @@ impl CleanerWorker<'_> {
         self.report.dropped_count += u64::from(selected.dropped_count);
         self.report.keyless_count += keyless_count;
         let horizon = round.new_horizon(header).filter(|_| has_waiting);
+        // A batch without records opens no transaction on a replica that copies it.
+        let committed = (header.is_transactional() && selected.kept_count > 0)
+            .then(|| without_transaction(batch));
+        if committed.is_some() {
+            self.change(task, throttler)?;
+        }
+        let batch = committed.as_ref().unwrap_or(batch);
         if selected.dropped_count == 0
             && horizon.is_none()
             && (selected.kept_count > 0 || must_stay)
         {
-            return task.cleaned.put(header, &batch.bytes, throttler);
+            return task.cleaned.put(&batch.header, &batch.bytes, throttler);
         }
         if selected.kept_count == 0 {
             return self.drop_records(task, header, must_stay, throttler);
@@ -156,7 +163,8 @@ impl CleanerWorker<'_> {
         throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         let (header, round) = (&batch.header, task.round);
-        // A replica that has compacted less than this one may still have records of any transaction.
+        // Kafka and version 0.5.0 leave committed batches transactional, so a replica that they have compacted needs a
+        // further round before its clean offset says anything about markers.
         let is_needed_elsewhere = header.base_offset >= round.common_clean_offset
             || round.common_clean_offset < self.view.first_dirty_offset;
         let is_kept = header.base_offset >= round.end_offset
@@ -261,6 +269,19 @@ struct Task<'a> {
     last_dropped_marker: Option<Offset>,
     last_batches: LastBatches,
     cleaned: CleanedSegment,
+}
+
+/// The batch of a committed transaction as an ordinary one, which needs no marker.
+fn without_transaction(batch: &Batch) -> Batch {
+    let mut header = batch.header;
+    let producer = ProducerIdAndEpoch {
+        id: header.producer_id,
+        epoch: header.producer_epoch,
+    };
+    header.set_transactional(false);
+    header.crc = header_for_producer(batch, producer, header.base_sequence).crc;
+    let bytes = [&header.encode()[..], &batch.payload()].concat().into();
+    Batch { header, bytes }
 }
 
 /// If the log was closed or deleted, or went offline and reported that itself, this round just ends.

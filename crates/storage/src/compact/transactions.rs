@@ -3,12 +3,13 @@
 //! | batch | round 1 | round 2 | after the delete horizon |
 //! |---|---|---|---|
 //! | aborted records | removed, and replace no key | | |
-//! | committed records | like records outside of transactions | | |
+//! | committed records | lose their transactional flag | like any other records | |
 //! | marker, and its entry in the index | stay while a batch of the transaction is met | entry removed, horizon set | removed |
 //!
-//! A marker outlives the last batch of its transaction by `delete.retention.ms`, as a tombstone outlives its key's
-//! values. A replica that had the records and missed the marker would take the producer's next marker for the end of
-//! that transaction, or hold it open. [`super::CleanOptions::common_clean_offset`] prevents that.
+//! A replica that had transactional records and missed their marker would take the producer's next marker for the end of
+//! that transaction, or hold it open. But a log has no transactional records below its clean offset. So below
+//! [`super::CleanOptions::common_clean_offset`], no replica has any, and no copy needs a marker, whichever leaders it is
+//! made from. For consumers that are reading, a marker stays for another `delete.retention.ms`.
 
 use std::collections::{BTreeMap, HashSet};
 

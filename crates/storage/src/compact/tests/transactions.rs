@@ -1,5 +1,6 @@
 //! What `read_committed` consumers get from a log with transactions, before and after compaction.
 
+mod copies;
 mod history;
 mod index;
 mod repair;
@@ -159,7 +160,7 @@ fn aborted_records_go_and_win_no_key_while_committed_ones_do() {
 }
 
 #[test]
-fn a_marker_goes_a_delete_horizon_after_its_records() {
+fn a_marker_goes_a_delete_horizon_after_its_records_were_compacted() {
     let bench = Bench::new();
     bench.abort(1, "a1");
     bench.commit(1, "b1");
@@ -175,7 +176,7 @@ fn a_marker_goes_a_delete_horizon_after_its_records() {
     assert_eq!(bench.markers(), [1, 3, 5]);
     bench.advance_ms(1);
     bench.clean_again();
-    assert_eq!(bench.markers(), [5]);
+    assert_eq!(bench.markers(), []);
     assert_eq!(bench.committed(), "b2@4 z1@8");
 }
 
@@ -312,7 +313,7 @@ fn a_crash_at_any_call_of_a_round_shows_no_aborted_record_and_hides_no_committed
             // The marker at 11 stays as long as its emptied batch is the last one of a segment.
             let mut markers = bench.markers();
             markers.retain(|offset| *offset != 11);
-            assert_eq!(markers, [3, 7, 10, 13], "call {at}, {crash:?}");
+            assert_eq!(markers, [], "call {at}, {crash:?}");
         }
         if is_done {
             assert!(at > 30, "{at}");
