@@ -152,6 +152,15 @@ fn beyond(value: i64, clock: i64, leap: i64) -> i64 {
     }
 }
 
+impl MetadataImage {
+    /// When the metadata were last restored, which set their offset by the clock. Each entry since adds a microsecond.
+    /// The time is in 1970 without a restore, and in the future after one with a wrong clock.
+    #[must_use]
+    pub const fn last_restore_ms(&self) -> TimestampMs {
+        self.offset / 1000
+    }
+}
+
 impl BrokerRegistration {
     /// Whether no process of the broker has registered since the metadata were restored.
     #[must_use]

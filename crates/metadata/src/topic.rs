@@ -127,7 +127,8 @@ pub struct PartitionRegistration {
     pub leader_epoch: LeaderEpoch,
     /// Grows with every change at all.
     pub partition_epoch: PartitionEpoch,
-    /// One entry for each restore from the bucket that may have lost records, oldest first.
+    /// One entry for each restore from the bucket that may have lost records, oldest first. A partition that is added
+    /// after any restore begins with an entry at offset 0, because the backup may have lacked one with its index.
     pub restored_ends: Vec<RestoredEnd>,
     /// An operator chose the replicas. The balancer moves them only off brokers that are leaving or dead.
     pub is_pinned: bool,

@@ -37,8 +37,13 @@ impl AdminApi for CreatePartitionsApi {
         request: &Self::Request,
     ) -> ControllerResult<Self::Response> {
         let mut random = context.random();
-        let ControllerResult { records, response } =
-            create_partitions(image, context.settings, &mut random, request);
+        let ControllerResult { records, response } = create_partitions(
+            image,
+            context.settings,
+            &mut random,
+            request,
+            context.now_ms,
+        );
         let results = response.into_iter().map(|(name, result)| {
             let (error_code, error_message) = error_fields(&result, code);
             CreatePartitionsTopicResult {

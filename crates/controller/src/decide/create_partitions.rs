@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use config::topic_policy::TopicPolicyViolation;
-use metadata::{MetadataImage, MetadataRecord, TopicImage};
+use metadata::{MetadataImage, MetadataRecord, TopicImage, v1};
 use protocol::Str;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
-use types::{NodeId, OFFSETS_TOPIC, PartitionIndex, is_internal_topic};
+use types::{NodeId, OFFSETS_TOPIC, PartitionIndex, TimestampMs, is_internal_topic};
 
 use super::placement::{self, ReplicaAssignmentError};
 use super::{ControllerResult, ControllerSettings, ResultsByTopic, topic_policy};
@@ -81,6 +81,7 @@ pub fn create_partitions(
     settings: &ControllerSettings,
     random: &mut dyn rand::Rng,
     request: &CreatePartitionsRequest,
+    now_ms: TimestampMs,
 ) -> ControllerResult<ResultsByTopic<(), CreatePartitionsError>> {
     let mut decision = ControllerResult::only(Vec::with_capacity(request.topics.len().min(1024)));
     let mut copies: BTreeMap<&str, usize> = BTreeMap::new();
@@ -92,7 +93,7 @@ pub fn create_partitions(
         // The name is removed, so that its second copy is not answered again.
         let result = match copies.remove(&*topic.name) {
             None => continue,
-            Some(1) => grow(image, random, topic, &mut budget),
+            Some(1) => grow(image, random, topic, &mut budget, now_ms),
             Some(_) => Err(CreatePartitionsError::Duplicate),
         };
         let result = result.map(|records| {
@@ -120,6 +121,7 @@ fn grow(
     random: &mut dyn rand::Rng,
     request: &CreatePartitionsTopic,
     budget: &mut usize,
+    now_ms: TimestampMs,
 ) -> Result<Vec<MetadataRecord>, CreatePartitionsError> {
     let topic = image.topic(&request.name);
     let topic = topic.ok_or_else(|| CreatePartitionsError::UnknownTopic(request.name.clone()))?;
@@ -181,6 +183,12 @@ fn grow(
             if may_be_restored {
                 // A replica that is down must not lead before such a log has been truncated.
                 partition.elr.clear();
+                // A coordinator may not have deleted the offsets of the removed partition yet.
+                partition.restored_ends.push(v1::RestoredEnd {
+                    restored_ms: image.last_restore_ms().min(now_ms),
+                    leader_epoch,
+                    end_offset: 0,
+                });
             }
             Ok(partition.into())
         })

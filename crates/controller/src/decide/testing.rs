@@ -175,7 +175,7 @@ impl Cluster {
             ..CreatePartitionsRequest::default()
         };
         let mut decision =
-            create_partitions(&self.image, &self.settings, &mut self.random, &request);
+            create_partitions(&self.image, &self.settings, &mut self.random, &request, 0);
         self.commit(&decision.records);
         decision.response.remove(0).1?;
         Ok(self.partition(topic, index))

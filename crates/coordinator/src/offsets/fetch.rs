@@ -36,10 +36,8 @@ impl OffsetMetadataManager {
             }
             (Ok(()), None) => self.fetch_all(call, env),
         };
-        if env.image.restored_ms().is_some() {
-            for topic in &mut topics {
-                self.lower_to_restored_ends(call, env, topic);
-            }
+        for topic in &mut topics {
+            self.lower_to_restored_ends(call, env, topic);
         }
         if require_stable && self.pending.has_any(call.id) {
             topics
@@ -64,14 +62,18 @@ impl OffsetMetadataManager {
         let known = env.image.topic(&topic.name);
         for fetched in &mut topic.partitions {
             let index = fetched.partition_index;
-            let (Some(registration), Some(committed)) = (
-                known.and_then(|known| known.partition(index)),
-                self.get(call.id, &topic.name, index),
-            ) else {
+            let Some(registration) = known.and_then(|known| known.partition(index)) else {
+                continue;
+            };
+            let awaits_end = registration.awaits_logs() && env.image.restored_ms().is_some();
+            if !awaits_end && registration.restored_ends.is_empty() {
+                continue;
+            }
+            let Some(committed) = self.get(call.id, &topic.name, index) else {
                 continue;
             };
             let offset = committed.resume_offset(registration);
-            if registration.awaits_logs() {
+            if awaits_end {
                 // Only the election determines the restored end. The consumer retries.
                 *fetched = partition(index, None);
                 fetched.error_code = ErrorCode::UnstableOffsetCommit.to_wire();

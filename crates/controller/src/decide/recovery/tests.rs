@@ -153,6 +153,7 @@ fn partitions_are_not_added_while_group_offsets_wait_for_their_recovery() {
         &cluster.settings,
         &mut cluster.random,
         &request,
+        0,
     );
     assert_eq!(
         decision.response[0].1,

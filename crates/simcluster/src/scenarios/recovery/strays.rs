@@ -4,13 +4,14 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use client::OffsetSpec;
+use simos::LinkFault;
 use tokio::time::sleep;
 use types::Offset;
 
 use super::steps::{
     CONTROLLER, FLUSH_TIME, delete_before, elect_unclean, list_offset, start_in_order,
 };
-use crate::cluster::SimCluster;
+use crate::cluster::{SimCluster, heal_links};
 use crate::node::LOG_DIR;
 use crate::topic::TrackedTopic;
 use crate::violation::{check, within};
@@ -21,6 +22,7 @@ scenarios![
     a_partition_that_is_added_again_inherits_no_records,
     a_partition_that_is_added_again_has_no_former_log_in_its_elr,
     a_partition_that_is_added_again_inherits_no_offsets,
+    a_partition_that_is_added_before_its_offsets_are_deleted_is_read_from_the_start,
 ];
 
 async fn a_newer_backup_brings_back_a_topic_whose_name_was_reused() -> Result<()> {
@@ -124,6 +126,32 @@ async fn a_partition_that_is_added_again_inherits_no_offsets() -> Result<()> {
         offsets == [5],
         "the group has the offsets {offsets:?}"
     );
+    Ok(())
+}
+
+async fn a_partition_that_is_added_before_its_offsets_are_deleted_is_read_from_the_start()
+-> Result<()> {
+    let settings = "offsets.topic.replication.factor=2 min.insync.replicas=2";
+    let cluster = SimCluster::start_with_roles(&[1, 2], CONTROLLER, settings).await;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1], "").await?;
+    commit(&orders, 5).await?;
+    let backup = cluster.backup().await?;
+    commit(&orders.add_partition().await?, 7).await?;
+    cluster.restore_backup(&backup, "").await?;
+    // The coordinator stays below min ISR, and so cannot delete offsets.
+    simos::add_link_fault(LinkFault::Cut(cluster.node(1).host, cluster.node(2).host));
+    cluster.start_all().await;
+    let added = within("M9", 30, async || orders.add_partition().await).await;
+    for id in [1, 2] {
+        cluster.node(id).kill();
+    }
+    heal_links();
+    cluster.start_all().await;
+    let offsets = within("M9", 30, async || committed_offsets(&orders).await).await;
+    check!("M9", offsets == [5, 0], "the group has {offsets:?}");
+    within("M9", 30, async || commit(&added, 3).await).await;
+    let offsets = committed_offsets(&orders).await?;
+    check!("G2", offsets == [5, 3], "the group has {offsets:?}");
     Ok(())
 }
 

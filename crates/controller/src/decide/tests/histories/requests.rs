@@ -165,7 +165,7 @@ impl Cluster {
             }
             AnyRequest::Grow { name, by } => {
                 let request = grow(image, *name, *by);
-                create_partitions(image, settings, random, &request).records
+                create_partitions(image, settings, random, &request, 0).records
             }
             AnyRequest::Configure {
                 name,
