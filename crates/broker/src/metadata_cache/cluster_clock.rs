@@ -12,6 +12,8 @@ use types::{Clock, TimestampMs};
 const TOLERANCE_MS: u64 = 10_000;
 /// A wait for the first cluster time is reported when it has lasted this long.
 const WARNING_DELAY: Duration = Duration::from_mins(2);
+/// How long after the broker's start writes wait for the cluster time. It is short, because clients wait as well.
+const STAMP_WAIT_MAX: Duration = Duration::from_secs(10);
 const UNKNOWN: i64 = i64::MIN;
 
 /// The wall clock, corrected by the cluster time that the controller reports: the median of the nodes' clocks.
@@ -102,8 +104,14 @@ impl ClusterClock {
         self.origin_ms.load(Ordering::Relaxed) != UNKNOWN || self.awaited_since.get().is_none()
     }
 
+    /// Whether writes that get a timestamp should wait for the first cluster time. What is stamped with a clock that is
+    /// behind would expire early.
+    pub(crate) fn delays_stamps(&self) -> bool {
+        self.is_awaited(STAMP_WAIT_MAX)
+    }
+
     /// Whether the first cluster time is still to come, and heartbeats began less than `limit` ago.
-    pub(crate) fn is_awaited(&self, limit: Duration) -> bool {
+    fn is_awaited(&self, limit: Duration) -> bool {
         let is_recent = |since: &Duration| self.local.monotonic() < *since + limit;
         !self.is_trusted() && self.awaited_since.get().is_some_and(is_recent)
     }

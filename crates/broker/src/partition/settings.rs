@@ -71,6 +71,11 @@ impl TopicSettings {
         self.sync.is_durable()
     }
 
+    /// Whether the leader sets the timestamps of records.
+    pub(crate) fn has_log_append_time(&self) -> bool {
+        self.rules.timestamp_type == records::TimestampType::LogAppendTime
+    }
+
     /// Whether keys or values have to match schemas of the registry.
     pub(crate) fn validates_schemas(&self) -> bool {
         self.config.key_validation.is_some() || self.config.value_validation.is_some()

@@ -2,14 +2,19 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
+use client::{Consumer, ConsumerConfig};
 use tokio::time::sleep;
+use types::{Clock as _, SystemClock};
 
 use crate::cluster::SimCluster;
 use crate::topic::TrackedTopic;
 use crate::violation::check;
 
-scenarios![retention_keeps_new_records_while_a_clock_catches_up_in_steps];
+scenarios![
+    retention_keeps_new_records_while_a_clock_catches_up_in_steps,
+    a_broker_that_starts_with_a_slow_clock_stamps_no_record_with_it,
+];
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -37,5 +42,33 @@ async fn retention_keeps_new_records_while_a_clock_catches_up_in_steps() -> Resu
         );
         topic.check_records("R14").await;
     }
+    Ok(())
+}
+
+/// At first the controller knows only its own clock and the slow one, and so reports no cluster time.
+async fn a_broker_that_starts_with_a_slow_clock_stamps_no_record_with_it() -> Result<()> {
+    let cluster = SimCluster::start_with_roles(&[1, 2], &[3], "").await;
+    let configs = "message.timestamp.type=LogAppendTime";
+    let topic = TrackedTopic::create(&cluster, "stamped", &[1], configs).await?;
+    // The producer gets its ID.
+    topic.produce(1).await?;
+    for id in [1, 2, 3] {
+        cluster.node(id).stop().await;
+    }
+    let host = cluster.node(1).host;
+    host.set_clock_offset_ms(-8 * 24 * HOUR_MS);
+    cluster.node(3).start();
+    cluster.node(1).start();
+    let start_late = async {
+        sleep(Duration::from_secs(6)).await;
+        cluster.start_all().await;
+    };
+    tokio::join!(topic.produce(1), start_late).0?;
+    let mut consumer = Consumer::new(cluster.client().await?, ConsumerConfig::default());
+    consumer.assign(topic.partition(), 1);
+    let records = consumer.poll(Duration::from_secs(5)).await?;
+    let stamped_ms = records.first().context("no record")?.timestamp_ms;
+    let age_ms = SystemClock::new().wall_ms() - stamped_ms;
+    check!("R14", age_ms < HOUR_MS, "the new record is {age_ms} ms old");
     Ok(())
 }

@@ -34,6 +34,7 @@ pub(super) fn append(
     let mut appender = BatchAppender {
         ctx,
         acks,
+        awaits_cluster_time: ctx.state.core.cluster_clock.delays_stamps(),
         now_ms: ctx.state.core.cluster_clock.append_ms(),
         hints: ResponseLeaderHints::new(
             &ctx.state.core.metadata_cache,
@@ -85,6 +86,8 @@ pub(super) fn append(
 struct BatchAppender<'a> {
     ctx: &'a RequestContext<'a>,
     acks: i16,
+    /// `now_ms` is not confirmed yet, so topics with `LogAppendTime` make their producers retry.
+    awaits_cluster_time: bool,
     now_ms: TimestampMs,
     hints: ResponseLeaderHints<'a>,
     unacknowledged: Vec<UnacknowledgedBatch>,
@@ -126,6 +129,9 @@ impl BatchAppender<'_> {
         if self.ctx.state.core.has_validating_topic() {
             schema_validation::confirm(batch.validation, &partition, &records)
                 .map_err(|error| failure::of_schema_validation(&partition, error))?;
+        }
+        if self.awaits_cluster_time && partition.settings().has_log_append_time() {
+            return Err(ErrorCode::NotLeaderOrFollower.into());
         }
         let guard = batch.verification.transpose();
         let guard = guard.map_err(|error| failure::of_verification(error, version))?;

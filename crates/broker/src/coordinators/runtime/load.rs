@@ -21,8 +21,6 @@ use crate::partition::{HighWatermarkListener, PartitionAccessError};
 const LOADS_MAX: usize = 2;
 /// The delay before a reload that follows a failed load, a panic, or a repeated failure to append.
 pub(super) const RELOAD_BACKOFF: Duration = Duration::from_secs(5);
-/// How long after the broker's start loads wait for the cluster time. It is short, because clients wait as well.
-const CLUSTER_TIME_WAIT_MAX: Duration = Duration::from_secs(10);
 const CLUSTER_TIME_POLL: Duration = Duration::from_millis(100);
 
 /// Why a log was not read to its end.
@@ -134,8 +132,7 @@ impl<S: SharedShard> CoordinatorRuntime<S> {
     }
 
     fn load_one(&self, shard: Arc<ShardHandle<S>>) {
-        // What a shard stamps with a clock that is behind would expire early.
-        if self.core.cluster_clock.is_awaited(CLUSTER_TIME_WAIT_MAX) {
+        if self.core.cluster_clock.delays_stamps() {
             return self.load([shard], CLUSTER_TIME_POLL);
         }
         let (partition, elected_epoch) = (shard.partition.topic_partition(), shard.elected_epoch);
