@@ -7,7 +7,9 @@
 //! | has no key, or was aborted | None |
 //! | has a key | A later committed record has the same key. |
 //! | is a tombstone | The replica has no earlier record with its key. |
-//! | is a transaction marker | The replica has no record of the transaction. |
+//! | is a transaction marker | The replica has no record of the transaction that is still transactional. |
+//!
+//! Compaction also makes the records of a committed transaction plain ones.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
@@ -22,7 +24,7 @@ type ReplicaSet = u64;
 /// The most replicas that can be compared.
 pub(super) const REPLICAS_MAX: usize = ReplicaSet::BITS as usize;
 
-/// The parts of a record that compaction does not change.
+/// The parts of a record that compaction does not change, and its kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ComparedRecord {
     pub(super) offset: Offset,
@@ -33,6 +35,25 @@ pub(super) struct ComparedRecord {
     pub(super) key: Option<Bytes>,
     pub(super) value: Option<Bytes>,
     pub(super) headers: Vec<RecordHeader>,
+}
+
+impl ComparedRecord {
+    fn is_transactional(&self) -> bool {
+        self.kind == ComparedRecordKind::Transactional
+    }
+
+    /// Whether `other` is this record, or what compaction makes of it.
+    fn matches(&self, other: &Self) -> bool {
+        if !self.is_transactional() || other.kind != ComparedRecordKind::Plain {
+            return self == other;
+        }
+        let kind = other.kind;
+        *other
+            == Self {
+                kind,
+                ..self.clone()
+            }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,6 +99,8 @@ struct KeyedEntry {
     key_hash: u64,
     offset: Offset,
     holders: ReplicaSet,
+    /// The holders for which it is not transactional.
+    plain_holders: ReplicaSet,
     is_tombstone: bool,
 }
 
@@ -107,16 +130,23 @@ impl CompactedComparison {
 
     /// Takes what each replica has at the next offset at which any has a record.
     pub(super) fn on_offset(&mut self, records: &[Option<ComparedRecord>]) {
-        let Some(record) = records.iter().flatten().next() else {
+        let held = records.iter().flatten();
+        let Some(record) = held.max_by_key(|record| record.is_transactional()) else {
             return;
         };
-        let mut holders = self.all;
+        let (mut holders, mut plain_holders) = (self.all, 0);
         if record.offset < self.end_offset {
-            let bits = records.iter().enumerate();
-            holders = bits
-                .map(|(index, held)| ReplicaSet::from(held.is_some()) << index)
-                .sum();
-            if records.iter().flatten().any(|other| other != record) {
+            let replicas_with = |is_wanted: fn(&ComparedRecord) -> bool| -> ReplicaSet {
+                let bits = records
+                    .iter()
+                    .map(|held| held.as_ref().is_some_and(is_wanted));
+                (bits.enumerate())
+                    .map(|(index, bit)| ReplicaSet::from(bit) << index)
+                    .sum()
+            };
+            holders = replicas_with(|_| true);
+            plain_holders = replicas_with(|held| !held.is_transactional());
+            if !records.iter().flatten().all(|other| record.matches(other)) {
                 self.note(RecordDifference::Conflict(record.offset));
             }
         }
@@ -124,6 +154,7 @@ impl CompactedComparison {
             key_hash: self.hasher.hash_one(key),
             offset: record.offset,
             holders,
+            plain_holders,
             is_tombstone: record.value.is_none(),
         });
         match (record.kind, entry) {
@@ -168,11 +199,13 @@ impl CompactedComparison {
         let entries = self.open_transactions.remove(&marker.producer_id);
         for entry in entries.unwrap_or_default() {
             self.open_count -= 1;
-            if entry.holders & !holders != 0 {
+            if entry.holders & !entry.plain_holders & !holders != 0 {
                 self.note(RecordDifference::Missing(marker.offset));
             }
             if outcome == Outcome::Commit {
                 self.on_committed(entry);
+            } else if entry.plain_holders != 0 {
+                self.note(RecordDifference::Conflict(entry.offset));
             }
         }
     }
@@ -261,6 +294,8 @@ mod tests {
             ("ta=1 COMMIT a=2", ". . a=2"),
             ("ta=1 a=2 COMMIT", ". a=2 COMMIT"),
             ("a=1 ta=2 COMMIT", ". ta=2 COMMIT"),
+            ("ta=1 COMMIT b=1", "a=1 COMMIT b=1"),
+            ("ta=1 COMMIT b=1", "a=1 . b=1"),
             // The explanation is beyond the compared offsets.
             ("a=1 b=1", ". b=1 a=2"),
             ("ta=1 b=1", ". b=1 ABORT"),
@@ -283,6 +318,7 @@ mod tests {
             ("ta=1 COMMIT", ". COMMIT", Missing(0)),
             ("ta=1 ABORT b=1", "ta=1 . b=1", Missing(1)),
             ("ta=1 b=1", ". b=1", Missing(0)),
+            ("ta=1 ABORT", "a=1 ABORT", Conflict(0)),
         ] {
             assert_eq!(compare(one, other), Some(expected), "{one} | {other}");
             assert_eq!(compare(other, one), Some(expected), "{other} | {one}");
