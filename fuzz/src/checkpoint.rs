@@ -16,7 +16,7 @@ const FILES: [&str; 9] = [
     "boot-id",
     "t-0/leader-epoch-checkpoint",
     "t-0/partition.metadata",
-    "t-0/recovery-point-lowered",
+    "manifest",
 ];
 
 /// The first byte names the file, the rest is its contents. The directory is refused, or its log is

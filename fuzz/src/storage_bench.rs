@@ -50,6 +50,8 @@ impl Bench {
         shutdown: LastShutdown,
     ) -> Result<(Log, RecoveryReport), Error> {
         let options = LogOpenOptions {
+            high_watermark: 0,
+            clean_offset: None,
             dir: PathBuf::from(DIR),
             topic_partition: TopicPartition::new("t", 0),
             topic_id: None,

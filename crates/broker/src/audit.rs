@@ -123,7 +123,12 @@ fn data_loss(state: &BrokerState) -> Result<DataLossReport, AuditError> {
         .filter(|partition| partition.is_out_of_service());
     let offline = unopened.chain(out_of_service.map(|partition| partition.key()));
     let missing = partitions.iter().flat_map(|partition| {
-        let ranges = partition.missing().into_iter();
+        let ranges = partition
+            .integrity()
+            .missing
+            .as_slice()
+            .to_vec()
+            .into_iter();
         ranges.map(move |offsets| records(partition.key(), offsets))
     });
     let notes = state.core.log_dirs.discarded();

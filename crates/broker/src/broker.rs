@@ -121,7 +121,9 @@ impl Broker {
         let deadline = config.sessions.initial_broker_registration_timeout;
         let registered =
             registration::register(&state.core.controllers, &registration, deadline).await;
-        let epoch = registered.map_err(BrokerError::Register)?.broker_epoch;
+        let registered = registered.map_err(BrokerError::Register)?;
+        let epoch = registered.broker_epoch;
+        *state.replication.recovery.outdated_dirs.lock() = registered.outdated_dirs;
         state.core.set_broker_epoch(epoch);
         info!(node_id = %state.core.node_id(), broker_epoch = %epoch, "registered");
         let log_dirs = Arc::clone(&state.core.log_dirs);

@@ -188,7 +188,7 @@ pub fn after_giving_up(
 pub enum ReplicaLoss {
     /// Records that were not flushed.
     Unflushed,
-    /// All records: the disk is gone.
+    /// All records: the disk is gone, or was reverted.
     Everything,
 }
 
@@ -203,6 +203,8 @@ pub struct BrokerRestart<'a> {
     pub former: Option<&'a [DirectoryId]>,
     /// The log directories of the new registration.
     pub log_dirs: &'a [DirectoryId],
+    /// Those of them that are older than they were.
+    pub outdated: &'a [DirectoryId],
 }
 
 impl BrokerRestart<'_> {
@@ -210,8 +212,8 @@ impl BrokerRestart<'_> {
     /// replicas are not live until then, and lose their records only when they are assigned to another directory.
     fn loss(&self, directory: DirectoryId, version: RaudalVersion) -> Option<ReplicaLoss> {
         let is_gone = match directory {
-            DirectoryId::ZERO => self.is_wiped(directory),
-            known if self.log_dirs.contains(&known) => false,
+            DirectoryId::ZERO => self.is_wiped(directory) || !self.outdated.is_empty(),
+            known if self.log_dirs.contains(&known) => self.outdated.contains(&known),
             missing => self.is_wiped(missing) || !version.awaits_missing_disks(),
         };
         // With an unknown directory, the replica may be on any of the former disks.

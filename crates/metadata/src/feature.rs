@@ -124,7 +124,7 @@ impl RaudalVersion {
     /// raises older metadata to it.
     pub const OLDEST: Self = Self(14);
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(14);
+    pub const NEWEST: Self = Self(15);
 
     /// The level of that image.
     #[must_use]
@@ -160,6 +160,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn has_share_and_streams_groups(self) -> bool {
         self.0 >= 9
+    }
+
+    /// Whether the metadata store accepted losses and the counts of manifests, and followers may refuse a truncation (ADR 40).
+    #[must_use]
+    pub const fn protects_replicas(self) -> bool {
+        self.0 >= 15
     }
 
     /// Whether replay keeps a replica eligible while its broker runs without the replica's log directory.

@@ -12,6 +12,7 @@ use security::sasl::scram::StoredScramCredential;
 use security::token::{TokenFingerprint, TokenInformation};
 use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
+use crate::ManifestCounts;
 use crate::index::{ReplicaIndex, ReplicaIndexKey};
 use crate::{
     BrokerRegistration, BucketOwnership, ConfigResourceType, ConsoleLogouts, DeletedRemoteTopic,
@@ -89,6 +90,7 @@ pub struct MetadataImage {
     pub(crate) tokens: OrdMap<Arc<str>, Arc<TokenInformation>>,
     pub(crate) token_ids: OrdMap<TokenFingerprint, Arc<str>>,
     pub(crate) logouts: ConsoleLogouts,
+    pub(crate) manifest_counts: OrdMap<NodeId, ManifestCounts>,
     /// Separate from `topics`, so that an upload does not invalidate what is cached about its topic.
     pub(crate) tiered: OrdMap<(TopicId, PartitionIndex), Arc<TieredState>>,
     pub(crate) remote_generation: Option<Arc<RemoteGeneration>>,
@@ -117,6 +119,7 @@ impl Default for MetadataImage {
             tokens: OrdMap::new(),
             token_ids: OrdMap::new(),
             logouts: ConsoleLogouts::default(),
+            manifest_counts: OrdMap::new(),
             tiered: OrdMap::new(),
             remote_generation: None,
             bucket_ownership: None,
@@ -422,6 +425,12 @@ impl MetadataImage {
     #[must_use]
     pub fn feature_level(&self, name: &str) -> i16 {
         self.features.get(name).copied().unwrap_or(0)
+    }
+
+    /// The highest counts that the broker's log directories are known to have had.
+    #[must_use]
+    pub fn manifest_counts(&self, broker: NodeId) -> Option<&ManifestCounts> {
+        self.manifest_counts.get(&broker)
     }
 
     /// How many in-sync replicas an append with acks=all needs, in a partition of this topic with that many replicas:

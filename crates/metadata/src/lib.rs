@@ -30,6 +30,7 @@ mod hash;
 mod image;
 mod index;
 mod logouts;
+mod manifest_counts;
 mod partitions;
 mod record;
 pub mod recovery;
@@ -56,6 +57,7 @@ pub use image::{
     MetadataOffset, TopicNames,
 };
 pub use logouts::ConsoleLogouts;
+pub use manifest_counts::ManifestCounts;
 pub use record::v1;
 pub use record::{Kind, MetadataRecord};
 pub use replay::{ReplayError, ReplayErrorKind, replay, replay_more};

@@ -61,6 +61,7 @@ impl Kind {
             Self::BucketOwnership(_) => "BucketOwnership",
             Self::RejectedCopy(_) => "RejectedCopy",
             Self::Logout(_) => "Logout",
+            Self::ManifestCounts(_) => "ManifestCounts",
         }
     }
 
@@ -70,10 +71,10 @@ impl Kind {
         match self {
             // 1: `log_dirs`. 2: `cordoned_log_dirs`. 3: `demotion`.
             Self::BrokerChange(_) => 3,
-            // 1: `created_at_level`.
-            Self::Topic(_) => 1,
-            // 1: `pinned` and `moved_by_balancer`.
-            Self::Partition(_) | Self::PartitionChange(_) => 1,
+            // 1: `created_at_level`; `outdated_dirs`.
+            Self::Topic(_) | Self::RegisterBroker(_) => 1,
+            // 1: `pinned` and `moved_by_balancer`. 2: the accepted loss.
+            Self::Partition(_) | Self::PartitionChange(_) => 2,
             Self::FeatureLevel(_) => level_record_version(RaudalVersion::NEWEST.level().into()),
             _ => 0,
         }
@@ -107,6 +108,15 @@ impl From<v1::BrokerChange> for MetadataRecord {
     }
 }
 
+impl From<v1::RegisterBroker> for MetadataRecord {
+    fn from(body: v1::RegisterBroker) -> Self {
+        Self {
+            version: u32::from(!body.outdated_dirs.is_empty()),
+            kind: Some(Kind::RegisterBroker(body)),
+        }
+    }
+}
+
 impl From<v1::Topic> for MetadataRecord {
     fn from(body: v1::Topic) -> Self {
         Self {
@@ -119,7 +129,11 @@ impl From<v1::Topic> for MetadataRecord {
 impl From<v1::Partition> for MetadataRecord {
     fn from(body: v1::Partition) -> Self {
         Self {
-            version: u32::from(body.pinned || body.moved_by_balancer),
+            version: if body.accepted_loss_epoch.is_some() {
+                2
+            } else {
+                u32::from(body.pinned || body.moved_by_balancer)
+            },
             kind: Some(Kind::Partition(body)),
         }
     }
@@ -128,7 +142,11 @@ impl From<v1::Partition> for MetadataRecord {
 impl From<v1::PartitionChange> for MetadataRecord {
     fn from(body: v1::PartitionChange) -> Self {
         Self {
-            version: u32::from(body.pinned.is_some() || body.moved_by_balancer.is_some()),
+            version: if body.accepts_loss {
+                2
+            } else {
+                u32::from(body.pinned.is_some() || body.moved_by_balancer.is_some())
+            },
             kind: Some(Kind::PartitionChange(body)),
         }
     }
@@ -154,13 +172,13 @@ impl From<v1::FeatureLevel> for MetadataRecord {
 }
 
 record_from! {
-    RegisterBroker UnregisterBroker RemoveTopic Config
+    UnregisterBroker RemoveTopic Config
     ProducerIdBlock ControllerChange ClusterId NoOp
     Acl RemoveAcl ScramCredential RemoveScramCredential
     Quota DelegationToken RemoveDelegationToken
     Cause VoterChange
     TieredPartition RemoteGeneration RetainRemoteTopic DeletedRemoteTopic RemoteTopicChange
-    BucketOwnership RejectedCopy Logout
+    BucketOwnership RejectedCopy Logout ManifestCounts
 }
 
 impl ConfigResourceType {

@@ -124,6 +124,7 @@ impl Replay {
                 self.image.bucket_ownership = Some(Arc::new(body.into()));
                 Ok(())
             }
+            Kind::ManifestCounts(body) => self.on_manifest_counts(body),
             Kind::Logout(body) => {
                 self.image.logouts.insert(body);
                 Ok(())

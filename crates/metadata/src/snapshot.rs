@@ -30,6 +30,7 @@ pub fn snapshot_records(image: &MetadataImage) -> impl Iterator<Item = MetadataR
         .chain(topics)
         .chain(after_topics(image))
         .chain(image.logouts.records().map(MetadataRecord::from))
+        .chain((image.manifest_counts.iter()).filter_map(|(id, counts)| counts.record(*id, None)))
         .chain(remote_records(image))
 }
 
@@ -149,6 +150,7 @@ fn register_broker(broker: &BrokerRegistration) -> v1::RegisterBroker {
         fenced: broker.fenced,
         in_controlled_shutdown: broker.in_controlled_shutdown,
         restart: v1::Restart::Clean.into(),
+        outdated_dirs: Vec::new(),
     }
 }
 
@@ -183,6 +185,7 @@ pub(crate) fn partition_record(
         elr: node_ids(&partition.elr),
         last_known_elr: node_ids(&partition.last_known_elr),
         fallback_replica: partition.fallback_replica.map(|id| id.0),
+        accepted_loss_epoch: partition.accepted_loss_epoch.map(|epoch| epoch.0),
         restored_ends: partition.restored_ends.iter().map(Into::into).collect(),
         pinned: partition.is_pinned,
         moved_by_balancer: partition.is_moved_by_balancer,

@@ -130,6 +130,8 @@ pub struct PartitionRegistration {
     /// One entry for each restore from the bucket that may have lost records, oldest first. A partition that is added
     /// after any restore begins with an entry at offset 0, because the backup may have lacked one with its index.
     pub restored_ends: Vec<RestoredEnd>,
+    /// The last leader epoch that began with an accepted loss: its leader's log counts, whatever that lacked (ADR 40).
+    pub accepted_loss_epoch: Option<LeaderEpoch>,
     /// An operator chose the replicas. The balancer moves them only off brokers that are leaving or dead.
     pub is_pinned: bool,
     /// The balancer started the ongoing reassignment, so it is throttled and the balancer may cancel it.

@@ -58,6 +58,24 @@ pub enum ReconcileAction {
         /// The leader's log start offset.
         offset: Offset,
     },
+    /// The leader lacks the follower's next records. The follower notes them as lost, and reports its position again.
+    Skip {
+        /// Where the leader's records continue.
+        end_offset: Offset,
+    },
+}
+
+/// Where a follower's log diverges from a leader whose epoch ends at `end_offset`. `None` if the follower's epochs end before.
+pub(crate) fn divergence(
+    leader_epoch: LeaderEpoch,
+    end_offset: Offset,
+    follower: &LogExtent,
+    history: &dyn EpochHistory,
+) -> Option<Offset> {
+    let (own_epoch, own_end) = history.end_offset_for_epoch(leader_epoch);
+    own_epoch
+        .is_known()
+        .then(|| own_end.min(end_offset).min(follower.log_end_offset).max(0))
 }
 
 /// Compares a follower's log with the leader's own, which has those offsets and ends at `log_end_offset` (exclusive).

@@ -3,6 +3,7 @@
 
 use types::{LeaderEpoch, NodeId, Offset};
 
+use crate::epochs::divergence;
 use crate::progress::{SessionId, SessionPhase};
 use crate::{EpochHistory, LogExtent};
 
@@ -52,8 +53,7 @@ pub struct TruncationPoint {
     /// The new log end offset. Epochs that start at or after it are removed too, even if no record
     /// is.
     pub offset: Offset,
-    /// Whether records below this replica's high watermark are removed. That happens only after an
-    /// unclean leader election, and should be logged as an error.
+    /// Whether records below this replica's high watermark are removed.
     pub is_below_high_watermark: bool,
 }
 
@@ -125,12 +125,16 @@ impl FollowerState {
         history: &dyn EpochHistory,
     ) -> Result<TruncationPoint, FollowerError> {
         self.expect(session, SessionPhase::Reconciling)?;
-        let (own_epoch, own_end) = history.end_offset_for_epoch(leader_epoch);
-        if !own_epoch.is_known() {
-            return Err(FollowerError::UnknownEpoch(leader_epoch));
-        }
-        let offset = own_end.min(end_offset).min(position.log_end_offset).max(0);
-        Ok(self.cut(offset))
+        let offset = divergence(leader_epoch, end_offset, position, history);
+        Ok(self.cut(offset.ok_or(FollowerError::UnknownEpoch(leader_epoch))?))
+    }
+
+    /// The leader lacks the records at which this log ends.
+    ///
+    /// # Errors
+    /// See [`FollowerError`]; nothing is to be skipped.
+    pub fn on_skip(&self, session: SessionId) -> Result<(), FollowerError> {
+        self.expect(session, SessionPhase::Reconciling)
     }
 
     /// The leader's log begins beyond this one: everything goes, and the log begins at `offset`.

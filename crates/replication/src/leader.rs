@@ -2,6 +2,7 @@
 //! follows from them.
 
 mod durable;
+mod handover;
 mod isr;
 mod low_watermark;
 mod membership;
@@ -11,6 +12,7 @@ mod session;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use types::BrokerEpoch;
 use types::{LeaderEpoch, NodeId, Offset, PartitionEpoch};
 
 pub use isr::{IsrProposal, IsrProposalFailure};
@@ -73,6 +75,8 @@ pub struct LeaderState {
     durable_offset: Option<Offset>,
     /// The ISR change that the controller has not answered yet.
     in_flight: Option<IsrProposal>,
+    /// The follower with a longer log, for which this leader makes way. Nothing is committed meanwhile.
+    successor: Option<(NodeId, BrokerEpoch)>,
     /// The time of the ISR check since which periodic checks may be skipped; `None` while they are
     /// needed.
     rests_since: Option<Duration>,
@@ -99,6 +103,7 @@ impl LeaderState {
             },
             durable_offset: start.durable_offset,
             in_flight: None,
+            successor: None,
             rests_since: None,
         };
         leader.on_registration(start.registration);
@@ -141,6 +146,8 @@ impl LeaderState {
                 (*node, progress)
             })
             .collect();
+        self.successor
+            .take_if(|(node, _)| !registration.isr.contains(node));
         self.registration = registration;
         self.in_flight = None;
         self.advance()
@@ -199,13 +206,6 @@ impl LeaderState {
             .map(|(node, progress)| (*node, *progress))
     }
 
-    /// Whether a follower may have records from `offset` on: it has last reported a longer log, or has not followed in
-    /// this epoch.
-    #[must_use]
-    pub fn may_follower_have_records_from(&self, offset: Offset) -> bool {
-        (self.followers.values()).any(|it| it.last_known_end.is_none_or(|end| end > offset))
-    }
-
     /// What is known of one follower; `None` if it is not a replica.
     #[must_use]
     pub fn follower(&self, node: NodeId) -> Option<FollowerProgress> {
@@ -218,7 +218,7 @@ impl LeaderState {
     }
 
     fn advance(&mut self) -> Option<Offset> {
-        if self.is_below_min_isr() {
+        if self.is_below_min_isr() || self.successor.is_some() {
             return None;
         }
         let committed = self.committed()?;

@@ -76,7 +76,7 @@ pub struct SendInfo {
 }
 
 /// The partition on a connection to one follower.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Stream<L> {
     link: L,
     session: SessionId,
@@ -91,7 +91,7 @@ struct Stream<L> {
 }
 
 /// The state that a replica keeps while it is the leader. The partition's lock protects it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct PartitionLeadership<L> {
     /// The ISR and the high watermark.
     pub leader: WatchedLeader,

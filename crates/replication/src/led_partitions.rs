@@ -5,7 +5,7 @@ use std::time::Duration;
 use types::{LeaderEpoch, Offset};
 
 use crate::{
-    AckError, FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, PartitionKey,
+    AckError, FollowerAck, FollowerRejection, LeaderLog, LeaderOffsets, LogExtent, PartitionKey,
     ReconcileAction, SessionId,
 };
 
@@ -28,6 +28,15 @@ pub trait LedPartitions {
 
     /// The session is over.
     fn close(&mut self, partition: &Self::Partition, session: SessionId);
+
+    /// The leader's log, for a follower at this position. `None` if the follower may not know the message.
+    fn leader_log(
+        &mut self,
+        _partition: &Self::Partition,
+        _position: &LogExtent,
+    ) -> Option<LeaderLog> {
+        None
+    }
 
     /// [`TieredLeaderLog::restart_offset`](crate::TieredLeaderLog::restart_offset) if the partition is tiered.
     fn restart_offset(
@@ -125,8 +134,6 @@ pub struct OpenedPartition {
     pub session: SessionId,
     /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The records that the leader has.
-    pub leader_ranges: Option<LeaderRanges>,
 }
 
 /// Records to send.

@@ -46,6 +46,8 @@
 //! - The high watermark of one leader never decreases.
 //! - A follower counts only by what it said on a session of this leader epoch, after its log was
 //!   reconciled: what it said before may since have been truncated (KIP-101, KIP-279).
+//! - A follower removes no committed record that the leader lacks without keeping a stray, and only if the loss was
+//!   accepted or the leader has committed other records there.
 //! - With fewer in-sync replicas than the minimum, the high watermark does not advance (KIP-966).
 //! - While a change of the ISR is proposed, a replica that is in the old or in the new one counts.
 //! - The ISR changes only when the controller commits the change.
@@ -69,6 +71,7 @@ mod replica;
 mod sender;
 mod stall;
 mod tiered;
+mod truncation;
 mod watch;
 
 pub use bucket_policy::{BucketBackoff, BucketRateGate};
@@ -86,7 +89,7 @@ pub use led_partitions::{
     LedPartitions, OpenedPartition, OutboundData, OutboundRecords, ReadBackoff,
 };
 pub use messages::{
-    FollowerAck, FollowerRejection, LeaderRanges, MessageToFollower, MessageToLeader, PartitionKey,
+    FollowerAck, FollowerRejection, LeaderLog, MessageToFollower, MessageToLeader, PartitionKey,
     ReplicationLane,
 };
 pub use object_sweep::{
@@ -94,7 +97,7 @@ pub use object_sweep::{
 };
 pub use progress::{FollowerProgress, ReplicationSession, SessionId, SessionPhase};
 pub use receiver::{
-    DeferredAppends, FollowedPartitions, KnownPartition, LeaderStatus, LogCut, OpenFailure,
+    DeferredAppends, FollowedPartitions, KnownPartition, LeaderStatus, OpenFailure,
     PartitionLookup, PendingLogCut, ReplicationReceiver,
 };
 pub use replica::{
@@ -102,4 +105,5 @@ pub use replica::{
 };
 pub use sender::{ReplicationSender, SenderLimits};
 pub use tiered::{TieredEpochHistory, TieredLeaderLog};
+pub use truncation::{FollowerLog, LogCut, TruncationVerdict};
 pub use watch::{IsrWatch, WatchedLeader};

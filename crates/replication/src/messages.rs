@@ -3,8 +3,6 @@
 //! A handle is the leader's number for a partition that is open on a stream. It is never reused on that stream. End
 //! offsets are exclusive.
 
-use std::ops::Range;
-
 use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::{FollowerError, LeaderOffsets, LogExtent, ReconcileAction};
@@ -49,14 +47,26 @@ pub struct FollowerAck {
     pub log_start_offset: Offset,
 }
 
-/// The records that a leader has: all from its log start offset on, except for the missing ones.
+/// The leader's log. From level 15 of `raudal.version`, it precedes each response to a follower's position.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LeaderRanges {
+pub struct LeaderLog {
     /// The log start offset.
     pub log_start_offset: Offset,
-    /// Offsets whose records the leader has lost: ascending, and few, as the follower refuses a frame with more than 64
-    /// ranges.
-    pub missing: Vec<Range<Offset>>,
+    /// The log end offset.
+    pub log_end_offset: Offset,
+    /// The high watermark.
+    pub high_watermark: Offset,
+    /// The leader epoch of the partition's last accepted loss.
+    pub accepted_loss_epoch: Option<LeaderEpoch>,
+    /// Where the leader's epoch begins, if it would hand the partition over to a follower whose log continues there.
+    pub yields_from: Option<Offset>,
+    /// The epochs after the follower's last one, with their start offsets. At most [`Self::EPOCHS_MAX`].
+    pub epochs: Vec<(LeaderEpoch, Offset)>,
+}
+
+impl LeaderLog {
+    /// A follower takes any later epochs from the batches.
+    pub const EPOCHS_MAX: usize = 1024;
 }
 
 /// A message from the leader about one partition. `R` are whole batches, as they are in the leader's log.
@@ -72,8 +82,15 @@ pub enum MessageToFollower<R> {
         partition: PartitionIndex,
         /// The leader's epoch.
         leader_epoch: LeaderEpoch,
-        /// The records that the leader has. `None` while its log is being truncated.
-        leader_ranges: Option<LeaderRanges>,
+        /// The end of the records that a leader of version 0.5.0 has lost, and would skip like a gap. Otherwise 0.
+        lost_end: Offset,
+    },
+    /// Describes the leader's log for the next [`Reconcile`](Self::Reconcile) or [`StartWithProducers`](Self::StartWithProducers).
+    LeaderLog {
+        /// The partition.
+        handle: u32,
+        /// The leader's log.
+        log: Box<LeaderLog>,
     },
     /// Makes the follower's log a prefix of the leader's. Unless it is one already, the follower
     /// answers with [`MessageToLeader::Position`] after truncating.
@@ -126,6 +143,7 @@ impl<R> MessageToFollower<R> {
     pub const fn handle(&self) -> u32 {
         match self {
             Self::Open { handle, .. }
+            | Self::LeaderLog { handle, .. }
             | Self::Reconcile { handle, .. }
             | Self::StartWithProducers { handle, .. }
             | Self::Append { handle, .. }
@@ -194,6 +212,12 @@ pub enum FollowerRejection {
     /// The leader's messages do not continue the follower's log.
     #[error("the frame does not continue the follower's log")]
     Diverged,
+    /// The truncation would remove committed records that the leader lacks. The leader has to give the partition up.
+    #[error("the follower has committed records that the leader lacks")]
+    HasCommittedRecords,
+    /// The follower's log continues the leader's at [`LeaderLog::yields_from`].
+    #[error("the follower has a longer log")]
+    HasLongerLog,
 }
 
 impl From<FollowerError> for FollowerRejection {

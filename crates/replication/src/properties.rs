@@ -107,7 +107,7 @@ impl Metadata {
 
 #[derive(Debug)]
 enum Role {
-    Leader(LeaderState),
+    Leader(Box<LeaderState>),
     Follower(FollowerState),
 }
 
@@ -158,14 +158,14 @@ impl Replica {
             Role::Follower(follower) if follower.leader_epoch() == leader_epoch => {}
             _ if metadata.leader == Some(local) => {
                 self.log.begin(leader_epoch.0);
-                self.role = Role::Leader(LeaderState::new(LeaderStart {
+                self.role = Role::Leader(Box::new(LeaderState::new(LeaderStart {
                     local,
                     leader_epoch,
                     registration: metadata.partition.clone(),
                     log_end_offset: self.log.end(),
                     high_watermark,
                     durable_offset: None,
-                }));
+                })));
             }
             _ => {
                 let follower = FollowerState::new(leader_epoch, metadata.leader, high_watermark);
@@ -220,6 +220,7 @@ impl Replica {
                 follower.on_follow(id, offset, log.end()).ok()?;
                 None
             }
+            Some(ReconcileAction::Skip { .. }) => unreachable!("no log is damaged"),
             None => {
                 follower.on_append(id, log.end(), log.end()).ok()?;
                 let missing = self.log.records.iter().skip(log.records.len());

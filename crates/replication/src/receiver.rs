@@ -19,8 +19,9 @@ use std::time::Duration;
 
 use types::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
+use crate::LogCut;
 use crate::{
-    FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToFollower,
+    FollowerAck, FollowerRejection, LeaderLog, LeaderOffsets, LogExtent, MessageToFollower,
     MessageToLeader, OpenPartitionError, ReconcileAction, SessionId,
 };
 pub use deferred::DeferredAppends;
@@ -135,8 +136,7 @@ pub trait FollowedPartitions {
         leader_epoch: LeaderEpoch,
     ) -> Result<(SessionId, LogExtent), OpenFailure>;
 
-    /// The log is a prefix of the leader's up to that offset. The leader has those offsets and those ranges. Returns what to
-    /// acknowledge now.
+    /// The log is a prefix of the leader's up to that offset. Returns what to acknowledge now.
     ///
     /// # Errors
     /// Why not.
@@ -145,7 +145,7 @@ pub trait FollowedPartitions {
         partition: &Self::Partition,
         session: SessionId,
         at: (Offset, LeaderOffsets),
-        leader: Option<&LeaderRanges>,
+        leader: Option<LeaderLog>,
     ) -> Result<Option<FollowerAck>, FollowerRejection>;
 
     /// Writes records that begin at that offset. Returns what to acknowledge now.
@@ -190,8 +190,10 @@ pub trait FollowedPartitions {
 struct Open<P> {
     partition: P,
     session: SessionId,
-    /// What the leader has; `None` if it does not know.
-    leader_ranges: Option<LeaderRanges>,
+    /// See [`MessageToFollower::Open`].
+    lost_end: Offset,
+    /// For the next step of the reconciliation.
+    leader: Option<Box<LeaderLog>>,
 }
 
 /// An opening that this broker's metadata are not ready for.
@@ -207,7 +209,7 @@ struct Request {
     topic_id: TopicId,
     index: PartitionIndex,
     leader_epoch: LeaderEpoch,
-    leader_ranges: Option<LeaderRanges>,
+    lost_end: Offset,
 }
 
 /// A change to a log that blocks on the disk. Later messages depend on it, so
@@ -222,25 +224,10 @@ pub struct PendingLogCut<P> {
     pub session: SessionId,
     /// The change to make.
     pub cut: LogCut,
+    /// The leader's log, if it has described it.
+    pub leader: Option<LeaderLog>,
     /// The leader's producer snapshot, with [`LogCut::StartAt`] in a tiered partition.
     pub producers: Option<Vec<u8>>,
-}
-
-/// How a follower's log is truncated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LogCut {
-    /// Truncates to where the log diverges from the leader's.
-    Truncate {
-        /// The leader's largest epoch that is not above the follower's last epoch.
-        leader_epoch: LeaderEpoch,
-        /// Where that epoch ends in the leader's log. Exclusive.
-        end_offset: Offset,
-    },
-    /// Empties the log and restarts it at `offset`.
-    StartAt {
-        /// The new log start offset.
-        offset: Offset,
-    },
 }
 
 /// The follower's end of one stream. Times are monotonic.
@@ -295,16 +282,21 @@ impl<P: Clone> ReplicationReceiver<P> {
                 topic_id,
                 partition,
                 leader_epoch,
-                leader_ranges,
+                lost_end,
             } => {
                 let request = Request {
                     handle,
                     topic_id,
                     index: partition,
                     leader_epoch,
-                    leader_ranges,
+                    lost_end,
                 };
                 self.try_open(followed, request, now() + PARKED_MAX);
+            }
+            MessageToFollower::LeaderLog { handle, log } => {
+                if let Some(open) = self.open.get_mut(&handle) {
+                    open.leader = Some(log);
+                }
             }
             MessageToFollower::Reconcile { handle, reconcile } => {
                 return self.on_reconcile(followed, handle, reconcile);
@@ -352,15 +344,19 @@ impl<P: Clone> ReplicationReceiver<P> {
         handle: u32,
         reconcile: ReconcileAction,
     ) -> Option<PendingLogCut<P>> {
-        let open = self.open.get(&handle)?;
+        let open = self.open.get_mut(&handle)?;
+        let leader = open.leader.take().map(|log| *log);
         let cut = match reconcile {
             ReconcileAction::Follow { offset, offsets } => {
-                let at = (offset, offsets);
-                let leader_ranges = open.leader_ranges.as_ref();
-                let result = followed.follow(&open.partition, open.session, at, leader_ranges);
+                let result = if offset < open.lost_end {
+                    Err(FollowerRejection::Diverged)
+                } else {
+                    followed.follow(&open.partition, open.session, (offset, offsets), leader)
+                };
                 self.acknowledge_or_refuse(followed, handle, result);
                 return None;
             }
+            ReconcileAction::Skip { end_offset } => LogCut::Skip { end_offset },
             ReconcileAction::Truncate {
                 leader_epoch,
                 end_offset,
@@ -375,6 +371,7 @@ impl<P: Clone> ReplicationReceiver<P> {
             partition: open.partition.clone(),
             session: open.session,
             cut,
+            leader,
             producers: None,
         })
     }
@@ -387,7 +384,7 @@ impl<P: Clone> ReplicationReceiver<P> {
         piece: &[u8],
         start_offset: Option<Offset>,
     ) -> Option<PendingLogCut<P>> {
-        let open = self.open.get(&handle)?;
+        let open = self.open.get_mut(&handle)?;
         let (owner, snapshot) = self.snapshot.get_or_insert((handle, Vec::new()));
         if *owner != handle || snapshot.len() + piece.len() > SNAPSHOT_BYTES_MAX {
             self.refuse(followed, handle, FollowerRejection::Diverged);
@@ -400,6 +397,7 @@ impl<P: Clone> ReplicationReceiver<P> {
             partition: open.partition.clone(),
             session: open.session,
             cut: LogCut::StartAt { offset },
+            leader: open.leader.take().map(|log| *log),
             producers: self.snapshot.take().map(|(_, snapshot)| snapshot),
         })
     }
@@ -463,7 +461,8 @@ impl<P: Clone> ReplicationReceiver<P> {
         let open = Open {
             partition,
             session,
-            leader_ranges: request.leader_ranges,
+            lost_end: request.lost_end,
+            leader: None,
         };
         self.open.insert(handle, open);
         self.answers

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use types::{LeaderEpoch, NodeId, Offset};
 
+use crate::LeaderLog;
 use crate::{
     AckError, CommittedPartition, EpochHistory, FollowerAck, FollowerError, FollowerLink,
     FollowerState, IsrProposal, IsrProposalFailure, IsrWatch, LeaderOffsets, LeaderStart,
@@ -18,7 +19,7 @@ use crate::{
 };
 
 /// The current role of a replica.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum ReplicaRole<L> {
     /// The replica is the leader.
     Leader(Box<PartitionLeadership<L>>),
@@ -73,12 +74,20 @@ pub struct AckEffect {
 }
 
 /// A partition's replica on this broker. The partition's lock protects it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct LocalReplica<L> {
     key: PartitionKey,
     watch: Arc<IsrWatch>,
     role: ReplicaRole<L>,
     high_watermark: Offset,
+    /// Whether a leader has verified the log since the process started.
+    has_followed: bool,
+    /// The end offset at which its current leader has verified it.
+    verified_at: Offset,
+    /// Whether it had been elected before its current leader epoch began.
+    was_elected_before: bool,
+    /// The followers with a prefix of this log, after it has stopped to lead because it lacks committed records.
+    short_followers: Vec<NodeId>,
 }
 
 impl<L: FollowerLink> LocalReplica<L> {
@@ -94,6 +103,10 @@ impl<L: FollowerLink> LocalReplica<L> {
                 high_watermark,
             )),
             high_watermark,
+            has_followed: false,
+            verified_at: 0,
+            was_elected_before: false,
+            short_followers: Vec::new(),
         }
     }
 
@@ -173,7 +186,9 @@ impl<L: FollowerLink> LocalReplica<L> {
             ReplicaRole::Leader(former) => former.since(),
             ReplicaRole::Follower(_) | ReplicaRole::Stopped(_) => leader_epoch,
         };
+        self.was_elected_before = !matches!(self.role, ReplicaRole::Follower(_));
         let leader = LeaderState::new(start);
+        self.short_followers.clear();
         self.high_watermark = leader.high_watermark();
         let moved = HighWatermarkAdvance {
             high_watermark: self.high_watermark,
@@ -185,7 +200,7 @@ impl<L: FollowerLink> LocalReplica<L> {
         (former, moved)
     }
 
-    /// The epoch's start cannot be written down. Returns what it was.
+    /// The log cannot be written, or lacks too much. Returns what it was.
     pub fn cannot_lead(&mut self, leader_epoch: LeaderEpoch) -> ReplicaRole<L> {
         self.stop(ReplicaStopReason::CannotLead(leader_epoch))
     }
@@ -221,6 +236,7 @@ impl<L: FollowerLink> LocalReplica<L> {
         leader: Option<NodeId>,
     ) -> ReplicaRole<L> {
         let follower = FollowerState::new(leader_epoch, leader, self.high_watermark);
+        self.short_followers.clear();
         std::mem::replace(&mut self.role, ReplicaRole::Follower(follower))
     }
 }
@@ -270,6 +286,61 @@ impl<L: FollowerLink> LocalReplica<L> {
             Some(leading) => leading.open(link, session, handle),
             None => OpenDecision::NotLed,
         }
+    }
+
+    /// Describes the leader's log, which has these `epochs`, to a follower at `position`. `None` unless the replica leads.
+    ///
+    /// It yields to a longer log only if it may lack committed records. After an ordinary failover that would cost time.
+    #[must_use]
+    pub fn leader_log(
+        &self,
+        position: &LogExtent,
+        log_start_offset: Offset,
+        epochs: &[(LeaderEpoch, Offset)],
+        accepted_loss_epoch: Option<LeaderEpoch>,
+    ) -> Option<LeaderLog> {
+        let leader = &self.leading()?.leader;
+        let may_lack_records = match accepted_loss_epoch == Some(leader.leader_epoch()) {
+            // An unclean election of another replica has compared the logs already.
+            true => self.was_elected_before,
+            false => !self.has_followed,
+        };
+        let later = &epochs[epochs.partition_point(|(epoch, _)| *epoch <= position.last_epoch)..];
+        Some(LeaderLog {
+            log_start_offset,
+            log_end_offset: leader.log_end_offset(),
+            high_watermark: leader.high_watermark(),
+            accepted_loss_epoch,
+            yields_from: leader
+                .uncommitted_epoch_start()
+                .filter(|_| may_lack_records),
+            epochs: later[..later.len().min(LeaderLog::EPOCHS_MAX)].to_vec(),
+        })
+    }
+
+    /// A follower has committed records that this leader lacks, so it stops. Returns what it was. `None` if the session is
+    /// over, or if other records have been committed there since.
+    pub fn on_committed_elsewhere(&mut self, session: SessionId) -> Option<ReplicaRole<L>> {
+        let leading = self.leading().filter(|leading| leading.has(session))?;
+        leading.leader.uncommitted_epoch_start()?;
+        let followers = leading.leader.followers();
+        let short = followers.filter(|(_, progress)| progress.last_known_end.is_some());
+        self.short_followers = short.map(|(node, _)| node).collect();
+        Some(self.cannot_lead(self.leader_epoch()))
+    }
+
+    /// The other replicas that lack committed records, and must not succeed this one if it gives the partition up.
+    #[must_use]
+    pub fn incomplete(&self) -> Vec<NodeId> {
+        let Some(leading) = self.leading() else {
+            return self.short_followers.clone();
+        };
+        let Some(successor) = leading.leader.successor() else {
+            return leading.leader.incomplete().collect();
+        };
+        // The successor may know that its further records are committed.
+        let followers = leading.leader.followers().map(|(node, _)| node);
+        followers.filter(|node| *node != successor).collect()
     }
 
     /// The follower said where its log stands; the leader's own begins at `log_start_offset` and has that `history`.
@@ -403,6 +474,13 @@ impl<L: FollowerLink> LocalReplica<L> {
         }
     }
 
+    /// It begins to follow a leader with this log. A leader that would yield may lack records itself, so only a record of its own
+    /// epoch verifies this log.
+    pub fn on_leader_log(&mut self, leader: &LeaderLog) {
+        let first_own = leader.yields_from.map_or(0, |start| start + 1);
+        self.verified_at = leader.log_end_offset.max(first_own);
+    }
+
     /// Takes over the leader's offsets as far as this log reaches, which ends at `log_end_offset`. Returns where the log is
     /// to begin: [`LocalReplica::on_log_start`] follows.
     ///
@@ -417,6 +495,7 @@ impl<L: FollowerLink> LocalReplica<L> {
         let follower = self.following_mut().ok_or(FollowerError::OtherSession)?;
         let advanced =
             follower.on_high_watermark(session, offsets.high_watermark, log_end_offset)?;
+        self.has_followed |= log_end_offset >= self.verified_at;
         let moved = advanced.map(|high_watermark| {
             self.high_watermark = high_watermark;
             HighWatermarkAdvance {

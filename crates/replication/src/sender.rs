@@ -246,7 +246,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             topic_id: key.0,
             partition: key.1,
             leader_epoch: opened.leader_epoch,
-            leader_ranges: opened.leader_ranges,
+            lost_end: 0,
         });
         self.handles.insert(key, handle);
         let carried = Carried {
@@ -338,6 +338,9 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         let (partition, session) = (&carried.partition, carried.session);
         match message {
             MessageToLeader::Position { position, .. } => {
+                let log = led.leader_log(partition, &position).map(Box::new);
+                self.control
+                    .extend(log.map(|log| MessageToFollower::LeaderLog { handle, log }));
                 if let Some(offset) = led.restart_offset(partition, &position, carried.restarted_at)
                 {
                     carried.restarted_at = Some(offset);
@@ -377,6 +380,8 @@ impl<P: Clone, R> ReplicationSender<P, R> {
                     // The image that says so will close the partition; until then there is nothing to do.
                     FollowerRejection::StaleEpoch { .. }
                     | FollowerRejection::NotReplica
+                    | FollowerRejection::HasCommittedRecords
+                    | FollowerRejection::HasLongerLog
                     | FollowerRejection::Diverged => AFTER_MISMATCH,
                     FollowerRejection::Behind => AFTER_BEHIND,
                     FollowerRejection::Storage => AFTER_STORAGE,

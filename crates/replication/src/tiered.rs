@@ -108,7 +108,7 @@ impl TieredLeaderLog {
         match reconcile(follower, offsets, self.extent.log_end_offset, history) {
             ReconcileAction::StartAt { .. } => false,
             // The follower reports what it loses, and its next position is checked again.
-            ReconcileAction::Truncate { .. } => true,
+            ReconcileAction::Truncate { .. } | ReconcileAction::Skip { .. } => true,
             ReconcileAction::Follow { .. } => {
                 // A leader that has skipped the uploaded records knows their last epoch only from the pointer.
                 let ends_with_bucket = self.tiered_epoch.is_known()

@@ -50,7 +50,7 @@ impl IsrWatch {
 
 /// A leader that rests while no follower can leave or join its ISR. Reading it is free; a caller with something to
 /// tell it wakes it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct WatchedLeader {
     leader: LeaderState,
     key: PartitionKey,

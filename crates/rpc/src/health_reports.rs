@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use metadata::ManifestCounts;
 use types::{NodeId, PartitionIndex, TimestampMs, TopicId};
 
 use crate::proto::control::v1 as wire;
+use crate::proto::control::v1::health_report::Damage;
 use crate::wire_uuid::{uuid_from_wire, uuid_to_wire};
 
 /// What a broker has measured of its peers, its disks and its clock.
@@ -21,13 +23,21 @@ pub struct BrokerHealthReport {
     pub wall_ms: TimestampMs,
     /// The broker's replicas that lack records which another replica may have.
     pub damaged_replicas: BTreeMap<(TopicId, PartitionIndex), ReplicaDamage>,
+    /// The synced entries in the manifests of the broker's online log directories.
+    pub manifest_counts: ManifestCounts,
 }
 
-/// How badly a replica is damaged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How badly a replica is damaged, from the least to the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ReplicaDamage {
+    /// Its log is complete, but the broker keeps other records of the partition as a stray.
+    DiscardedRecords,
     /// It can lead and follow while it is repaired.
     MissingRecords,
+    /// It cannot lead until it is repaired, because its producer state lacks records too.
+    ProducersUnknown,
+    /// It cannot lead until it has caught up, because its log may have been longer.
+    EndUnknown,
     /// Its log is corrupt and does not open, so it has to be replicated again.
     Unopenable,
 }
@@ -44,12 +54,21 @@ impl From<&BrokerHealthReport> for wire::HealthReport {
                     topic_id: uuid_to_wire(topic_id.0),
                     partition,
                     unopenable: *damage == ReplicaDamage::Unopenable,
+                    damage: i32::from(match damage {
+                        ReplicaDamage::DiscardedRecords => Damage::DiscardedRecords,
+                        ReplicaDamage::MissingRecords | ReplicaDamage::Unopenable => {
+                            Damage::MissingRecords
+                        }
+                        ReplicaDamage::ProducersUnknown => Damage::ProducersUnknown,
+                        ReplicaDamage::EndUnknown => Damage::EndUnknown,
+                    }),
                 },
             );
         Self {
             peer_stalls_ms: stalls.map(|(peer, stall)| (peer.0, ms(*stall))).collect(),
             disk_latency_ms: report.disk_latency.map(ms),
             disk_full: report.is_disk_full,
+            manifest_counts: report.manifest_counts.to_wire(),
             wall_ms: report.wall_ms,
             damaged_replicas: damaged.collect(),
         }
@@ -62,10 +81,12 @@ impl From<&wire::HealthReport> for BrokerHealthReport {
         let stalls = report.peer_stalls_ms.iter();
         let damaged = report.damaged_replicas.iter().filter_map(|replica| {
             let topic_id = uuid_from_wire(&replica.topic_id).ok()?;
-            let damage = if replica.unopenable {
-                ReplicaDamage::Unopenable
-            } else {
-                ReplicaDamage::MissingRecords
+            let damage = match replica.damage() {
+                _ if replica.unopenable => ReplicaDamage::Unopenable,
+                Damage::DiscardedRecords => ReplicaDamage::DiscardedRecords,
+                Damage::MissingRecords => ReplicaDamage::MissingRecords,
+                Damage::ProducersUnknown => ReplicaDamage::ProducersUnknown,
+                Damage::EndUnknown => ReplicaDamage::EndUnknown,
             };
             Some(((TopicId(topic_id), replica.partition), damage))
         });
@@ -75,6 +96,7 @@ impl From<&wire::HealthReport> for BrokerHealthReport {
                 .collect(),
             disk_latency: report.disk_latency_ms.map(time),
             is_disk_full: report.disk_full,
+            manifest_counts: ManifestCounts::from_wire(&report.manifest_counts).unwrap_or_default(),
             wall_ms: report.wall_ms,
             damaged_replicas: damaged.collect(),
         }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use metadata::ManifestCounts;
 use metadata::v1::{self as records, Restart};
 use metadata::{RegisteredListener, SecurityProtocol, SupportedLevels};
 use types::{BrokerEpoch, DirectoryId, NodeId, Uuid};
@@ -36,6 +37,8 @@ pub fn registration(request: wire::RegisterRequest) -> Result<RegistrationParams
         features: features.collect::<Result<_, _>>()?,
         log_dirs: directory_ids(&request.log_dirs)?,
         has_offline_log_dir: request.has_offline_log_dir,
+        manifest_counts: ManifestCounts::from_wire(&request.manifest_counts)
+            .ok_or_else(|| invalid("directory id"))?,
         previous_broker_epoch: BrokerEpoch(request.previous_broker_epoch),
         restart,
     })
@@ -226,6 +229,7 @@ mod tests {
             has_offline_log_dir: true,
             previous_broker_epoch: BrokerEpoch(17),
             restart: Restart::ProcessCrash,
+            manifest_counts: ManifestCounts::default(),
         }
     }
 

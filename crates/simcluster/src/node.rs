@@ -28,6 +28,7 @@ pub(crate) struct SimulatedNode {
     /// The configuration for the next start.
     pub(crate) properties: RefCell<Properties>,
     pub(crate) has_replaced_disk: Cell<bool>,
+    pub(crate) has_damaged_files: Cell<bool>,
     disk: RefCell<SimulatedDisk>,
     server: RefCell<Option<ServerProcess>>,
 }
@@ -47,6 +48,7 @@ impl SimulatedNode {
             host,
             properties: RefCell::new(properties),
             has_replaced_disk: Cell::new(false),
+            has_damaged_files: Cell::new(false),
             disk,
             server: RefCell::default(),
         }

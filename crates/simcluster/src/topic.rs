@@ -233,6 +233,23 @@ impl TrackedTopic {
         Ok(())
     }
 
+    /// Accepts the loss of records, as soon as the controller knows of one.
+    pub(crate) async fn accept_loss(&self) {
+        within("acceptance", 30, async || {
+            let partitions = [self.partition()];
+            let elected = self
+                .admin
+                .elect_leaders(Election::Unclean, Some(&partitions))
+                .await?;
+            ensure!(
+                elected.iter().all(|(_, result)| result.is_ok()),
+                "{elected:?}"
+            );
+            Ok(())
+        })
+        .await;
+    }
+
     /// Makes one of the replicas the preferred leader, and elects it as soon as it is in sync.
     pub(crate) async fn transfer_leadership(&self, leader: i32) -> Result<()> {
         let mut replicas = self.describe().await?.replicas;

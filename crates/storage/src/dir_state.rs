@@ -12,6 +12,7 @@ use types::TopicPartition;
 use crate::disk::Disk;
 use crate::files::boot_id;
 use crate::free_space::FreeSpaceTracker;
+use crate::manifest::Manifest;
 use crate::sync_pacer::SyncPacer;
 use crate::{Error, ProducerIdLimit};
 
@@ -36,14 +37,15 @@ struct Inner {
     reason: Mutex<Option<String>>,
     /// The disk with the file `boot-id`; `None` for a log that is opened without its directory.
     disk: Option<Arc<dyn Disk>>,
+    manifest: Manifest,
     loss: LostWrites,
     /// Held while `boot-id` is written.
     boot_id_file: Mutex<()>,
     folders: Folders,
     /// Logs with work for housekeeping. No other lock is taken while this one is held.
     noted: Mutex<Vec<TopicPartition>>,
-    /// Bytes synced since the recovery points were last written to their checkpoint. A recovery would read them again.
-    synced_bytes: AtomicU64,
+    /// Whether the next round of housekeeping writes the checkpoints.
+    is_checkpoint_due: AtomicBool,
     sync_pacer: SyncPacer,
     free_space: FreeSpaceTracker,
     /// Held while a log is scanned for aborted transactions. Never waited for.
@@ -75,6 +77,7 @@ impl DirState {
     pub(crate) fn new(
         path: &Path,
         disk: Option<Arc<dyn Disk>>,
+        manifest: Manifest,
         producer_limit: Arc<ProducerIdLimit>,
     ) -> Self {
         Self {
@@ -83,11 +86,13 @@ impl DirState {
                 is_offline: AtomicBool::new(false),
                 reason: Mutex::new(None),
                 disk,
+                manifest,
                 loss: LostWrites::default(),
                 boot_id_file: Mutex::default(),
                 folders: Folders::default(),
                 noted: Mutex::default(),
-                synced_bytes: AtomicU64::new(0),
+
+                is_checkpoint_due: AtomicBool::new(false),
                 sync_pacer: SyncPacer::default(),
                 free_space: FreeSpaceTracker::default(),
                 scanning: Mutex::default(),
@@ -102,6 +107,33 @@ impl DirState {
 
     pub(crate) fn producer_limit(&self) -> &Arc<ProducerIdLimit> {
         &self.inner.producer_limit
+    }
+
+    pub(crate) fn manifest(&self) -> &Manifest {
+        &self.inner.manifest
+    }
+
+    /// Writes the manifest's entries so that they survive a kill, and returns their count.
+    pub(crate) fn write_manifest(&self) -> Result<u64, Error> {
+        self.with_manifest(Manifest::write)
+    }
+
+    /// Makes all entries of the manifest durable.
+    pub(crate) fn sync_manifest(&self) -> Result<(), Error> {
+        self.with_manifest(|manifest| manifest.sync_up_to(manifest.count()))
+    }
+
+    /// Makes a call that accesses the manifest's file. The directory goes offline if its disk is failing.
+    pub(crate) fn with_manifest<T>(
+        &self,
+        call: impl FnOnce(&Manifest) -> std::io::Result<T>,
+    ) -> Result<T, Error> {
+        self.check()?;
+        let manifest = self.manifest();
+        let result =
+            call(manifest).map_err(|error| self.on_error(Error::io(manifest.path(), error)))?;
+        // A sync on another thread may have failed meanwhile.
+        self.check().map(|()| result)
     }
 
     pub(crate) fn sync_pacer(&self) -> &SyncPacer {
@@ -260,24 +292,18 @@ impl DirState {
         self.inner.noted.lock().clone()
     }
 
+    /// Has the next round of housekeeping write Kafka's checkpoints.
+    pub(crate) fn request_checkpoint(&self) {
+        self.inner.is_checkpoint_due.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn take_checkpoint_request(&self) -> bool {
+        self.inner.is_checkpoint_due.swap(false, Ordering::Relaxed)
+    }
+
     /// The logs noted since the last call. Some may have been deleted since.
     pub(crate) fn take_noted(&self) -> Vec<TopicPartition> {
         std::mem::take(&mut *self.inner.noted.lock())
-    }
-
-    /// Adds bytes that a log has just synced.
-    pub(crate) fn note_synced(&self, bytes: u64) {
-        self.inner.synced_bytes.fetch_add(bytes, Ordering::Relaxed);
-    }
-
-    /// Bytes that a recovery would read although they were synced.
-    pub(crate) fn synced_bytes(&self) -> u64 {
-        self.inner.synced_bytes.load(Ordering::Relaxed)
-    }
-
-    /// Called after the recovery points were written to their checkpoint, which covers at least `bytes`.
-    pub(crate) fn note_recorded(&self, bytes: u64) {
-        self.inner.synced_bytes.fetch_sub(bytes, Ordering::Relaxed);
     }
 
     /// Takes room for records on the directory's file system.

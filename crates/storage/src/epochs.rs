@@ -10,6 +10,9 @@
 //! Epochs and start offsets both strictly increase. This module touches no files: [`Log`](crate::Log) writes the
 //! checkpoint.
 
+use std::sync::Arc;
+
+use protocol::records::BatchHeader;
 use types::{LeaderEpoch, Offset};
 
 /// The end offset returned for an unknown epoch.
@@ -18,7 +21,12 @@ pub(crate) const NO_OFFSET: Offset = -1;
 /// The leader epochs of a log, with the start offset of each.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct LeaderEpochCache {
-    entries: Vec<(LeaderEpoch, Offset)>,
+    /// Shared with readers.
+    #[expect(
+        clippy::rc_buffer,
+        reason = "it grows in place while no reader shares it"
+    )]
+    entries: Arc<Vec<(LeaderEpoch, Offset)>>,
 }
 
 impl LeaderEpochCache {
@@ -28,7 +36,9 @@ impl LeaderEpochCache {
             [a, b] => a.0 < b.0 && a.1 < b.1,
             _ => true,
         });
-        grows.then_some(Self { entries })
+        grows.then_some(Self {
+            entries: Arc::new(entries),
+        })
     }
 
     pub(crate) fn entries(&self) -> &[(LeaderEpoch, Offset)] {
@@ -50,8 +60,9 @@ impl LeaderEpochCache {
         {
             return false;
         }
-        self.entries.retain(|&(e, s)| e < epoch && s < start);
-        self.entries.push((epoch, start));
+        let entries = Arc::make_mut(&mut self.entries);
+        entries.retain(|&(e, s)| e < epoch && s < start);
+        entries.push((epoch, start));
         true
     }
 
@@ -59,7 +70,7 @@ impl LeaderEpochCache {
     /// write leave epochs without records at its end (KAFKA-10706). Returns whether anything changed.
     pub(crate) fn truncate_end(&mut self, end: Offset) -> bool {
         let before = self.entries.len();
-        self.entries.retain(|&(_, start)| start < end);
+        Arc::make_mut(&mut self.entries).retain(|&(_, start)| start < end);
         self.entries.len() != before
     }
 
@@ -72,8 +83,9 @@ impl LeaderEpochCache {
         let Some(containing) = gone.checked_sub(1) else {
             return false;
         };
-        self.entries.drain(..containing);
-        let Some(first) = self.entries.first_mut() else {
+        let entries = Arc::make_mut(&mut self.entries);
+        entries.drain(..containing);
+        let Some(first) = entries.first_mut() else {
             return false;
         };
         let changed = containing > 0 || first.1 != log_start;
@@ -86,6 +98,13 @@ impl LeaderEpochCache {
         let after = self.entries.partition_point(|&(_, start)| start <= offset);
         let entry = after.checked_sub(1).and_then(|i| self.entries.get(i));
         entry.map_or(LeaderEpoch::NONE, |(epoch, _)| *epoch)
+    }
+
+    /// Whether the batch claims another epoch than that of its offsets. No checksum covers it. Batches that were converted from the
+    /// formats v0 and v1 have none.
+    pub(crate) fn contradicts(&self, header: &BatchHeader) -> bool {
+        let (found, expected) = (header.partition_leader_epoch, self.at(header.last_offset()));
+        found != LeaderEpoch::NONE && expected.is_known() && found != expected
     }
 
     /// The largest known epoch up to `epoch`, with its end offset (exclusive). If `epoch` is older than all known ones,

@@ -17,8 +17,8 @@
 //!   below the recovery point.
 //! - A failed write leaves the log as it was. A failed fsync takes the directory offline until the next start, which
 //!   relies on nothing that was not synced before.
-//! - Durable data is never truncated. Damage below the recovery point is an error with file, position and offset; above
-//!   it, an incomplete end of the log is truncated and reported.
+//! - Durable data is never truncated. A manifest says what the files must contain, and what they lack is
+//!   [missing](Log::integrity) until it is repaired or its loss is accepted. An incomplete end of the log is truncated and reported.
 //! - Indexes, producer snapshots and the leader-epoch file are caches: if they are lost or wrong, they are rebuilt from
 //!   the log. So is the index of aborted transactions, which is never used where it might lack an entry.
 //!   A tiered log syncs its producer snapshots, because it no longer has all records from which they were built.
@@ -35,13 +35,16 @@ pub mod compact;
 pub mod config;
 mod dir_state;
 pub mod dirs;
-mod discarded_records;
+
 pub mod disk;
 mod epochs;
 mod error;
 mod files;
 mod free_space;
+mod integrity;
 pub mod log;
+mod manifest;
+mod offset_ranges;
 mod producer_limit;
 pub mod producers;
 mod removals;
@@ -56,15 +59,17 @@ pub use dirs::{
     PartitionSize, RestartKind, ScrubProgress, SharedLog, StrayContents, StrayLog,
     write_back_together,
 };
-pub use discarded_records::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;
+pub use integrity::{IntegrityState, LogIntegrity, ReplicaDuty};
 pub use log::{
     AppendInfo, BackfillSegment, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps,
     LogOpenOptions, LogReader, ProducerSnapshotJob, ReadResult, RecoveryReport, RepairContext,
     RepairPiece, RepairRequest, RetentionTime, RetiredSegment, SegmentSummary, SegmentTimes,
     TimestampOffset, ValidatedBatch, find_lost_files, read_for_repair, repair, scrub_step,
 };
+pub use manifest::DiscardedRecords;
+pub use offset_ranges::OffsetRanges;
 pub use producer_limit::ProducerIdLimit;
 pub use producers::{
     AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,

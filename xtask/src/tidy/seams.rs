@@ -11,7 +11,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("sled", &["crates/controller", "crates/events"]),
     ("tonic", &["crates/rpc", "crates/controller"]),
     ("tonic-prost", &["crates/rpc"]),
-    // The quorum keeps its log and snapshots as prost messages, the event queue its entries, and OTLP is protobuf.
+    // The quorum keeps its log and snapshots as prost messages, the event queue and the log manifest their entries, and OTLP is protobuf.
     (
         "prost",
         &[
@@ -19,6 +19,7 @@ const OWNERS: &[(&str, &[&str])] = &[
             "crates/metadata",
             "crates/controller",
             "crates/events",
+            "crates/storage",
             "crates/telemetry",
         ],
     ),

@@ -155,7 +155,7 @@ pub(crate) fn keep_directory(
             .partitions
             .get_by_name(&name.topic, name.partition);
         if let Some(partition) = partition {
-            state.core.failed_partitions.add(partition.key());
+            state.core.report_integrity(&partition);
         }
     }
     for name in &report.damaged_logs {

@@ -11,6 +11,7 @@ use storage::compact::CleaningAborted;
 use storage::{RepairContext, RepairPiece, RepairRequest};
 use tokio::runtime::Handle;
 use tracing::warn;
+use types::LeaderEpoch;
 use types::{ExponentialBackoff, NodeId, Offset};
 
 use crate::executor::threads::{StopSignal, ThreadGroup};
@@ -19,8 +20,8 @@ use crate::state::BrokerState;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// While no replica has the records, an attempt costs one request to each.
-const UNAVAILABLE_BACKOFF: ExponentialBackoff =
-    ExponentialBackoff::new(INTERVAL, Duration::from_secs(8));
+const UNAVAILABLE_BACKOFF: ExponentialBackoff = ExponentialBackoff::new(INTERVAL, BACKOFF_MAX);
+const BACKOFF_MAX: Duration = Duration::from_secs(8);
 /// An attempt that fails with an error may have written a whole segment.
 const ERROR_BACKOFF: ExponentialBackoff =
     ExponentialBackoff::new(INTERVAL, Duration::from_mins(10));
@@ -66,17 +67,25 @@ impl Drop for LogRepairThread {
 }
 
 fn run(state: &BrokerState, runtime: &Handle, signal: &StopSignal) {
-    // When the next attempt is due, and the backoff before it.
-    let mut retries: BTreeMap<PartitionKey, (Duration, Duration)> = BTreeMap::new();
+    // When the next attempt is due, the backoff before it, and the partition's last accepted loss.
+    let mut retries: BTreeMap<PartitionKey, (Duration, Duration, Option<LeaderEpoch>)> =
+        BTreeMap::new();
     while signal.wait(INTERVAL).is_continue() {
         for key in state.core.failed_partitions.take_repairs() {
             retries.entry(key).or_default();
         }
-        retries.retain(|key, (due, delay)| {
+        retries.retain(|key, (due, delay, accepted)| {
+            let latest = (state.core.image().partition(key.0, key.1))
+                .and_then(|known| known.accepted_loss_epoch);
+            if std::mem::replace(accepted, latest) != latest {
+                (*due, *delay) = (Duration::ZERO, Duration::ZERO);
+            }
             if state.core.clock.monotonic() < *due {
                 return true;
             }
-            let Some(backoff) = repair_partition(state, runtime, signal, *key) else {
+            let Some(backoff) =
+                repair_partition(state, runtime, signal, *key, *delay < BACKOFF_MAX)
+            else {
                 return false;
             };
             *delay = backoff.after(*delay);
@@ -86,23 +95,22 @@ fn run(state: &BrokerState, runtime: &Handle, signal: &StopSignal) {
     }
 }
 
-/// Makes one attempt, and returns the backoff if another one is needed. Blocks.
+/// Makes one attempt, and returns the backoff if another one is needed. If it `is_patient`, it gives up no records while a
+/// live replica has not responded. Blocks.
 pub(crate) fn repair_partition(
     state: &BrokerState,
     runtime: &Handle,
     signal: &StopSignal,
     (topic_id, index): PartitionKey,
+    is_patient: bool,
 ) -> Option<ExponentialBackoff> {
     let partition = &*state.core.partitions.get(topic_id, index)?;
-    let sources: VecDeque<_> = {
-        let image = state.core.image();
-        let known = image.partition(topic_id, index)?;
-        let replicas = known.replicas.iter().copied();
-        replicas
-            .filter(|node| *node != state.core.node_id() && image.is_replica_live(known, *node))
-            .collect()
-    };
-    let missing = partition.missing();
+    let image = Arc::clone(&state.core.image());
+    let known = image.partition(topic_id, index)?;
+    let is_source =
+        |node: &NodeId| *node != state.core.node_id() && image.is_replica_live(known, *node);
+    let sources = known.replicas.iter().copied().filter(is_source).collect();
+    let missing = partition.integrity().missing;
     if state.core.is_on_failed_disk(partition) {
         return None;
     }
@@ -112,35 +120,23 @@ pub(crate) fn repair_partition(
         runtime,
         signal,
     };
-    // The correction of producer state needs no other replica.
-    let can_repair = !sources.is_empty() || missing.is_empty();
-    let mut others = OtherReplicas { fetcher, sources };
-    let result = if can_repair {
-        storage::repair(partition.log(), &mut others)
-    } else {
-        Ok(())
+    let mut others = OtherReplicas {
+        fetcher,
+        sources,
+        awaits_all: is_patient && known.accepted_loss_epoch.is_some(),
+        is_incomplete: false,
     };
-    let image = state.core.image();
-    // By unregistering a broker, the operator has given up its records.
-    let has_responded = |node: &NodeId| {
-        *node == state.core.node_id()
-            || others.sources.contains(node)
-            || image.broker(*node).is_none()
-    };
-    if result.is_ok()
-        && let Some(known) = image.partition(topic_id, index)
-        && known.leader.as_ref().is_some_and(has_responded)
-    {
-        let have_all_responded = known.replicas.iter().all(has_responded);
-        if can_repair || have_all_responded {
-            partition.on_repair_ended(&missing, have_all_responded);
-        }
+    let result = storage::repair(partition.log(), &mut others);
+    let has_responded =
+        |node: NodeId| node == state.core.node_id() || others.sources.contains(&node);
+    if result.is_ok() && known.leader.is_some_and(has_responded) {
+        partition.on_repair_ended(&missing);
     }
     if let Err(CleaningAborted::Storage(error)) = result {
         warn!(partition = %partition.topic_partition(), %error, "cannot repair a segment");
         return Some(ERROR_BACKOFF);
     }
-    let wants_repair = can_repair && partition.log().lock().wants_repair();
+    let wants_repair = partition.log().lock().wants_repair();
     wants_repair.then_some(UNAVAILABLE_BACKOFF)
 }
 
@@ -148,6 +144,9 @@ struct OtherReplicas<'a> {
     fetcher: RepairFetcher<'a>,
     /// The other replicas, beginning with the one that supplied the last piece.
     sources: VecDeque<NodeId>,
+    /// Whether the attempt ends when a replica does not respond.
+    awaits_all: bool,
+    is_incomplete: bool,
 }
 
 impl RepairContext for OtherReplicas<'_> {
@@ -168,23 +167,17 @@ impl RepairContext for OtherReplicas<'_> {
                     return batches;
                 }
                 // It would delay each piece by a timeout.
-                None => drop(self.sources.pop_front()),
+                None => {
+                    self.sources.pop_front();
+                    self.is_incomplete = true;
+                }
             }
         }
         RepairPiece::Unavailable { until: lowest }
     }
 
     fn is_stopped(&self) -> bool {
-        self.fetcher.signal.wait(Duration::ZERO).is_break()
-    }
-
-    fn checkpoint_clean_offset(&self) -> Result<(), storage::Error> {
-        let RepairFetcher {
-            state, partition, ..
-        } = self.fetcher;
-        state
-            .core
-            .log_dirs
-            .checkpoint_clean_offset(partition.topic_partition())
+        (self.awaits_all && self.is_incomplete)
+            || self.fetcher.signal.wait(Duration::ZERO).is_break()
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use config::ConfigValue;
 use storage::ScrubProgress;
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::executor::threads::ThreadGroup;
 use crate::executor::throttler::IoThrottler;
@@ -143,9 +143,7 @@ fn scrub_rest(state: &BrokerState, throttler: &IoThrottler, progress: &mut Scrub
 }
 
 fn checkpoint(state: &BrokerState, progress: &ScrubProgress) {
-    if let Err(error) = state.core.log_dirs.write_scrub_progress(progress) {
-        warn!(%error, "cannot write the scrubber checkpoint");
-    }
+    state.core.log_dirs.set_scrub_progress(progress);
 }
 
 fn pass_pause(state: &BrokerState) -> Duration {

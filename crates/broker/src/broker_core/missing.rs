@@ -1,43 +1,58 @@
-//! Replicas that lack records because files were removed or are damaged: see [`crate::partition`]'s `missing`.
-
-use std::ops::Range;
+//! Replicas that lack records because files were removed or are damaged: see [`storage::IntegrityState`].
 
 use events::EventCode;
 use metadata::{MetadataImage, PartitionRegistration};
 use rpc::ReplicaDamage;
+use storage::{IntegrityState, ReplicaDuty};
 use tracing::{error, warn};
-use types::{ErrorCode, NodeId, Offset};
+use types::{ErrorCode, NodeId};
 
 use super::BrokerCore;
 use crate::local_events;
 use crate::partition::Partition;
 
+/// How heartbeats report a replica in this state.
+pub(crate) const fn damage_of(state: IntegrityState) -> Option<ReplicaDamage> {
+    match state {
+        IntegrityState::Complete => None,
+        IntegrityState::Damaged | IntegrityState::Unavailable => {
+            Some(ReplicaDamage::MissingRecords)
+        }
+        IntegrityState::ProducersUnknown => Some(ReplicaDamage::ProducersUnknown),
+        IntegrityState::EndUnknown => Some(ReplicaDamage::EndUnknown),
+    }
+}
+
 impl BrokerCore {
-    /// Names what a replica lacks, and looks after it from now on.
-    pub(crate) fn tell_of_missing(&self, partition: &Partition, missing: &[Range<Offset>]) {
-        if !missing.is_empty() {
-            let message = "files of this replica are gone, with the records at these offsets; put them back, or see \
-                           whether another replica has them";
-            self.report_missing(partition, missing, message);
+    /// Reports what a replica lacks, if anything. The next retry of failed partitions then asks for another leader, or for a
+    /// repair.
+    pub(crate) fn report_integrity(&self, partition: &Partition) {
+        let integrity = partition.integrity();
+        let (name, missing, event) = (
+            partition.topic_partition(),
+            integrity.missing.as_slice(),
+            EventCode::RecordsMissing,
+        );
+        if integrity.allows(ReplicaDuty::CountAsComplete) {
+            return;
         }
-    }
-
-    /// Reports the damaged segments that reads have found, once. The next retry of failed partitions then asks for
-    /// another leader, or for a repair.
-    pub(crate) fn report_damage(&self, partition: &Partition) {
-        if let Some(missing) = partition.take_unreported_damage() {
-            let message = "a segment of this replica is damaged; its records have to be copied from another replica";
-            self.report_missing(partition, &missing, message);
+        if !missing.is_empty() && integrity.state != IntegrityState::Unavailable {
+            error!(partition = %name, ?missing, %event, "files of this replica are gone or damaged; the records at these offsets have to be copied from another replica");
+            self.events.record(local_events::missing(name, missing));
         }
-    }
-
-    fn report_missing(&self, partition: &Partition, missing: &[Range<Offset>], message: &str) {
-        let name = partition.topic_partition();
-        error!(partition = %name, ?missing, event = %EventCode::RecordsMissing, "{message}");
-        self.events.record(local_events::missing(name, missing));
+        if integrity.state == IntegrityState::EndUnknown {
+            error!(partition = %name, %event, "this replica may have lost its newest records; it cannot lead until it has caught up with another one, or `kcli partition elect-unclean` accepts the loss");
+        }
         self.failed_partitions
-            .set_damage(partition.key(), Some(ReplicaDamage::MissingRecords));
+            .set_damage(partition.key(), damage_of(integrity.state));
         self.failed_partitions.add(partition.key());
+    }
+
+    /// Reports the damaged segments that reads have found, once.
+    pub(crate) fn report_damage(&self, partition: &Partition) {
+        if partition.take_unreported_damage() {
+            self.report_integrity(partition);
+        }
     }
 
     /// Reports a consumer's failed read, and returns its error code. Java's consumers throw `CORRUPT_MESSAGE`, so it is
@@ -78,7 +93,10 @@ impl BrokerCore {
             !known.isr.contains(&self.node_id())
                 && self.other_healthy_in_sync_count(&image, known) >= min_isr.max(1)
         };
-        partition.may_be_repairable(false) == Some(true) && is_dispensable()
+        let integrity = partition.integrity();
+        !integrity.allows(ReplicaDuty::JoinAnyIsr)
+            && partition.may_be_repairable(&integrity.missing)
+            && is_dispensable()
     }
 
     /// Whether this replica may start again with an empty log: another broker leads, and it cannot be elected. Metadata

@@ -15,6 +15,7 @@ use config::{ConfigLayers, ConfigValue};
 use events::EventRecorder;
 use metadata::MetadataImage;
 use metrics::MetricsRegistry;
+pub(crate) use missing::damage_of;
 use net::threads::PerThread;
 use parking_lot::Mutex;
 use rpc::ControllerClient;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use rpc::BrokerHealthReport;
+use rpc::ReplicaDamage;
 use types::{BrokerEpoch, NodeId};
 
 use crate::state::BrokerState;
@@ -86,6 +87,8 @@ impl HealthMonitor {
             *state.stalling_peers.lock() = stalling.map(|((id, _), _)| *id).collect();
         }
         let stalled = self.peers.iter().filter(|(_, peer)| !peer.stall.is_zero());
+        let discarded = state.core.failed_partitions.discarded().into_iter();
+        let discarded = discarded.map(|key| (key, ReplicaDamage::DiscardedRecords));
         BrokerHealthReport {
             peer_stalls: stalled
                 .map(|((id, _), peer)| (*id, peer.reported_stall()))
@@ -93,7 +96,10 @@ impl HealthMonitor {
             disk_latency: state.disk_latency(),
             is_disk_full: state.core.log_dirs.are_all_full(),
             wall_ms: state.core.clock.wall_ms(),
-            damaged_replicas: state.core.failed_partitions.damaged(),
+            damaged_replicas: discarded
+                .chain(state.core.failed_partitions.damaged())
+                .collect(),
+            manifest_counts: state.core.log_dirs.manifest_counts().into_iter().collect(),
         }
     }
 

@@ -58,6 +58,7 @@ pub(crate) fn registration(
             .collect(),
         log_dirs: online.iter().map(|dir| dir.directory_id).collect(),
         has_offline_log_dir: !offline.is_empty(),
+        manifest_counts: log_dirs.manifest_counts_at_start().into_iter().collect(),
         previous_broker_epoch,
         restart,
     }

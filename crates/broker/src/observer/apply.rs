@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use config::MIRROR_SOURCE_CONFIG;
 use config::client_racks::ClientRackSources;
+use metadata::feature::RaudalVersion;
 use metadata::{ChangeKind, ConfigResourceType, MetadataDelta, MetadataImage, TopicImage};
 use rpc::ReplicaDamage;
 use tracing::{error, info, warn};
@@ -61,7 +62,11 @@ impl BrokerState {
         for (topic_id, topic) in renewed {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
+        self.forget_accepted_losses(&self.core.image(), &image);
         if delta.features {
+            self.core
+                .log_dirs
+                .set_rollback_possible(!RaudalVersion::of(&image).protects_replicas());
             for coordinator in &self.coordinator_runtimes {
                 coordinator.hold_loads(true);
             }
@@ -298,23 +303,7 @@ impl BrokerState {
         if self.is_moved_away(topic.id(), &topic_partition, directory) {
             return None;
         }
-        let follows = registration.leader.is_some_and(|leader| leader != local);
-        if !follows
-            && registration.replicas.len() > 1
-            && self.core.log_dirs.has_lost_folder(&topic_partition)
-        {
-            error!(
-                partition = %topic_partition,
-                "the partition directory is gone with its records, so this replica waits for \
-                 another one to lead; if none does, restore the directory, or stop this \
-                 broker and elect another replica with `kcli partition elect-unclean`"
-            );
-            self.core
-                .failed_partitions
-                .set_damage((topic.id(), index), Some(ReplicaDamage::MissingRecords));
-            self.core.failed_partitions.add((topic.id(), index));
-            return None;
-        }
+
         let preferred = self.take_preferred_directory(image, &topic_partition);
         let directory = match self.place_for(directory) {
             Ok(directory) => directory.or(preferred),
@@ -366,10 +355,7 @@ impl BrokerState {
                 }
             })
             .ok()?;
-        let high_watermark = self
-            .core
-            .log_dirs
-            .checkpointed_high_watermark(&topic_partition);
+        let high_watermark = self.core.log_dirs.recorded_high_watermark(&topic_partition);
         let directory = self.core.log_dirs.directory_of(&topic_partition);
         let sync_queue = self.core.sync_queues.of(directory)?;
         let partition = Partition::new(
@@ -392,10 +378,7 @@ impl BrokerState {
             partition.set_tiered_state(pointer);
         }
         let partition = Arc::new(partition);
-        self.core.tell_of_missing(&partition, &partition.missing());
-        if partition.wants_repair() {
-            self.core.failed_partitions.add(partition.key());
-        }
+        self.core.report_integrity(&partition);
         self.core.partitions.insert(Arc::clone(&partition));
         if let Some(preferred) = preferred {
             resume_for_operator(

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use config::topic::outvoted_min_insync_replicas;
 use events::EventCode;
 use metadata::derive::ReplicaLoss;
+use metadata::feature::RaudalVersion;
 use metadata::recovery::{LogPlacement, wanted_stray};
 use metadata::{ConfigResourceType, MetadataDelta, MetadataImage};
 use parking_lot::Mutex;
@@ -26,6 +27,15 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
         .replication
         .recovery
         .on_start(&state.core.log_dirs, &image, local);
+    let log_dirs = &state.core.log_dirs;
+    log_dirs.set_rollback_possible(!RaudalVersion::of(&image).protects_replicas());
+    for (directory, count) in state.replication.recovery.outdated_dirs.lock().iter() {
+        // First, because the next start will not find the directory outdated.
+        state.replication.recovery.update(log_dirs, |recovery| {
+            recovery.loss.replace(ReplicaLoss::Everything) != Some(ReplicaLoss::Everything)
+        });
+        log_dirs.on_outdated(directory, count);
+    }
     if image.is_restore_pending() {
         let wanted = |topic_id, index| wanted_stray(&image, topic_id, index);
         if let Err(error) = state.core.log_dirs.bring_back_strays(&wanted) {

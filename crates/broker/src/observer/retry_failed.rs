@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, TopicImage};
 use replication::PartitionKey;
-use rpc::ReplicaDamage;
+use storage::{IntegrityState, LogIntegrity, ReplicaDuty};
 use types::PartitionIndex;
 
 use super::apply::ReplicaOpenContext;
+use crate::broker_core::damage_of;
 use crate::partition::failed_partitions::RetryState;
 use crate::partition::{EpochWrite, Partition};
 use crate::replica::ChangedPartitions;
@@ -18,6 +20,7 @@ impl BrokerState {
     /// Tries again to open and lead the failed partitions. Where that fails for five seconds, the controller is asked
     /// for another leader. To be called about once a second; may wait for the disk.
     pub(crate) fn retry_failed_partitions(&self) {
+        self.list_discarded();
         if self.core.failed_partitions.is_empty() {
             return;
         }
@@ -42,38 +45,45 @@ impl BrokerState {
             }
             let replica = self.core.partitions.get(topic_id, index);
             let leads = known.leader == Some(self.core.node_id());
-            // The replicas that a reassignment adds get their records from this one, unless one of them has caught up.
-            let is_only_replica = known.replicas.len() == known.adding_replicas.len() + 1
-                && !(known.adding_replicas.iter())
-                    .any(|node| known.isr.contains(node) || known.elr.contains(node));
-            if let Some(replica) = replica.as_deref().filter(|_| leads && is_only_replica) {
-                replica.accept_gaps();
-            }
-            let damaged = replica.as_deref().filter(|replica| replica.needs_repair());
-            let gives_up = if !leads {
-                retry.on_other_leader();
-                if let Some(replica) = &replica
-                    && self.core.must_repair_before_following(replica)
-                {
-                    replica.reject_leader_session();
-                }
-                false
-            } else if replica
+            let integrity = replica
                 .as_deref()
-                .is_some_and(Partition::leads_with_missing)
-            {
-                // Consumers wait at the damage, which justifies a short pause of writes.
-                let has_substitute = self.core.other_healthy_in_sync_count(&image, known) > 0;
-                damaged.is_some() && has_substitute && retry.may_hand_over(now)
-            } else {
-                retry.is_overdue(now)
+                .map_or_else(LogIntegrity::unavailable, Partition::integrity);
+            let gives_up = match (&replica, integrity.state) {
+                _ if !leads => {
+                    retry.on_other_leader();
+                    if let Some(replica) = &replica
+                        && self.core.must_repair_before_following(replica)
+                    {
+                        replica.reject_leader_session();
+                    }
+                    false
+                }
+                (None, _) | (_, IntegrityState::Complete | IntegrityState::Unavailable) => {
+                    retry.is_overdue(now)
+                }
+                (_, state) if !state.allows(ReplicaDuty::Lead) => true,
+                (Some(replica), _) if !replica.is_fit() => retry.is_overdue(now),
+                // Consumers wait at the damage, which justifies a short pause of writes. Uncommitted damage stops them anyway.
+                (Some(replica), _) => {
+                    (replica.may_be_repairable(&integrity.missing)
+                        || integrity
+                            .missing
+                            .first_from(replica.high_watermark())
+                            .is_some())
+                        && self.core.other_healthy_in_sync_count(&image, known) > 0
+                        && retry.may_hand_over(now)
+                }
             };
-            if let Some(damaged) = damaged {
-                self.core.report_damage(damaged);
+            if let Some(replica) = &replica {
+                self.core.report_damage(replica);
             }
             if gives_up {
                 self.replication.isr.give_up(partition);
-            } else if replica.as_deref().is_some_and(Partition::wants_repair) {
+            }
+            if !matches!(
+                integrity.state,
+                IntegrityState::Complete | IntegrityState::Unavailable
+            ) {
                 self.core.failed_partitions.request_repair(partition);
             }
             self.core.failed_partitions.put_back(partition, retry);
@@ -82,22 +92,53 @@ impl BrokerState {
             let replica = self.core.partitions.get(topic_id, index);
             if !self.core.failed_partitions.has(key) {
                 self.core.failed_partitions.set_damage(key, None);
-            } else if let Some(is_damaged) = replica.and_then(|it| it.depends_on_other_replicas()) {
-                let damage = is_damaged.then_some(ReplicaDamage::MissingRecords);
-                self.core.failed_partitions.set_damage(key, damage);
+            } else if let Some(replica) = replica {
+                self.core
+                    .failed_partitions
+                    .set_damage(key, damage_of(replica.integrity().state));
             }
         }
         touched.notify_senders(&self.replication.followers);
     }
 
+    /// Lets heartbeats name the partitions of which this broker keeps discarded records, so that their loss can be accepted.
+    fn list_discarded(&self) {
+        if RaudalVersion::of(&self.core.image()).protects_replicas()
+            && let Ok(notes) = self.core.log_dirs.discarded()
+        {
+            self.core.failed_partitions.set_discarded(
+                notes
+                    .iter()
+                    .map(|note| (note.topic_id, note.partition))
+                    .collect(),
+            );
+        }
+    }
+
+    /// Forgets the discarded records of the partitions whose loss an operator has accepted since `before`.
+    pub(super) fn forget_accepted_losses(&self, before: &MetadataImage, image: &MetadataImage) {
+        // An earlier process has acted on what precedes the registration.
+        if before.offset() < self.core.broker_epoch().0 {
+            return;
+        }
+        for (topic_id, index) in self.core.failed_partitions.discarded() {
+            if let Some((old, new)) = before
+                .partition(topic_id, index)
+                .zip(image.partition(topic_id, index))
+                && old.accepted_loss_epoch != new.accepted_loss_epoch
+                && old.leader == new.leader
+            {
+                self.core.log_dirs.remove_discarded(topic_id, index);
+            }
+        }
+    }
+
     /// Finds and reports the files that a log has lost while it is in use. Waits for the disk.
     pub(crate) fn find_lost_files(self: &Arc<Self>, partition: &Partition) {
-        let before = partition.lost();
+        let before = partition.integrity().missing;
         storage::find_lost_files(partition.log());
-        let missing = partition.lost();
-        self.core.report_damage(partition);
-        if missing != before {
-            self.core.tell_of_missing(partition, &missing);
+        if partition.take_unreported_damage() || partition.integrity().missing != before {
+            self.core.report_integrity(partition);
             // Consumers wait for what is missing, so another leader or a repair is requested at once. If all workers are busy,
             // the next round of housekeeping does it.
             let state = Arc::clone(self);

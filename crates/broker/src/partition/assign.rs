@@ -10,10 +10,12 @@
 use std::time::Duration;
 
 use metadata::PartitionRegistration;
+use replication::SessionId;
 use replication::{
     CommittedPartition, LeaderStart, ReplicaRole, ReplicaStopReason, RoleTransition,
 };
 use smallvec::SmallVec;
+use storage::ReplicaDuty;
 use tokio::time::Instant;
 use types::{NodeId, Offset};
 
@@ -87,6 +89,12 @@ impl Partition {
                 state.release_tail();
                 state.effects(moved, wakes)
             }
+            RoleTransition::Lead if !self.may_lead(registration) => {
+                let former = state.replica.cannot_lead(registration.leader_epoch);
+                state.on_left(&former);
+                self.shared.failed_partitions.add(self.key());
+                return Ok(nodes);
+            }
             RoleTransition::Lead if !matches!(self.needed_repair(), Ok(None)) => {
                 if let Some(former) = state.replica.follow(registration.leader_epoch, None) {
                     state.on_left(&former);
@@ -105,6 +113,27 @@ impl Partition {
         drop(state);
         effects.carry_out();
         Ok(nodes)
+    }
+
+    /// Applies the partition's accepted loss to the log of its elected leader, and returns whether that may lead.
+    fn may_lead(&self, registration: &PartitionRegistration) -> bool {
+        let mut log = self.log.lock();
+        match registration.accepted_loss_epoch {
+            Some(epoch) if epoch == registration.leader_epoch => log.accept_loss(epoch),
+            earlier => log.on_reconciled(earlier),
+        }
+        log.state_without_segments().allows(ReplicaDuty::Lead)
+    }
+
+    /// A follower has refused to give up committed records. Returns whether this broker has stopped to lead because of that.
+    pub(crate) fn on_committed_elsewhere(&self, session: SessionId) -> bool {
+        let mut state = self.state.lock();
+        let Some(former) = state.replica.on_committed_elsewhere(session) else {
+            return false;
+        };
+        self.log.lock().mark_end_unknown();
+        state.on_left(&former);
+        true
     }
 
     fn lead(
@@ -131,8 +160,7 @@ impl Partition {
                     log.assign_epoch_start_in_memory(leader_epoch, log_end_offset)?;
                 }
             }
-            // What a former leader lacked beyond the end is not copied from it any more.
-            log.note_missing_at_leader(&[]);
+            log.set_leader_epochs(Vec::new());
             // A failed truncation may have left the high watermark below the log start offset.
             state.replica.on_log_start(log.log_start_offset());
             (log_end_offset, log.recovery_point())
@@ -192,7 +220,7 @@ impl Partition {
         nodes
     }
 
-    /// Whether this broker was elected and could not begin, for want of room, descriptors or memory.
+    /// Whether this broker was elected and could not begin, for want of room, descriptors, memory or records.
     pub(crate) fn is_waiting_to_lead(&self) -> bool {
         let state = self.state.lock();
         matches!(

@@ -53,6 +53,8 @@ pub(crate) struct FailedPartitions {
     repairs: Mutex<BTreeSet<PartitionKey>>,
     /// Those that lack records which another replica may have. Heartbeats must not wait for a log to find that out.
     damaged: Mutex<BTreeMap<PartitionKey, ReplicaDamage>>,
+    /// The partitions of which this broker keeps records that their leaders lack.
+    discarded: Mutex<Vec<PartitionKey>>,
 }
 
 /// The retry state of one failed partition. Times are on the monotonic clock.
@@ -99,6 +101,14 @@ impl FailedPartitions {
             Some(damage) => damaged.insert(partition, damage),
             None => damaged.remove(&partition),
         };
+    }
+
+    pub(crate) fn set_discarded(&self, partitions: Vec<PartitionKey>) {
+        *self.discarded.lock() = partitions;
+    }
+
+    pub(crate) fn discarded(&self) -> Vec<PartitionKey> {
+        self.discarded.lock().clone()
     }
 
     pub(crate) fn damaged(&self) -> BTreeMap<PartitionKey, ReplicaDamage> {

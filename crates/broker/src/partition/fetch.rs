@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use metadata::{TieredState, TieringMode};
 use replication::{LeaderState, ReplicaRole};
+use storage::ReplicaDuty;
 use storage::{LogReader, ProducerDescription};
 use types::{LeaderEpoch, NodeId, Offset};
 
-use super::gaps::RepairableGaps;
+use super::lost_ranges::LostRanges;
 use super::{Partition, State};
 use crate::fetch_session::{FetchWait, IdlePartitionWatch};
 
@@ -43,11 +44,21 @@ pub(crate) struct PartitionReadView {
     pub(crate) is_leader: bool,
     /// Whether this is a follower without a stream from its leader.
     pub(crate) is_disconnected: bool,
-    /// What `reader` would skip, although another replica may have it.
-    pub(crate) gaps: RepairableGaps,
+    /// What `reader` would skip, although it is unknown.
+    pub(crate) gaps: LostRanges,
+    /// Whether consumers may read here.
+    may_serve: bool,
 }
 
 impl PartitionReadView {
+    fn for_clients(self) -> Result<Self, PartitionAccessError> {
+        if self.may_serve {
+            Ok(self)
+        } else {
+            Err(PartitionAccessError::Stopped)
+        }
+    }
+
     /// Where the log on this broker's disk starts.
     pub(crate) fn local_start_offset(&self) -> Offset {
         self.reader.log_start_offset()
@@ -100,7 +111,7 @@ impl Partition {
     ) -> Result<PartitionReadView, PartitionAccessError> {
         let state = self.state.lock();
         state.leader_in(current)?;
-        self.look(&state, current)
+        self.look(&state, current)?.for_clients()
     }
 
     /// The same, also where this broker follows: consumers may read from the nearest replica what it
@@ -118,7 +129,7 @@ impl Partition {
         {
             return Err(PartitionAccessError::NotLeader);
         }
-        self.look(&state, current)
+        self.look(&state, current)?.for_clients()
     }
 
     /// The partition as it stands here, leader or not: for comparing replicas. `None` if its log
@@ -196,7 +207,8 @@ impl Partition {
             is_latest_known: leader.is_some_and(LeaderState::may_answer_latest),
             is_leader: leader.is_some(),
             is_disconnected: matches!(state.replica.role(), ReplicaRole::Follower(follower) if follower.session().is_none()),
-            gaps: RepairableGaps::of(&log, &state.health.accepted_gaps),
+            gaps: LostRanges::of(&log),
+            may_serve: log.state_without_segments().allows(ReplicaDuty::Serve),
         })
     }
 

@@ -1,27 +1,18 @@
 //! The follower's side of a partition. The leader opens the partition on a stream, has the log
 //! truncated to a prefix of its own, and pushes records. Only messages of the session that is open
 //! in the current leader epoch are accepted.
-//!
-//! A truncation waits for the disk half a dozen times, and may take seconds on a slow one.
-//! Meanwhile only the log is locked, not the partition, so a request gets a response at once, if
-//! only an error.
-//!
-//! ```text
-//!  lock: decide, mark as truncating ─► (log alone) truncate, sync ─► lock: high watermark, unmark
-//! ```
-
-use std::ops::Range;
 
 use bytes::Bytes;
-use parking_lot::MutexGuard;
+use replication::LeaderLog;
 use replication::{
     FollowerAck, FollowerError, FollowerRejection, LeaderOffsets, LogExtent, OpenPartitionError,
     ReplicaRole, SessionId,
 };
+use storage::IntegrityState;
 use storage::{AppendError, Log};
 use types::{LeaderEpoch, NodeId, Offset};
 
-use super::{AckRoute, History, Partition, PartitionStateGuard, State, position};
+use super::{AckRoute, Partition, State, position};
 
 /// Why a follower rejected a message from the leader.
 #[derive(Debug, thiserror::Error)]
@@ -38,6 +29,9 @@ pub(crate) enum FollowPartitionError {
     /// It does not fit the conversation, or the log.
     #[error(transparent)]
     Refused(FollowerError),
+    /// The log has records that the leader lacks.
+    #[error(transparent)]
+    Kept(FollowerRejection),
     /// The bytes are no batches that continue the log.
     #[error("the records do not continue the log: {0}")]
     Malformed(AppendError),
@@ -54,6 +48,7 @@ impl FollowPartitionError {
     pub(crate) fn reason(&self) -> FollowerRejection {
         match self {
             Self::Stale { current } => FollowerRejection::StaleEpoch { current: *current },
+            Self::Kept(reason) => *reason,
             Self::Behind | Self::Busy => FollowerRejection::Behind,
             Self::Refused(_) | Self::Malformed(_) => FollowerRejection::Diverged,
             Self::Storage(_) | Self::OutOfService => FollowerRejection::Storage,
@@ -118,6 +113,7 @@ impl Partition {
         session: SessionId,
         offset: Offset,
         offsets: LeaderOffsets,
+        leader: Option<LeaderLog>,
     ) -> Result<Option<FollowerAck>, FollowPartitionError> {
         let mut state = self.state.lock();
         state.follower()?;
@@ -128,6 +124,13 @@ impl Partition {
             .on_follow(session, offset, log_end_offset)
             .map_err(FollowPartitionError::Refused)?;
         log.limit_producer_expiry_offset();
+        let leader = leader.unwrap_or_default();
+        log.on_reconciled(leader.accepted_loss_epoch);
+        state.replica.on_leader_log(&leader);
+        let is_end_unknown = log.state_without_segments() == IntegrityState::EndUnknown;
+        state.health.confirmed_at =
+            is_end_unknown.then(|| leader.log_end_offset.max(offsets.high_watermark));
+        log.set_leader_epochs(leader.epochs);
         state.on_offsets(session, offsets, || self.adopted_start_max(), &mut log)?;
         self.keep_start(&mut state, &log);
         Ok(self.acknowledge(&mut state, &log))
@@ -236,6 +239,14 @@ impl State {
             let bytes = self.watchers.on_readable(moved.is_everything);
             (self.stable_watchers).on_high_watermark_of(log, moved.high_watermark, bytes);
         }
+        if self
+            .health
+            .confirmed_at
+            .take_if(|end| log_end_offset >= *end)
+            .is_some()
+        {
+            log.confirm_end();
+        }
         log.raise_producer_expiry_offset(offsets.producer_expiry_offset);
         self.leader_start = start;
         if start > log.log_start_offset() {
@@ -248,7 +259,7 @@ impl State {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "for map_err")]
-fn storage_failure(error: storage::Error) -> FollowPartitionError {
+pub(super) fn storage_failure(error: storage::Error) -> FollowPartitionError {
     FollowPartitionError::Storage(error.to_string())
 }
 
@@ -256,174 +267,5 @@ fn append_failure(error: AppendError) -> FollowPartitionError {
     match error {
         AppendError::Storage(error) => storage_failure(error),
         other => FollowPartitionError::Malformed(other),
-    }
-}
-
-/// Ends the mark, however the cut ends. To be dropped without the log's lock.
-struct Mark<'a>(&'a Partition);
-
-impl Drop for Mark<'_> {
-    fn drop(&mut self) {
-        self.0.state.lock().is_cutting = false;
-    }
-}
-
-impl State {
-    /// Of what is left of the log, so much is known to be committed. It begins there, as far as that is known.
-    fn on_cut(&mut self, high_watermark: Offset, log_start_offset: Offset) {
-        self.replica.on_cut(high_watermark);
-        self.kept_start.on_cut(log_start_offset);
-        self.leader_start = 0;
-    }
-}
-
-impl Partition {
-    /// Cuts the log back to where the leader's history leaves it. Waits for the disk.
-    ///
-    /// # Errors
-    /// See [`FollowPartitionError`].
-    pub(crate) fn truncate(
-        &self,
-        session: SessionId,
-        leader_epoch: LeaderEpoch,
-        end_offset: Offset,
-    ) -> Result<LogExtent, FollowPartitionError> {
-        let mut state = self.state.lock();
-        state.follower()?;
-        let log = self.log.lock();
-        let (from, to) = (position(&log), (leader_epoch, end_offset));
-        let committed = state.replica.high_watermark();
-        // No client may read beyond what will be left, should another leader epoch begin meanwhile.
-        let cut = state
-            .replica
-            .on_truncate(session, to, &from, &History(&log))
-            .map_err(FollowPartitionError::Refused)?;
-        let high_watermark = state.replica.high_watermark();
-        self.cut(state, log, high_watermark, |log| {
-            let lost = cut.is_below_high_watermark.then_some(cut.offset..committed);
-            self.report_truncation(log, cut.offset, lost);
-            log.truncate_to(cut.offset)
-                .inspect_err(|_| self.on_failed_read())
-        })
-    }
-
-    /// Reports that the records from `offset` on are about to be removed. `lost` are the committed ones among them.
-    fn report_truncation(&self, log: &Log, offset: Offset, lost: Option<Range<Offset>>) {
-        let (partition, end) = (&self.topic_partition, log.log_end_offset());
-        let event = events::EventCode::LogTruncated;
-        if offset < end {
-            let truncated = crate::local_events::truncated(partition, end, offset, lost.is_some());
-            self.shared.events.record(truncated);
-        }
-        if let Some(lost) = lost {
-            tracing::error!(
-                %partition, from = end, to = offset, %event,
-                "records below the high watermark were truncated"
-            );
-            log.note_lost(lost);
-        } else if offset < end {
-            tracing::info!(
-                %partition, from = end, to = offset, %event,
-                "truncated the log to match the leader"
-            );
-        }
-    }
-
-    /// Drops everything and begins at `offset`, in a tiered partition with the leader's producer snapshot.
-    /// Waits for the disk.
-    ///
-    /// # Errors
-    /// See [`FollowPartitionError`].
-    pub(crate) fn start_at(
-        &self,
-        session: SessionId,
-        offset: Offset,
-        producers: Option<&[u8]>,
-    ) -> Result<LogExtent, FollowPartitionError> {
-        let mut state = self.state.lock();
-        let follower = state.follower()?;
-        let committed = follower.high_watermark();
-        let cut = follower
-            .on_start_at(session, offset)
-            .map_err(FollowPartitionError::Refused)?;
-        let log = self.log.lock();
-        let partition = &self.topic_partition;
-        let (start, end) = (log.log_start_offset(), log.log_end_offset());
-        if let Some(producers) = producers {
-            if (start, end) != (offset, offset) {
-                tracing::info!(
-                    %partition, from = end, to = offset,
-                    "the log starts again with the leader's producers; older records are in the bucket"
-                );
-            }
-            // No loss is reported: diverged records above `offset` were truncated before, and others are copied again.
-            let extent = self.cut(state, log, offset, |log| {
-                log.start_at_with_producers(offset, producers)
-            })?;
-            self.state.lock().kept_start.on_tiered_start(offset);
-            return Ok(extent);
-        }
-        tracing::info!(
-            %partition, from = end, to = offset,
-            "truncated the whole log; it now starts at the leader's log start offset"
-        );
-        self.cut(state, log, offset, |log| {
-            // Records without leader epochs cannot be compared with the leader's, so they are only copied again.
-            let is_copied_again = !log.latest_epoch().is_known() && start < end;
-            let lost = cut.is_below_high_watermark && !is_copied_again;
-            self.report_truncation(log, offset, lost.then_some(offset..committed));
-            log.truncate_fully_and_start_at(offset)
-        })
-    }
-
-    /// Cuts with the log's lock alone. `high_watermark` is that of the log that is left, as far as it reaches.
-    pub(super) fn cut(
-        &self,
-        mut state: PartitionStateGuard<'_>,
-        log: MutexGuard<'_, Log>,
-        high_watermark: Offset,
-        cut: impl FnOnce(&mut Log) -> Result<(), storage::Error>,
-    ) -> Result<LogExtent, FollowPartitionError> {
-        let former = state.replica.high_watermark();
-        state.is_cutting = true;
-        drop(state);
-        let mark = Mark(self);
-        let (result, end) = {
-            // Given back before the mark ends, also in a panic.
-            let mut log = log;
-            let result = cut(&mut log).map(|()| position(&log));
-            // After a cut that failed half-way, opening the log again finds that much of it at least.
-            let end = match log.is_offline() {
-                true => log.recovery_point(),
-                false => log.log_end_offset(),
-            };
-            log.recall_markers(high_watermark.min(end));
-            (result, end)
-        };
-        let result = result
-            .inspect_err(|error| self.shared.disk_space.on_failed_write(error))
-            .map_err(storage_failure);
-        let known = if result.is_ok() {
-            high_watermark
-        } else {
-            former
-        };
-        let start = result.as_ref().map_or(0, |left| left.log_start_offset);
-        self.state.lock().on_cut(known.min(end), start);
-        drop(mark);
-        result
-    }
-
-    /// The state, once no thread cuts the log. May wait for the disk.
-    pub(super) fn state_after_cut(&self) -> PartitionStateGuard<'_> {
-        loop {
-            let state = self.state.lock();
-            if !state.is_cutting {
-                return state;
-            }
-            drop(state);
-            // It is given back when the cut is done.
-            drop(self.log.lock());
-        }
     }
 }

@@ -1,5 +1,5 @@
 //! A replica that cannot do its whole work: its log is offline alone, cannot be written, or lacks records because files were
-//! removed or are damaged (see `storage`'s `Log::missing`). What it still does, and when it is well again.
+//! removed or are damaged (see [`storage::IntegrityState`]). What it still does, and when it is well again.
 //!
 //! ```text
 //!  offline, cannot be written:
@@ -13,20 +13,15 @@
 //!  any role  ─► keeps what it has, while `background::repairer` copies the rest from other replicas
 //! ```
 //!
-//! Every gap is reported, and consumers wait at it until it is repaired. Only a gap that the replica
-//! shares with the leader that it last followed, or with all replicas, is accepted: reads skip it. A follower
-//! waits at its leader's gap, unless all replicas are known to lack those records.
+//! Consumers wait at a missing range until it is repaired, or its loss is accepted. So does a follower, unless no replica
+//! can supply the range: then it lacks the range too, and continues behind it.
 
-use std::ops::Range;
 use std::time::Duration;
 
-use replication::{LeaderRanges, ReplicaRole, ReplicaStopReason};
-use rpc::replication::MISSING_MAX;
-use storage::Log;
+use replication::{ReplicaRole, ReplicaStopReason};
 use storage::compact::CompactionProgress;
-use types::Offset;
+use storage::{Log, LogIntegrity, OffsetRanges, ReplicaDuty};
 
-use super::gaps::{RepairableGaps, is_within};
 use super::{Partition, State};
 
 impl State {
@@ -63,7 +58,10 @@ impl Partition {
             let mut log = self.log.lock();
             state.health.is_unfit = state.health.is_unfit && log.probe().is_err();
             let is_out_of_service = log.is_offline() || state.health.is_unfit;
-            (is_out_of_service, !log.wants_repair())
+            (
+                is_out_of_service,
+                log.integrity().allows(ReplicaDuty::CountAsComplete),
+            )
         };
         state.health.is_out_of_service = is_out_of_service;
         if is_out_of_service {
@@ -89,9 +87,14 @@ impl Partition {
     pub(crate) fn suspend_leadership(&self) -> bool {
         let mut state = self.state.lock();
         state.health.is_suspended = match state.replica.role() {
-            ReplicaRole::Leader(_) => {
-                let log = self.log.lock();
-                state.health.is_unfit || log.is_offline() || !log.missing().is_empty()
+            ReplicaRole::Leader(leading) => {
+                state.health.is_unfit
+                    || leading.leader.successor().is_some()
+                    || !self
+                        .log
+                        .lock()
+                        .integrity()
+                        .allows(ReplicaDuty::CountAsComplete)
             }
             ReplicaRole::Stopped(ReplicaStopReason::CannotLead(_)) => true,
             ReplicaRole::Stopped(ReplicaStopReason::Final) | ReplicaRole::Follower(_) => false,
@@ -122,145 +125,49 @@ impl Partition {
         (!state.is_cutting).then(|| ask(&mut self.log.lock()))
     }
 
-    /// Offsets whose records should be here and are not.
-    pub(crate) fn missing(&self) -> Vec<Range<Offset>> {
-        self.ask_log(|log| log.missing()).unwrap_or_default()
-    }
-
-    /// Whether the log is online and lacks no records, even if it cannot be written.
-    pub(crate) fn has_all_records(&self) -> bool {
-        self.ask_log(|log| !log.is_offline() && log.missing().is_empty())
-            .unwrap_or_default()
-    }
-
-    /// The missing offsets, except those of damaged segments.
-    pub(crate) fn lost(&self) -> Vec<Range<Offset>> {
-        self.ask_log(|log| log.lost()).unwrap_or_default()
-    }
-
-    /// Empty while the log is being cut.
-    pub(super) fn repairable_gaps(&self) -> RepairableGaps {
-        let state = self.state.lock();
-        if state.is_cutting {
-            return RepairableGaps::default();
-        }
-        RepairableGaps::of(&self.log.lock(), &state.health.accepted_gaps)
-    }
-
-    /// Whether the log is damaged, or has lost records that another replica may have.
-    pub(crate) fn needs_repair(&self) -> bool {
-        self.ask_log(|log| log.is_damaged()).unwrap_or_default()
-            || !self.repairable_gaps().is_empty()
-    }
-
-    /// Lets reads and followers skip the records that are lost by now.
-    pub(crate) fn accept_gaps(&self) {
-        if let Some(lost) = self.ask_log(|log| log.lost()) {
-            let health = &mut self.state.lock().health;
-            health.unrecoverable.clone_from(&lost);
-            health.accepted_gaps = lost;
-        }
+    /// The state of the log, and the offsets that it lacks.
+    pub(crate) fn integrity(&self) -> LogIntegrity {
+        self.ask_log(|log| log.integrity())
+            .unwrap_or_else(LogIntegrity::unavailable)
     }
 
     /// Records which of the `requested` offsets are still missing after a repair.
-    pub(crate) fn on_repair_ended(&self, requested: &[Range<Offset>], have_all_responded: bool) {
-        let mut remaining = self.missing();
-        remaining.retain(|range| is_within(range, requested));
-        let health = &mut self.state.lock().health;
-        if have_all_responded {
-            health.unrecoverable.clone_from(&remaining);
-            health.accepted_gaps.clone_from(&remaining);
-        }
-        health.unavailable = remaining;
+    pub(crate) fn on_repair_ended(&self, requested: &OffsetRanges) {
+        let missing = self.integrity().missing;
+        let remaining = missing
+            .as_slice()
+            .iter()
+            .filter(|range| requested.covers(range));
+        self.state.lock().health.unavailable = remaining.cloned().collect();
     }
 
     /// Another replica has supplied records, so the results of earlier repairs are outdated.
     pub(crate) fn on_repair_progress(&self) {
-        let health = &mut self.state.lock().health;
-        health.unavailable.clear();
-        health.unrecoverable.clear();
+        self.state.lock().health.unavailable = OffsetRanges::default();
     }
 
-    /// See [`Log::compaction_progress`]. `None` also if a lock is not available within `timeout`.
+    /// See [`Log::compaction_progress`]. `None` also if the log's lock is not available within `timeout`.
     pub(crate) fn compaction_progress(&self, timeout: Duration) -> Option<CompactionProgress> {
-        let unrecoverable = self
-            .state
-            .try_lock_for(timeout)?
-            .health
-            .unrecoverable
-            .clone();
-        self.log
-            .try_lock_for(timeout)?
-            .compaction_progress(&unrecoverable)
+        self.log.try_lock_for(timeout)?.compaction_progress()
     }
 
-    /// Whether another replica may have records that are missing here. `None` during a truncation.
-    pub(crate) fn may_be_repairable(&self, includes_unreachable: bool) -> Option<bool> {
-        let missing = self.ask_log(|log| log.missing())?;
-        let health = &self.state.lock().health;
-        let excluded = if includes_unreachable {
-            &health.unrecoverable
-        } else {
-            &health.unavailable
-        };
-        Some(missing.iter().any(|range| !is_within(range, excluded)))
+    /// Whether a reachable replica may have some of these `missing` offsets.
+    pub(crate) fn may_be_repairable(&self, missing: &OffsetRanges) -> bool {
+        let unavailable = &self.state.lock().health.unavailable;
+        !missing
+            .as_slice()
+            .iter()
+            .all(|range| unavailable.covers(range))
     }
 
-    /// Whether deleting the other replicas could lose records. They may have most of a damaged segment even if they cannot
-    /// complete it. `None` during a truncation.
-    pub(crate) fn depends_on_other_replicas(&self) -> Option<bool> {
-        let is_unreadable = self.ask_log(|log| log.is_damaged() || log.is_offline())?;
-        Some(is_unreadable || self.may_be_repairable(true)?)
+    /// Whether reads have found another damaged segment since the last call.
+    pub(crate) fn take_unreported_damage(&self) -> bool {
+        self.ask_log(Log::take_unreported_damage)
+            .unwrap_or_default()
     }
 
-    /// The missing offsets, if reads have found another damaged segment since the last call.
-    pub(crate) fn take_unreported_damage(&self) -> Option<Vec<Range<Offset>>> {
-        self.ask_log(|log| log.take_unreported_damage().then(|| log.missing()))?
-    }
-
-    /// See [`Log::wants_repair`]. Unlike [`needs_repair`](Self::needs_repair), this includes the gaps that reads skip.
-    pub(crate) fn wants_repair(&self) -> bool {
-        self.ask_log(|log| log.wants_repair()).unwrap_or_default()
-    }
-
-    /// What the follower can get here; `None` if this broker does not lead any more, and the log is being cut. A follower
-    /// takes a bounded number of ranges: the last one may cover what is between others.
-    pub(crate) fn leader_ranges(&self) -> Option<LeaderRanges> {
-        self.state.lock().replica.leading()?;
-        // Replication never skips damage, so a follower that gets past a damaged segment has all of its records.
-        let (log_start_offset, mut missing) =
-            self.ask_log(|log| (log.log_start_offset(), log.lost()))?;
-        if missing.len() > MISSING_MAX
-            && let Some(end) = missing.last().map(|it| it.end)
-        {
-            missing.truncate(MISSING_MAX);
-            missing
-                .iter_mut()
-                .skip(MISSING_MAX - 1)
-                .for_each(|it| it.end = end);
-        }
-        Some(LeaderRanges {
-            log_start_offset,
-            missing,
-        })
-    }
-
-    /// Whether this broker leads and serves, though records are missing.
-    pub(crate) fn leads_with_missing(&self) -> bool {
-        let state = self.state.lock();
-        if state.replica.leading().is_none() || state.health.is_unfit {
-            return false;
-        }
-        let log = self.log.lock();
-        !log.is_offline() && !log.missing().is_empty()
-    }
-
-    /// The log is about to be continued by a leader that lacks these records.
-    pub(crate) fn on_missing_at_leader(&self, missing: &[Range<Offset>]) {
-        missing.clone_into(&mut self.state.lock().health.accepted_gaps);
-        self.ask_log(|log| log.note_missing_at_leader(missing));
-        if self.wants_repair() {
-            self.shared.failed_partitions.add(self.key());
-        }
+    /// Whether the log can be written, as far as is known.
+    pub(crate) fn is_fit(&self) -> bool {
+        !self.state.lock().health.is_unfit
     }
 }

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use replication::LeaderLog;
 use replication::{
     AckError, FollowerAck, IsrLimits, IsrProposal, IsrProposalFailure, LeaderOffsets, LogExtent,
     MarkUrgency, NextSend, OpenDecision, OutboundRecords, ReconcileAction, SendInfo, SessionId,
@@ -13,7 +14,7 @@ use replication::{
 use storage::{LogReader, ProducerSnapshotJob};
 use types::{BrokerEpoch, NodeId, Offset};
 
-use super::gaps::RepairableGaps;
+use super::lost_ranges::LostRanges;
 use super::{Effects, FollowerConnection, History, Partition, PendingWakeups, State, position};
 
 /// What to send for one partition.
@@ -28,7 +29,7 @@ pub(crate) enum ReplicationPayload {
         /// A follower that has read up to here is near.
         horizon: Offset,
         /// What the read must not skip.
-        gaps: RepairableGaps,
+        gaps: LostRanges,
     },
     Offsets(LeaderOffsets),
     Nothing,
@@ -94,6 +95,19 @@ impl Partition {
         }
     }
 
+    /// Describes the log to a follower at this position. `None` if this broker does not lead.
+    pub(crate) fn leader_log(&self, position: &LogExtent) -> Option<LeaderLog> {
+        let state = self.state.lock();
+        state.replica.leading()?;
+        let log = self.log.lock();
+        state.replica.leader_log(
+            position,
+            log.log_start_offset(),
+            log.epochs(),
+            log.accepted_loss_epoch(),
+        )
+    }
+
     /// Prepares the producer snapshot for a follower that starts at `offset`. `None` if the session is over.
     pub(crate) fn follower_snapshot_job(
         &self,
@@ -105,7 +119,8 @@ impl Partition {
         is_open.then(|| self.log.lock().producer_snapshot_job(offset))
     }
 
-    /// The follower said where its log stands. Returns what to answer.
+    /// The follower said where its log stands. Returns what to answer. If it `may_skip`, it does not wait for records that no
+    /// replica can supply.
     ///
     /// # Errors
     /// Nothing was counted; the session is to be closed.
@@ -114,12 +129,27 @@ impl Partition {
         follower: NodeId,
         session: SessionId,
         position: &LogExtent,
+        may_skip: bool,
     ) -> Result<ReconcileAction, AckError> {
         let mut state = self.state.lock();
         let mut wakes = PendingWakeups::new();
         let (reconcile, moved) = {
             let log = self.log.lock();
             let (start, history) = (log.log_start_offset(), History(&log));
+            if may_skip
+                && let Some(range) = state.health.unavailable.containing(position.log_end_offset)
+                && log
+                    .integrity()
+                    .missing
+                    .covers(&(position.log_end_offset..range.end))
+                && let Some(leading) = state.replica.leading()
+                && let Some(skip) =
+                    leading
+                        .leader
+                        .skip(position, start, &self.leader_epochs(&history), range.end)
+            {
+                return Ok(skip);
+            }
             let by = (follower, session);
             let replica = &mut state.replica;
             if let Some(leading) = replica.leading_mut() {
@@ -142,12 +172,7 @@ impl Partition {
     /// What there is to send on the session: at most about `bytes_max` of records.
     pub(crate) fn take(&self, session: SessionId, bytes_max: usize) -> ReplicationPayload {
         let mut state = self.state.lock();
-        let State {
-            replica,
-            tail,
-            health,
-            ..
-        } = &mut *state;
+        let State { replica, tail, .. } = &mut *state;
         let Some(leading) = replica.leading_mut() else {
             return ReplicationPayload::Gone;
         };
@@ -160,17 +185,12 @@ impl Partition {
         };
         let Some(run) = tail.run(from, bytes_max) else {
             let log = self.log.lock();
-            // A follower that skips a gap accepts it, and may replace the replica that has its records.
-            let gaps = if leading.leader.may_follower_have_records_from(from) {
-                RepairableGaps::of(&log, &health.unrecoverable)
-            } else {
-                RepairableGaps::default()
-            };
+
             return ReplicationPayload::Read {
                 reader: log.reader(),
                 from,
                 horizon: tail.horizon(),
-                gaps,
+                gaps: LostRanges::of(&log),
             };
         };
         let Some(sent) = leading.on_sent(session, from, run.end_offset, log_start_offset) else {
@@ -235,6 +255,18 @@ impl Partition {
     pub(crate) fn on_write_failure(&self, follower: NodeId, session: SessionId) -> bool {
         let mut state = self.state.lock();
         state.replica.on_write_failure(follower, session)
+    }
+
+    /// The follower's log continues this one. Returns whether the ISR should be checked now.
+    pub(crate) fn on_longer_log(&self, follower: NodeId, session: SessionId) -> bool {
+        let mut state = self.state.lock();
+        let leading = state.replica.leading_mut();
+        leading.is_some_and(|leading| leading.leader.wake().on_longer_log(follower, session))
+    }
+
+    /// The follower with a longer log to which the partition has to be given up now.
+    pub(crate) fn successor(&self) -> Option<NodeId> {
+        self.state.lock().replica.leading()?.leader.successor()
     }
 
     /// Whether this broker leads, and replication quotas apply to the follower.
@@ -339,11 +371,9 @@ impl Partition {
         super::complete(waits, super::AckOutcome::TimedOut);
     }
 
-    /// Replicas that came with less than is committed, if this broker leads.
+    /// See [`replication::LocalReplica::incomplete`].
     pub(crate) fn incomplete_replicas(&self) -> Vec<NodeId> {
-        let state = self.state.lock();
-        let leading = state.replica.leading();
-        leading.map_or_else(Vec::new, |it| it.leader.incomplete().collect())
+        self.state.lock().replica.incomplete()
     }
 
     /// Whether that proposal is still in flight: in the same leader epoch, without newer metadata.

@@ -29,9 +29,9 @@ pub(crate) mod failed_partitions;
 mod fetch;
 mod flush;
 mod follower;
-mod gaps;
 mod health;
 mod leader;
+mod lost_ranges;
 pub(crate) mod map;
 mod mirror;
 mod produce;
@@ -46,11 +46,11 @@ mod tail;
 mod tiered;
 pub(crate) mod traffic;
 mod transaction;
+mod truncation;
 pub(crate) mod unclaimed;
 mod waits;
 
 use std::fmt;
-use std::ops::Range;
 use std::sync::Arc;
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
@@ -64,6 +64,7 @@ use disk_work::{DurableLogStart, PartitionSyncState};
 use failed_partitions::FailedPartitions;
 use stable::LastStableOffsetWatchers;
 use state_lock::{PartitionStateGuard, PartitionStateLock};
+use storage::OffsetRanges;
 use streams::PendingWakeups;
 use sync_queue::SyncQueue;
 use tail::LogTailCache;
@@ -75,8 +76,8 @@ pub(crate) use delete::{DeleteRecordsError, DeletionWaitGuard};
 pub(crate) use disk_work::SyncTurnOutcome;
 pub(crate) use fetch::{EpochEnd, PartitionAccessError, PartitionReadView};
 pub(crate) use follower::FollowPartitionError;
-pub(crate) use gaps::RepairableGaps;
 pub(crate) use leader::ReplicationPayload;
+pub(crate) use lost_ranges::LostRanges;
 pub(crate) use produce::{
     AppendPrecheckError, CommitWait, PartitionAppendError, PartitionAppendInfo,
 };
@@ -154,13 +155,10 @@ struct Health {
     is_suspended: bool,
     /// Whether the replica is elected, but its log has to be repaired from the bucket before it leads.
     awaits_repair: bool,
-    /// The offsets that reads may skip: those that the last leader which this replica followed lacked too, or that
-    /// all replicas lack.
-    accepted_gaps: Vec<Range<Offset>>,
     /// The missing offsets that neither the leader nor any other reachable replica could supply to the last repair.
-    unavailable: Vec<Range<Offset>>,
-    /// The missing offsets that all other replicas are known to lack too.
-    unrecoverable: Vec<Range<Offset>>,
+    unavailable: OffsetRanges,
+    /// The end of the leader's log when this follower, whose own end is unknown, began to follow it.
+    confirmed_at: Option<Offset>,
 }
 
 impl fmt::Debug for Partition {

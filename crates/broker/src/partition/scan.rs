@@ -6,6 +6,7 @@ use protocol::records::{Batch, BatchError, split_batches};
 use storage::ReadError;
 use types::Offset;
 
+use super::LostRanges;
 use super::Partition;
 
 impl Partition {
@@ -17,8 +18,11 @@ impl Partition {
         chunk_bytes: usize,
         mut act: impl FnMut(&Batch, Offset) -> Result<(), E>,
     ) -> Result<(), E> {
-        let mut reader = self.log.lock().reader();
-        self.repairable_gaps().check(offsets.start, offsets.end)?;
+        let (mut reader, lost) = {
+            let log = self.log.lock();
+            (log.reader(), LostRanges::of(&log))
+        };
+        lost.check(offsets.start, offsets.end)?;
         let mut offset = offsets.start.max(reader.log_start_offset());
         while offset < offsets.end {
             let read = match reader.read(offset, chunk_bytes, offsets.end, true) {

@@ -80,9 +80,9 @@ impl Partition {
                 log_end_offset: offset,
                 last_epoch: LeaderEpoch::NONE,
             };
-            let mut heard = self.on_position(follower, session, &empty_at(0))?;
+            let mut heard = self.on_position(follower, session, &empty_at(0), true)?;
             if let ReconcileAction::StartAt { offset } = heard {
-                heard = self.on_position(follower, session, &empty_at(offset))?;
+                heard = self.on_position(follower, session, &empty_at(offset), true)?;
             }
             assert!(matches!(heard, ReconcileAction::Follow { .. }), "{heard:?}");
         }
@@ -387,4 +387,23 @@ fn a_replica_whose_log_is_out_of_service_follows_nobody() {
     assert!(open(1).is_ok());
     partition.log().lock().close().expect("closed");
     assert!(matches!(open(2), Err(FollowPartitionError::OutOfService)));
+}
+
+impl Partition {
+    pub(crate) fn missing(&self) -> Vec<std::ops::Range<Offset>> {
+        self.integrity().missing.as_slice().to_vec()
+    }
+
+    fn truncate(
+        &self,
+        session: SessionId,
+        leader_epoch: LeaderEpoch,
+        end_offset: Offset,
+    ) -> Result<LogExtent, FollowPartitionError> {
+        let cut = replication::LogCut::Truncate {
+            leader_epoch,
+            end_offset,
+        };
+        self.cut_as_follower(session, (cut, None), None)
+    }
 }

@@ -215,9 +215,9 @@ impl Partition {
             let mut view = local_view(log, high_watermark, now_ms)?;
             // A missing segment may also have had the markers of earlier records.
             let lacks_records = log
-                .missing()
-                .iter()
-                .any(|missing| missing.end > needed_from);
+                .integrity()
+                .missing
+                .overlaps(&(needed_from..Offset::MAX));
             if lacks_records {
                 view.stable_offset = 0;
             }
@@ -277,7 +277,9 @@ impl Partition {
         if !state.health.awaits_repair || current != epoch {
             return Err(FollowPartitionError::Stale { current });
         }
-        self.cut(state, self.log.lock(), tiered_end, step).map(drop)
+        let former = state.replica.high_watermark();
+        self.cut(state, self.log.lock(), (former, tiered_end), step)
+            .map(drop)
     }
 }
 

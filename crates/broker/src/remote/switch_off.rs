@@ -59,12 +59,17 @@ impl ArchiveTurn<'_> {
             return Ok(Some(SwitchOffDelay::StartsDiffer(named)));
         }
         if downloads {
-            let missing = self.on_disk(|partition| partition.log().lock().missing());
+            let missing = self.on_disk(|partition| partition.log().lock().integrity().missing);
             let is_uploaded = |lost: &Range<Offset>| {
                 lost.start < pointer.end_offset && pointer.start_offset < lost.end
             };
-            if let Some(lost) = missing.await?.into_iter().find(is_uploaded) {
-                return Ok(Some(SwitchOffDelay::Damage(lost)));
+            if let Some(lost) = missing
+                .await?
+                .as_slice()
+                .iter()
+                .find(|lost| is_uploaded(lost))
+            {
+                return Ok(Some(SwitchOffDelay::Damage(lost.clone())));
             }
             // With its former start offset, a restart would delete the downloaded segments.
             let log_dirs = Arc::clone(&self.state.core.log_dirs);

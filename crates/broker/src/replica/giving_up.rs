@@ -7,6 +7,7 @@ use metadata::{DemotionCause, MetadataImage};
 use replication::PartitionKey;
 use rpc::alter_partitions::{AlterPartitionOutcome, IsrMember, PartitionUpdate};
 use rpc::{AlterPartitionError, Error};
+use storage::ReplicaDuty;
 use tracing::{info, warn};
 use types::{BrokerEpoch, NodeId};
 
@@ -106,18 +107,23 @@ fn request(
         .map(Partition::incomplete_replicas)
         .unwrap_or_default();
     incomplete.push(local);
-    let may_lead =
-        |node: &&NodeId| !incomplete.contains(node) && image.is_replica_live(known, **node);
+    let successor = replica.and_then(Partition::successor);
+    let may_lead = |node: &&NodeId| {
+        successor.is_none_or(|successor| successor == **node)
+            && !incomplete.contains(node)
+            && image.is_replica_live(known, **node)
+    };
     let isr: Vec<_> = known.isr.iter().filter(may_lead).copied().collect();
-    let stays_eligible = replica.is_some_and(Partition::has_all_records);
+    let allows = |duty| replica.is_some_and(|replica| replica.integrity().allows(duty));
     // Log recovery relies on the fallback replica only if that has synced what it acknowledged.
     let can_fall_back = || {
-        !stays_eligible
+        !allows(ReplicaDuty::CountAsComplete)
             && known.isr.len() + known.elr.len() == 1
             && (known.fallback_replica).is_some_and(|node| image.is_replica_live(known, node))
             && state.core.topic_settings(image, topic.name()).is_durable()
     };
-    if isr.is_empty() && !known.elr.iter().any(|node| may_lead(&node)) && !can_fall_back() {
+    let has_candidate = !isr.is_empty() || known.elr.iter().any(|node| may_lead(&node));
+    if !has_candidate && !can_fall_back() {
         return None;
     }
     let member = |node| IsrMember {
@@ -131,7 +137,7 @@ fn request(
         partition_epoch: known.partition_epoch,
         isr: isr.into_iter().map(member).collect(),
         incomplete,
-        stays_eligible,
+        stays_eligible: has_candidate && successor.is_none() && allows(ReplicaDuty::StayEligible),
         silent: Vec::new(),
     })
 }

@@ -162,6 +162,9 @@ fn proposals(
             ..limits
         };
         let Some(proposal) = partition.propose_isr(now, limits, &is_eligible) else {
+            if partition.successor().is_some() {
+                state.isr.give_up(partition.key());
+            }
             unfit.extend(unfit_heirs(partition, known));
             return None;
         };

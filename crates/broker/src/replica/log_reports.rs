@@ -7,6 +7,7 @@ use std::time::Duration;
 use metadata::TopicImage;
 use metadata::recovery::{LogDamage, LogPosition, LogReport, ReportedLog};
 use rpc::log_reports::{BrokerLogReport, LOGS_MAX};
+use storage::ReplicaDuty;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
@@ -119,11 +120,11 @@ fn inspect_log(state: &ReplicationState, topic: &TopicImage, index: PartitionInd
             return ReportedLog::Unknown;
         }
         if has_failed {
-            return unopened(log_dirs.highest_checkpointed_high_watermark(&name));
+            return unopened(log_dirs.recorded_high_watermark(&name));
         }
         return ReportedLog::Intact(LogPosition::default());
     };
-    let high_watermark = log_dirs.checkpointed_high_watermark(&name);
+    let high_watermark = log_dirs.recorded_high_watermark(&name);
     let log = log.lock();
     if log.topic_id().is_some_and(|id| id != topic.id()) {
         return ReportedLog::Intact(LogPosition::default());
@@ -133,10 +134,11 @@ fn inspect_log(state: &ReplicationState, topic: &TopicImage, index: PartitionInd
     }
     let (start, end) = (log.log_start_offset(), log.log_end_offset());
     let position = LogPosition::new(start, end, high_watermark, log.epochs());
-    if !log.missing().is_empty() {
+    let integrity = log.integrity();
+    if !integrity.allows(ReplicaDuty::CountAsComplete) {
         return ReportedLog::Damaged(LogDamage {
             position,
-            is_end_known: true,
+            is_end_known: integrity.allows(ReplicaDuty::StayEligible),
         });
     }
     ReportedLog::Intact(position)

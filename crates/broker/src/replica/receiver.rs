@@ -19,9 +19,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use net::threads::balanced;
 use protocol::records::joined;
-use replication::{
-    DeferredAppends, FollowedPartitions as _, LogCut, PendingLogCut, ReplicationReceiver,
-};
+use replication::{DeferredAppends, FollowedPartitions as _, PendingLogCut, ReplicationReceiver};
 use rpc::replication::{
     AckSender, FollowerFrame, FrameReceiver, IncomingStream, LeaderFrame, ReplicationLane,
     ReplicationStreamError, StreamClosedError, StreamWelcome, WireMessageToFollower,
@@ -280,17 +278,10 @@ impl FromLeader {
             return;
         };
         let (handle, partition) = (work.handle, Arc::clone(&work.partition));
-        let worked = run_blocking(move || match work.cut {
-            LogCut::Truncate {
-                leader_epoch,
-                end_offset,
-            } => work
-                .partition
-                .truncate(work.session, leader_epoch, end_offset),
-            LogCut::StartAt { offset } => {
-                work.partition
-                    .start_at(work.session, offset, work.producers.as_deref())
-            }
+        let worked = run_blocking(move || {
+            let cut = (work.cut, work.producers.as_deref());
+            work.partition
+                .cut_as_follower(work.session, cut, work.leader)
         });
         let worked = worked.await;
         let worked =

@@ -1,5 +1,6 @@
 //! The broker's [`RecoveryState`], kept equal to its files.
 
+use metadata::ManifestCounts;
 use metadata::MetadataImage;
 use metadata::derive::ReplicaLoss;
 use metadata::recovery::RecoveryState;
@@ -14,6 +15,8 @@ pub(crate) struct BrokerRecovery {
     state: Mutex<(RecoveryState, StoredCopies)>,
     /// Why partitions stay offline, from the controller's last response.
     pub(crate) blockers: Mutex<Vec<String>>,
+    /// The log directories that are older than they were, from the response to the registration.
+    pub(crate) outdated_dirs: Mutex<ManifestCounts>,
 }
 
 /// How the files compare with the state in memory.

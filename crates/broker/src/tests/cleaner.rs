@@ -175,6 +175,7 @@ async fn how_far_compaction_came_is_kept_in_kafka_s_checkpoint() {
         client.produce("c", keyed(&["a1", "a2"])).await;
     }
     assert!(broker.compact().await);
+    broker.keep_house(61).await;
     let path = PathBuf::from("/data/cleaner-offset-checkpoint");
     let text = broker.disk.contents(&path).expect("written");
     assert_eq!(String::from_utf8_lossy(&text), "0\n1\nc 0 4\n");

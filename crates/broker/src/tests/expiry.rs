@@ -48,7 +48,7 @@ fn report_full_disk(broker: &TestBroker) {
 fn has_deleted_entries(broker: &TestBroker, folder: &str) -> bool {
     let entries = broker.disk.list(Path::new(folder)).expect("listed");
     let mut names = entries.iter().map(|entry| &entry.name);
-    names.any(|name| name.contains("delete") && !name.starts_with("gap-limit-"))
+    names.any(|name| name.contains("delete"))
 }
 
 #[tokio::test]

@@ -3,8 +3,7 @@
 
 use rpc::replication::{
     AckReceiver, DialError, FollowerRejection, FrameSender, IncarnationToken, LeaderFrame,
-    LeaderOffsets, MessageToLeader, ReconcileAction, ReplicationLane, StreamHello,
-    WireMessageToFollower, dial,
+    MessageToLeader, ReplicationLane, StreamHello, WireMessageToFollower, dial,
 };
 use rpc::transport::{PeerConnector, TransportConfig};
 use types::{BrokerEpoch, LeaderEpoch};
@@ -36,7 +35,7 @@ async fn open((frames, answers): &mut Stream, leader_epoch: i32) -> MessageToLea
         topic_id: topic_id("t"),
         partition: 0,
         leader_epoch: LeaderEpoch(leader_epoch),
-        leader_ranges: None,
+        lost_end: 0,
     };
     let frame = LeaderFrame {
         reference: None,
@@ -78,52 +77,6 @@ async fn a_follower_turns_away_a_process_that_is_not_registered_any_more() {
     let refused = speak_as(&pair, former).await.map(|_| ());
     assert!(matches!(refused, Err(DialError::Refused(_))), "{refused:?}");
     assert_eq!(pair.follower.position(), (1, 1));
-}
-
-#[tokio::test]
-async fn a_leader_that_does_not_tell_what_it_lacks_is_taken_to_have_everything() {
-    let mut pair = Pair::new().await;
-    pair.follower.receive();
-    pair.leader.produce(&batch(&["a"]));
-    pair.agrees_at(1).await;
-    let follower = pair.follower.partition();
-    // As the leader before it has told.
-    follower.on_missing_at_leader(std::slice::from_ref(&(2..5)));
-    for records in replacement(&pair) {
-        pair.follower.apply(&records).await;
-    }
-    let process = pair.follower.state.core.image();
-    let process = process.broker(NodeId(1)).expect("registered").epoch;
-    let mut stream = speak_as(&pair, process).await.expect("registered");
-    let answer = open(&mut stream, 2).await;
-    assert!(
-        matches!(answer, MessageToLeader::Position { .. }),
-        "{answer:?}"
-    );
-    let follow = WireMessageToFollower::Reconcile {
-        handle: 1,
-        reconcile: ReconcileAction::Follow {
-            offset: 1,
-            offsets: LeaderOffsets {
-                high_watermark: 1,
-                log_start_offset: 0,
-                producer_expiry_offset: 0,
-            },
-        },
-    };
-    let items = vec![follow];
-    stream.0.send(LeaderFrame::new(items)).await.expect("sent");
-    let answer = stream.1.next().await.expect("answered").items[0];
-    assert!(matches!(answer, MessageToLeader::Ack { .. }), "{answer:?}");
-    pair.leader.produce(&batch(&["a"; 10]));
-    let reader = pair.leader.partition().log().lock().reader();
-    let read = reader.read(1, 1, 11, true).expect("readable");
-    let mut bytes = read.bytes.to_vec();
-    // The leader epoch, which no checksum covers.
-    bytes[12..16].copy_from_slice(&2_i32.to_be_bytes());
-    let copied = follower.log().lock().append_as_follower(bytes.into());
-    copied.expect("copied");
-    assert_eq!(follower.missing(), []);
 }
 
 #[tokio::test]

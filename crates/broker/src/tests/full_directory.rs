@@ -157,7 +157,7 @@ async fn only_an_idle_follower_in_the_full_directory_ends_its_session() {
             producer_expiry_offset: 0,
         };
         let follower = replica(&broker, topic_id(name));
-        follower.follow(SessionId(1), 0, offsets).is_ok()
+        follower.follow(SessionId(1), 0, offsets, None).is_ok()
     });
     assert_eq!(has_session, [false, true]);
 }

@@ -36,6 +36,8 @@ fn leave_log(disk: &FaultDisk, lost: &[Offset]) {
             ..LogConfig::default()
         },
         recovery_point: 0,
+        high_watermark: 0,
+        clean_offset: None,
         log_start_offset: 0,
         shutdown: LastShutdown::Clean,
     };
@@ -52,6 +54,9 @@ fn leave_log(disk: &FaultDisk, lost: &[Offset]) {
     }
     assert_eq!((log.segment_count(), log.log_end_offset()), (6, END));
     log.close().expect("closed");
+    // No manifest of the broker has this log, so it is imported like one of version 0.5.0.
+    let known = b"0\n6\n0\n10\n20\n30\n40\n50\n";
+    (disk.replace(&folder.join("known-segments"), known, true)).expect("written");
     for segment in lost {
         lose(disk, &folder, *segment);
     }
@@ -73,7 +78,7 @@ fn of(segments: Range<Offset>) -> Range<Offset> {
 async fn repair(node: &Node) {
     let (state, key) = (Arc::clone(&node.state), node.partition().key());
     let runtime = tokio::runtime::Handle::current();
-    let attempt = move || repair_partition(&state, &runtime, &StopSignal::default(), key);
+    let attempt = move || repair_partition(&state, &runtime, &StopSignal::default(), key, true);
     tokio::task::spawn_blocking(attempt)
         .await
         .expect("no panic");
@@ -278,7 +283,6 @@ async fn replicas_that_are_damaged_in_different_places_repair_each_other_whichev
     }
 }
 
-/// A controller of 0.4.0 could then delete the intact replica, so below level 14 the follower stays out.
 #[tokio::test]
 async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
     for (demotion, stays_out) in [
@@ -323,16 +327,12 @@ async fn a_follower_with_a_gap_joins_an_isr_that_relies_on_a_sick_broker() {
 
 #[tokio::test]
 async fn a_log_that_does_not_open_is_set_aside_and_rebuilt_once_it_cannot_be_elected() {
-    let name = format!("{EACH:020}.log");
+    let name = format!("{EACH:020}.log.swap");
     let mut pair = Pair::on_disks(|leader, follower| {
         leave_log(leader, &[]);
         leave_log(follower, &[]);
         let folder = Path::new("/data/t-0");
-        follower.overwrite(&folder.join(&name), &[7; 100]);
-        // Without this file, opening the log reads the first header of each segment.
-        follower
-            .remove(&folder.join("leader-epoch-checkpoint"))
-            .expect("removed");
+        (follower.replace(&folder.join(&name), &[7; 100], true)).expect("written");
     })
     .await;
     assert!(
@@ -391,12 +391,30 @@ async fn what_only_the_follower_has_stays_there() {
 }
 
 #[tokio::test]
-async fn a_follower_needs_no_repair_for_a_gap_that_its_leader_shares() {
+async fn a_range_that_all_replicas_lack_stays_unknown_until_its_loss_is_accepted() {
     let pair = pair(&[2], &[2]).await;
-    let follower = pair.follower.partition();
-    let scanned = follower.scan::<Box<dyn std::error::Error>>(0..END, 1000, |_, _| Ok(()));
-    scanned.expect("the gap is skipped");
-    assert!(!follower.needs_repair());
+    let replicas = [pair.leader.partition(), pair.follower.partition()];
+    repair(&pair.leader).await;
+    for replica in &replicas {
+        find_damage(replica);
+    }
+    let Some(metadata::Kind::PartitionChange(elected)) = change(2, &[1, 2], &[1], Some(1)).kind
+    else {
+        unreachable!("a change")
+    };
+    pair.apply(&[v1::PartitionChange {
+        accepts_loss: true,
+        ..elected
+    }
+    .into()])
+        .await;
+    repair(&pair.leader).await;
+    repair(&pair.follower).await;
+    for replica in &replicas {
+        let scanned = replica.scan::<Box<dyn std::error::Error>>(0..END, 1000, |_, _| Ok(()));
+        scanned.expect("the gap is skipped");
+        assert_eq!(replica.missing(), []);
+    }
 }
 
 #[tokio::test]
@@ -413,10 +431,10 @@ async fn a_repair_fetches_a_batch_that_is_larger_than_a_response() {
     let follower = pair.follower.partition();
     lose(&pair.follower.disk, Path::new("/data/t-0"), 0);
     storage::find_lost_files(follower.log());
-    assert!(follower.needs_repair());
+    assert_ne!(follower.missing(), []);
     pair.leader.receive();
     repair(&pair.follower).await;
-    assert!(!follower.needs_repair());
+    assert_eq!(follower.missing(), []);
 }
 
 #[tokio::test]
@@ -424,7 +442,6 @@ async fn a_follower_gets_the_part_of_its_gap_that_its_leader_has() {
     for lost_by_follower in [&[1, 2][..], &[2, 3], &[1, 2, 3], &[2, 4]] {
         let pair = pair(&[2], lost_by_follower).await;
         assert_eq!(pair.follower.partition().missing(), [of(2..3)]);
-        assert!(!pair.follower.partition().needs_repair());
     }
 }
 
@@ -442,18 +459,11 @@ async fn a_follower_gets_what_its_leader_has_though_that_has_lost_other_records(
 #[tokio::test]
 async fn a_new_replica_knows_what_its_leader_could_not_give_it() {
     let mut pair = Pair::on_disks(|leader, _| leave_log(leader, &[0, 3])).await;
+    pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
     pair.follower.receive();
-    pair.leader.receive();
-    // After each gap, the follower continues once a repair has shown that no replica has those records.
-    let repairing = async {
-        loop {
-            repair(&pair.follower).await;
-        }
-    };
-    tokio::select! {
-        () = pair.ends_at(END) => {}
-        () = repairing => {}
-    }
+    // The follower continues behind each range once a repair has shown that no replica has those records.
+    repair(&pair.leader).await;
+    pair.ends_at(END).await;
     let missing = [of(0..1), of(3..4)];
     assert_eq!(pair.leader.partition().missing(), missing);
     assert_eq!(pair.follower.partition().missing(), missing);
@@ -475,7 +485,7 @@ async fn a_leader_with_missing_records_serves_until_another_replica_is_in_sync()
         if asked_count == 1 {
             assert_eq!(asked[0].incomplete, [NodeId(1)]);
             broker.apply(vec![record]).await;
-            assert!(!partition.leads_with_missing());
+            assert!(!partition.is_led_for(NodeId(2)));
         }
     }
 }
@@ -506,24 +516,27 @@ async fn a_leader_with_missing_records_leads_on_if_the_controller_wants_it() {
 }
 
 #[tokio::test]
-async fn a_leader_with_missing_records_asks_no_more_once_another_leader_has_lacked_them() {
-    let broker = TestBroker::start().await;
-    leave_log(&broker.disk, &[2]);
-    let id = broker.create_replicated("t", &[1, 2, 3]).await;
-    broker.keep_house(1).await;
-    let (state, record) = led_by_two(id);
-    assert_eq!(broker.ask(|| Ok(state)).await.len(), 1);
-    broker.apply(vec![record]).await;
-    broker.keep_house(1).await;
-    // The other one lacks them as well, and the leadership comes back.
-    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
-    partition.on_missing_at_leader(&partition.missing());
-    broker
-        .apply(vec![change(2, &[1, 2, 3], &[1, 2, 3], Some(1))])
-        .await;
-    broker.keep_house(200).await;
-    assert!(broker.state.replication.isr.take_given_up().is_empty());
-    assert!(partition.leads_with_missing());
+async fn a_leader_keeps_a_partition_whose_committed_records_no_replica_can_supply() {
+    for is_committed in [true, false] {
+        let broker = TestBroker::start().await;
+        leave_log(&broker.disk, &[2]);
+        let id = broker.create_replicated("t", &[1]).await;
+        if is_committed {
+            broker
+                .set_topic_config("t", "min.insync.replicas", "1")
+                .await;
+        }
+        broker
+            .apply(vec![change(1, &[1, 2, 3], &[1, 2, 3], None)])
+            .await;
+        let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
+        partition.on_repair_ended(&partition.integrity().missing);
+        broker.keep_house(2).await;
+        assert_eq!(
+            broker.state.replication.isr.take_given_up().is_empty(),
+            is_committed
+        );
+    }
 }
 
 #[tokio::test]
@@ -533,22 +546,6 @@ async fn a_leader_with_missing_records_hands_over_even_at_min_isr() {
     let id = broker.create_replicated("t", &[1, 2]).await;
     broker.keep_house(1).await;
     assert_eq!(broker.state.replication.isr.take_given_up(), [(id, 0)]);
-}
-
-#[tokio::test]
-async fn a_new_leader_lacks_nothing_of_what_it_writes_where_its_former_leader_lacked_records() {
-    let broker = TestBroker::start().await;
-    let id = broker.create_replicated("t", &[1, 2]).await;
-    let (_, led_by_two) = led_by_two(id);
-    broker.apply(vec![led_by_two]).await;
-    let partition = broker.state.core.partitions.get(id, 0).expect("a replica");
-    partition.on_missing_at_leader(std::slice::from_ref(&(2..5)));
-    broker
-        .apply(vec![change(2, &[1, 2, 3], &[1, 2], Some(1))])
-        .await;
-    let appended = partition.append(None, &batch(&["a"; 10]), false, true, START_MS);
-    appended.expect("appended");
-    assert_eq!(partition.missing(), []);
 }
 
 #[tokio::test]

@@ -139,7 +139,7 @@ async fn followed_with(properties: &[(&str, &str)]) -> TestBroker {
         )
         .expect("open");
     partition
-        .follow(SESSION, 0, carried(0))
+        .follow(SESSION, 0, carried(0), None)
         .expect("reconciled");
     push(&broker, 0, &["x", "y"], 2);
     push(&broker, 2, &["z"], 2);

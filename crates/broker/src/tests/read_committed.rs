@@ -157,7 +157,9 @@ async fn a_follower_serves_and_wakes_by_its_own_last_stable_offset() {
     let route = AckRoute::new(&Arc::default(), 0);
     let opened = partition.open_as_follower(SESSION, NodeId(2), LeaderEpoch(0), route);
     opened.expect("open");
-    partition.follow(SESSION, 0, carried(0)).expect("follows");
+    partition
+        .follow(SESSION, 0, carried(0), None)
+        .expect("follows");
     for (offset, bytes) in (0..).zip([record(1, 0, START_MS), marker(1, Outcome::Abort)]) {
         let header = protocol::records::BatchHeader::parse(&bytes).expect("a batch");
         let prefix = patched_prefix(&header, offset, LeaderEpoch(0));

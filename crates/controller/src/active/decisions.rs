@@ -71,6 +71,7 @@ impl ControllerEngine {
             ControllerEvent::DialRefused { broker, epoch } => {
                 if self.sessions.on_refused(broker, epoch, now.monotonic) {
                     let lost_at_ms = self.lost_at_ms.remove(&broker);
+                    self.manifest_counts.on_session_end(batch, broker);
                     fence(batch, (broker, epoch), "its process is gone", lost_at_ms);
                 }
             }
@@ -184,6 +185,7 @@ impl ControllerEngine {
         now: Duration,
     ) {
         let broker = registration.broker_id;
+        self.manifest_counts.on_session_end(batch, broker);
         if reply.is_closed() && decide::is_outdated(batch.image(), registration) {
             // The process that sent this has ended. Its registration would make the cluster believe that the broker's
             // disks lack records which they have.
@@ -217,6 +219,7 @@ impl ControllerEngine {
             Ok(decision) => decision,
             Err(refusal) => return batch.refuse_at_commit(reply, registration_refused(&refusal)),
         };
+        let outdated_dirs = decide::outdated_dirs(batch.image(), registration);
         if let Err(error) = batch.record(decision.records) {
             return answer(reply, Err(not_recorded(&error)));
         }
@@ -230,6 +233,7 @@ impl ControllerEngine {
             Ok(RegistrationResult {
                 broker_epoch,
                 cluster_id: commit.image.cluster_id().unwrap_or_default().to_owned(),
+                outdated_dirs,
             })
         });
     }

@@ -48,6 +48,13 @@ impl ControllerEngine {
         let Some(report) = &state.health else {
             return;
         };
+        self.manifest_counts.on_report(
+            batch,
+            sender,
+            &report.manifest_counts,
+            state.want_shutdown,
+            now,
+        );
         let disqualified = disqualify_unopenable(batch.image(), sender, report);
         record(
             batch,

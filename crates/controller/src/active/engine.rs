@@ -27,6 +27,7 @@ use super::check::BackgroundCheck;
 use super::demotion::DemotionProgress;
 use super::former_leaders::LeasedImages;
 use super::image_check::ImageCheck;
+use super::manifest_counts::ReportedManifestCounts;
 use super::proposals::NewestProposals;
 use super::recovery::RecoverySchedule;
 use super::shutdown::ShutdownPermits;
@@ -60,6 +61,7 @@ pub struct ControllerEngine {
     pub(super) sessions: BrokerSessionTable,
     upkeep: UpkeepSchedule,
     pub(super) demotions: DemotionProgress,
+    pub(super) manifest_counts: ReportedManifestCounts,
     pub(super) leased_images: LeasedImages,
     /// When this controller last resigned, in any term.
     pub(super) resigned_at: Option<Duration>,
@@ -94,6 +96,7 @@ impl ControllerEngine {
             mutations: QuotaBuckets::default(),
             next_tokens: now,
             demotions: DemotionProgress::begin(node_id, now),
+            manifest_counts: ReportedManifestCounts::default(),
             leased_images: LeasedImages::default(),
             resigned_at: None,
             has_successor: false,
@@ -214,6 +217,7 @@ impl ControllerEngine {
             let timeout_ms = self.config.session_timeout.as_millis();
             let heard_ms = TimestampMs::try_from(timeout_ms).map(|ms| batch.wall_ms() - ms);
             let lost_at_ms = self.lost_at_ms.remove(&broker).or(heard_ms.ok());
+            self.manifest_counts.on_session_end(batch, broker);
             fence(batch, (broker, epoch), "session timed out", lost_at_ms);
         }
         self.run_upkeep(batch, now);

@@ -26,6 +26,7 @@ mod event;
 mod former_leaders;
 mod image_check;
 mod mailbox;
+mod manifest_counts;
 mod proposals;
 mod recovery;
 mod remote_storage;

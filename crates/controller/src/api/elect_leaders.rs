@@ -41,7 +41,7 @@ impl AdminApi for ElectLeadersApi {
         };
         let asked = request.topic_partitions.as_deref();
         let ControllerResult { records, response } =
-            elect_leaders(image, context.reports, election, asked);
+            elect_leaders(image, (context.reports, &context.damaged), election, asked);
         let replica_election_results =
             response
                 .into_iter()
@@ -102,8 +102,8 @@ const fn code(error: &ElectLeaderError) -> ErrorCode {
         }
         ElectLeaderError::NotNeeded => ErrorCode::ElectionNotNeeded,
         ElectLeaderError::PreferredNotAvailable => ErrorCode::PreferredLeaderNotAvailable,
-        ElectLeaderError::NoneAvailable | ElectLeaderError::Blocked(_) => {
-            ErrorCode::EligibleLeadersNotAvailable
-        }
+        ElectLeaderError::NeedsUpgrade
+        | ElectLeaderError::NoneAvailable
+        | ElectLeaderError::Blocked(_) => ErrorCode::EligibleLeadersNotAvailable,
     }
 }

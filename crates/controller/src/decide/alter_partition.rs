@@ -5,8 +5,8 @@
 //! and come back has another broker epoch, so it cannot be mistaken for the one that was in sync.
 //!
 //! A leader that names itself as incomplete gives the partition up, because its log cannot be opened or written. Another
-//! member of the ISR or ELR becomes the leader. That member may already be dead, so a leader that has all records stays
-//! eligible. If there is none, nothing changes, unless the partition has a fallback replica for log recovery.
+//! member of the ISR or ELR becomes the leader. That member may already be dead, so a leader whose log end is known stays
+//! eligible. If there is none, or none that is less damaged, nothing changes, unless the partition has a fallback replica for log recovery.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive, v1};
 use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
@@ -97,6 +97,10 @@ fn alter(
     let has_elr = image.feature_level(metadata::feature::ELIGIBLE_LEADER_REPLICAS) > 0;
     let mut accepted = with_isr(partition, update, has_elr);
     if gives_up(sender, update) {
+        let key = (update.topic_id, update.index);
+        if update.stays_eligible && damaged.keeps_leader(image, key, &accepted, sender) {
+            return Ok(((**partition).clone(), None));
+        }
         let context = derive::DerivationContext::of(image);
         let Some(given_up) = derive::after_giving_up(
             context,

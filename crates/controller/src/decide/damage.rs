@@ -56,8 +56,37 @@ impl DamagedReplicas<'_> {
         kept.all(|node| self.contains(*node, key)).then_some(source)
     }
 
+    /// Whether the partition has a leader, and a loss that an operator can accept.
+    pub(super) fn has_loss(&self, key: PartitionKey, partition: &PartitionRegistration) -> bool {
+        let has_discarded =
+            |node: &NodeId| self.damage(*node, key) == Some(ReplicaDamage::DiscardedRecords);
+        partition.leader.is_some_and(|leader| {
+            self.contains(leader, key) || self.reported.keys().any(has_discarded)
+        })
+    }
+
+    /// Whether the leader is damaged, and no successor would do better.
+    pub(super) fn keeps_leader(
+        &self,
+        image: &MetadataImage,
+        key: PartitionKey,
+        partition: &PartitionRegistration,
+        leader: NodeId,
+    ) -> bool {
+        let is_better = |node: &NodeId| {
+            image.is_replica_live(partition, *node)
+                && self.damage(*node, key) < self.damage(leader, key)
+        };
+        self.contains(leader, key) && !partition.isr.iter().chain(&partition.elr).any(is_better)
+    }
+
+    /// Whether the replica's own log is damaged.
     fn contains(&self, broker: NodeId, key: PartitionKey) -> bool {
-        (self.reported.get(&broker)).is_some_and(|replicas| replicas.contains_key(&key))
+        self.damage(broker, key) > Some(ReplicaDamage::DiscardedRecords)
+    }
+
+    fn damage(&self, broker: NodeId, key: PartitionKey) -> Option<ReplicaDamage> {
+        self.reported.get(&broker)?.get(&key).copied()
     }
 }
 

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use metadata::feature::RaudalVersion;
 use metadata::recovery::{AcceptedLoss, RecoveryBlocker};
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, TopicImage};
 use protocol::Str;
 use protocol::messages::elect_leaders::TopicPartitions;
 use types::PartitionIndex;
 
+use super::DamagedReplicas;
+use super::partition_change::with_accepted_loss;
 use super::partition_change::{change, unclean_change};
 use super::{ControllerResult, LogReports};
 
@@ -16,7 +19,8 @@ use super::{ControllerResult, LogReports};
 pub enum LeaderElectionType {
     /// The first assigned replica, if it is in sync.
     Preferred,
-    /// Any live replica of a partition that has no leader, even if records are lost.
+    /// Any live replica of a partition that has no leader, even if records are lost. For a partition that is named, and
+    /// whose leader lacks records, it accepts that loss.
     Unclean,
 }
 
@@ -46,6 +50,11 @@ pub enum ElectLeaderError {
     /// Even an unclean election has to wait for reports after a restore.
     #[error("Failed to elect leader for the partition: {0}.")]
     Blocked(RecoveryBlocker),
+    /// The leader lacks records, and the metadata cannot store that this is accepted.
+    #[error(
+        "The leader lacks records. Accepting their loss needs level 15 of raudal.version: run `kcli cluster upgrade`."
+    )]
+    NeedsUpgrade,
 }
 
 /// The result for one partition.
@@ -56,7 +65,7 @@ pub(super) type ElectLeaderResult = (PartitionIndex, Result<(), ElectLeaderError
 #[must_use]
 pub fn elect_leaders(
     image: &MetadataImage,
-    reports: &LogReports,
+    (reports, damaged): (&LogReports, &DamagedReplicas<'_>),
     election: LeaderElectionType,
     topics: Option<&[TopicPartitions]>,
 ) -> ControllerResult<Vec<(Str, Vec<ElectLeaderResult>)>> {
@@ -85,7 +94,7 @@ pub fn elect_leaders(
         let results = asked.partitions.iter().map(|index| {
             (
                 *index,
-                find_and_elect(image, reports, election, &asked.topic, *index),
+                find_and_elect(image, (reports, damaged), election, &asked.topic, *index),
             )
         });
         let name = asked.topic.clone();
@@ -116,7 +125,7 @@ fn answer(
 
 fn find_and_elect(
     image: &MetadataImage,
-    reports: &LogReports,
+    (reports, damaged): (&LogReports, &DamagedReplicas<'_>),
     election: LeaderElectionType,
     name: &Str,
     index: PartitionIndex,
@@ -127,6 +136,13 @@ fn find_and_elect(
         let topic = name.clone();
         return Err(ElectLeaderError::UnknownPartition { topic, index });
     };
+    if election == LeaderElectionType::Unclean && damaged.has_loss((topic.id(), index), partition) {
+        if !RaudalVersion::of(image).protects_replicas() {
+            return Err(ElectLeaderError::NeedsUpgrade);
+        }
+        let next = with_accepted_loss(image, (**partition).clone());
+        return Ok(change(topic.id(), index, partition, &next));
+    }
     elect(image, reports, election, topic, index, partition)
 }
 
@@ -144,7 +160,8 @@ fn elect(
             Ok(change(topic.id(), index, partition, &next))
         }
         LeaderElectionType::Unclean => {
-            let next = unclean(image, reports, (topic, index), partition)?;
+            let next =
+                with_accepted_loss(image, unclean(image, reports, (topic, index), partition)?);
             Ok(unclean_change(topic.id(), index, partition, &next))
         }
     }

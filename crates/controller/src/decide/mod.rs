@@ -87,7 +87,8 @@ pub use reassignments::{
 };
 pub use recovery::{LogReports, RecoveryRound, recover};
 pub use registration::{
-    BrokerRegistrationError, RegistrantKind, RegistrationEpoch, is_outdated, register_broker,
+    BrokerRegistrationError, RegistrantKind, RegistrationEpoch, is_outdated, outdated_dirs,
+    register_broker,
 };
 pub use remote_storage::{
     RemoteStorageError, advance_purge, create_remote_generation, restore_topic, take_over_ancestors,

@@ -1,11 +1,13 @@
 //! Makes the record for a change of a partition.
 
+use metadata::MetadataImage;
+use metadata::feature::RaudalVersion;
 use metadata::{MetadataRecord, PartitionRegistration, v1};
 use types::{NodeId, PartitionIndex, TopicId};
 
 use super::fields::{id_bytes, node_list};
 
-/// Whether the change starts a new leader epoch: if the leader changes, or if a replica is removed.
+/// Whether the change starts a new leader epoch: if the leader changes, a loss is accepted, or a replica is removed.
 ///
 /// The broker of a removed replica deletes its log some time later. If the replica were added again in the same
 /// epoch, the leader would count the records in the old log, and the replica might be elected after that log was
@@ -16,7 +18,20 @@ pub(super) fn ends_leader_epoch(
 ) -> bool {
     let leaves = |node: &NodeId| !after.replicas.contains(node);
     let loses_replica = before.replicas.iter().any(leaves);
-    before.leader != after.leader || loses_replica
+    before.leader != after.leader
+        || loses_replica
+        || before.accepted_loss_epoch != after.accepted_loss_epoch
+}
+
+/// The partition after an election that may lose records, with that loss accepted in its next leader epoch.
+pub(super) fn with_accepted_loss(
+    image: &MetadataImage,
+    mut elected: PartitionRegistration,
+) -> PartitionRegistration {
+    if RaudalVersion::of(image).protects_replicas() {
+        elected.accepted_loss_epoch = Some(elected.leader_epoch.next());
+    }
+    elected
 }
 
 /// The record that turns `before` into `after`; `None` if they are equal. The epochs in `after` are ignored: the
@@ -76,6 +91,7 @@ pub(super) fn unclean_change(
         fallback_replica: (after.fallback_replica)
             .filter(|_| before.lacks_complete_replica() && after.leader.is_some())
             .map(|node| node.0),
+        accepts_loss: before.accepted_loss_epoch != after.accepted_loss_epoch,
         pinned: (before.is_pinned != after.is_pinned).then_some(after.is_pinned),
         moved_by_balancer: (before.is_moved_by_balancer != after.is_moved_by_balancer)
             .then_some(after.is_moved_by_balancer),

@@ -10,6 +10,7 @@ use rpc::log_reports::BrokerLogReport;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 
 use super::partition_change::unclean_change;
+use super::partition_change::with_accepted_loss;
 use super::{ControllerSettings, ProposingBroker};
 
 /// How many partitions one round changes at most. The next round continues.
@@ -113,7 +114,11 @@ pub fn recover(
     for (topic, index, partition) in offline.filter(|found| image.needs_log_reports(found.2)) {
         match reports.decide(image, (topic, index, partition), &brokers, accepted) {
             Ok(election) => {
-                let record = unclean_change(topic.id(), index, partition, &election.partition);
+                let next = match election.may_lack_from {
+                    None => election.partition,
+                    Some(_) => with_accepted_loss(image, election.partition),
+                };
+                let record = unclean_change(topic.id(), index, partition, &next);
                 match election.may_lack_from {
                     None => round.lossless.extend(record),
                     Some(offset) => round.lossy.extend(record.zip(Some(offset))),

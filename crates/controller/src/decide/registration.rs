@@ -1,5 +1,6 @@
 //! Registers brokers, and decides whether their disks may lack records.
 
+use metadata::ManifestCounts;
 use metadata::derive::{ReplicaLoss, after_loss};
 use metadata::{BrokerRegistration, MetadataImage, MetadataRecord, v1};
 use rpc::RegistrationParams;
@@ -144,19 +145,35 @@ pub fn register_broker(
         v1::Restart::Clean | v1::Restart::Lossy => Vec::new(),
     };
     records.extend(addition_of_disks(known, broker));
-    records.push(record(broker, true, restart).into());
+    let outdated = outdated_dirs(image, broker);
+    let mut record = record(broker, true, restart);
+    record
+        .outdated_dirs
+        .extend(outdated.iter().map(|(dir, _)| id_bytes(dir.0)));
+    records.push(record.into());
     Ok(ControllerResult {
         records,
         response: RegistrationEpoch::AtCommit,
     })
 }
 
-/// Whether the broker reports a clean shutdown, but not that of the last registered process.
+/// The broker's log directories that are known to have had a higher count, with that count.
+#[must_use]
+pub fn outdated_dirs(image: &MetadataImage, broker: &RegistrationParams) -> ManifestCounts {
+    let stored = image.manifest_counts(broker.broker_id);
+    stored
+        .map(|stored| stored.above(&broker.manifest_counts))
+        .unwrap_or_default()
+}
+
+/// Whether the broker reports an older state than the last registered process had.
 #[must_use]
 pub fn is_outdated(image: &MetadataImage, broker: &RegistrationParams) -> bool {
     let known = image.broker(broker.broker_id);
     known.is_some_and(|known| {
-        known.incarnation != broker.incarnation_id && claims_older_shutdown(known, broker)
+        known.incarnation != broker.incarnation_id
+            && (claims_older_shutdown(known, broker)
+                || outdated_dirs(image, broker).iter().next().is_some())
     })
 }
 
@@ -336,6 +353,7 @@ fn record(broker: &RegistrationParams, fenced: bool, restart: v1::Restart) -> v1
         fenced,
         in_controlled_shutdown: false,
         restart: restart.into(),
+        outdated_dirs: Vec::new(),
     }
 }
 

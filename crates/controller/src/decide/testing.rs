@@ -360,6 +360,7 @@ pub(crate) fn registration(id: i32) -> RegistrationParams {
         features: features.collect::<BTreeMap<_, _>>(),
         log_dirs: vec![DirectoryId(Uuid::from_bytes([byte | 0x80; 16]))],
         has_offline_log_dir: false,
+        manifest_counts: metadata::ManifestCounts::default(),
         previous_broker_epoch: BrokerEpoch::NONE,
         restart: Restart::Clean,
     }

@@ -12,6 +12,7 @@ use types::{
 };
 
 use super::elect_leaders::{preferred, unclean};
+use super::partition_change::with_accepted_loss;
 use super::partition_change::{change, unclean_change};
 use super::placement;
 use super::reassignments::{completed, grown, settle_elr, with_replicas};
@@ -191,6 +192,7 @@ pub fn elect_unclean(
             topic = &**topic.name(), index, leader = ?next.leader,
             "unclean election: acknowledged records may be lost"
         );
+        let next = with_accepted_loss(image, next);
         records.extend(unclean_change(topic.id(), index, partition, &next));
         if records.len() >= ROUND_MAX {
             break;

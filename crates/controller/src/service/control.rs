@@ -149,6 +149,7 @@ impl Control for ControlService {
         Ok(Response::new(wire::RegisterResponse {
             broker_epoch: registered.broker_epoch.0,
             cluster_id: registered.cluster_id,
+            outdated_dirs: registered.outdated_dirs.to_wire(),
         }))
     }
 

@@ -195,6 +195,7 @@ pub(super) fn registration(broker: i32, incarnation: u8) -> RegistrationParams {
         features: features.collect(),
         log_dirs: vec![DirectoryId(Uuid::from_bytes([100; 16]))],
         has_offline_log_dir: false,
+        manifest_counts: metadata::ManifestCounts::default(),
         previous_broker_epoch: BrokerEpoch::NONE,
         restart: Restart::ProcessCrash,
     }

@@ -8,7 +8,7 @@ pub struct MetadataRecord {
     pub version: u32,
     #[prost(
         oneof = "metadata_record::Kind",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32"
     )]
     pub kind: ::core::option::Option<metadata_record::Kind>,
 }
@@ -82,6 +82,9 @@ pub mod metadata_record {
         RejectedCopy(super::RejectedCopy),
         #[prost(message, tag = "31")]
         Logout(super::Logout),
+        /// Since level 15 of `raudal.version`:
+        #[prost(message, tag = "32")]
+        ManifestCounts(super::ManifestCounts),
     }
 }
 /// The records of one Raft entry, or one part of a snapshot.
@@ -141,6 +144,25 @@ pub struct RegisterBroker {
     pub in_controlled_shutdown: bool,
     #[prost(enumeration = "Restart", tag = "10")]
     pub restart: i32,
+    /// The log directories that are older than they were, so that their replicas may lack any records. Since version 1, at
+    /// level 15 of `raudal.version`. Not in snapshots.
+    #[prost(bytes = "bytes", repeated, tag = "11")]
+    pub outdated_dirs: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// How many entries the manifests of a broker's log directories have had. Each count only rises.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ManifestCounts {
+    #[prost(int32, tag = "1")]
+    pub broker_id: i32,
+    #[prost(message, repeated, tag = "2")]
+    pub counts: ::prost::alloc::vec::Vec<ManifestCount>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ManifestCount {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub directory: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "2")]
+    pub count: u64,
 }
 /// A registered broker became able or unable to lead. Leaders and ISRs are not in the log: every node
 /// derives the same new ones (see `metadata::derive`).
@@ -228,6 +250,9 @@ pub struct Partition {
     /// Since level 14 of `raudal.version`. Only snapshots have it.
     #[prost(int32, optional, tag = "16")]
     pub fallback_replica: ::core::option::Option<i32>,
+    /// Since version 2, at level 15 of `raudal.version`. Only snapshots have it.
+    #[prost(int32, optional, tag = "17")]
+    pub accepted_loss_epoch: ::core::option::Option<i32>,
 }
 /// Where a partition's records ended after a restore. `metadata::RestoredEnd` describes the fields.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -289,6 +314,9 @@ pub struct PartitionChange {
     /// Set only by an election of log recovery. Since level 14 of `raudal.version`.
     #[prost(int32, optional, tag = "15")]
     pub fallback_replica: ::core::option::Option<i32>,
+    /// Whether the leader epoch that begins accepts the loss of records. Since version 2, at level 15 of `raudal.version`.
+    #[prost(bool, tag = "16")]
+    pub accepts_loss: bool,
 }
 /// A topic is gone, with its partitions and its configs.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

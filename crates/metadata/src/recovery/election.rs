@@ -51,7 +51,7 @@ impl ReportedLog {
 pub struct LogDamage {
     /// The extent of the log, including the records that it lacks.
     pub position: LogPosition,
-    /// False if the log does not open. Only the high watermark of `position` is set then.
+    /// False if the log may have been longer. Only the high watermark of `position` is set if it does not open.
     pub is_end_known: bool,
 }
 
@@ -207,7 +207,7 @@ pub fn decide<'a>(
     awaited.retain(|id| needs_all || is_needed(*id) || is_compared(*id) || image.is_live(*id));
 
     let (mut candidates, mut missing, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
-    let mut damaged = Vec::new();
+    let (mut damaged, mut repairable) = (Vec::new(), Vec::new());
     for broker in awaited {
         let Some((report, state)) = report_of(broker) else {
             missing.push(broker);
@@ -221,6 +221,12 @@ pub fn decide<'a>(
         };
         match &report.log {
             ReportedLog::Intact(log) => candidates.push(candidate(log)),
+            // As the leader, it repairs what the others have, and reuses no offset.
+            ReportedLog::Damaged(damage)
+                if accepted == AcceptedLoss::Anything && damage.position.end > 0 =>
+            {
+                repairable.push(candidate(&damage.position));
+            }
             _ if !needs_all && !is_needed(broker) => {}
             ReportedLog::Damaged(damage) => {
                 damaged.push((candidate(&damage.position), damage.is_end_known));
@@ -229,7 +235,8 @@ pub fn decide<'a>(
         }
     }
     block_if_any(missing, RecoveryBlocker::BrokersMissing)?;
-    // A damaged log never leads, but it counts like the others in what the leader must have.
+    candidates.append(&mut repairable);
+    // Any other damaged log never leads, but it counts like the others in what the leader must have.
     let intact_count = candidates.len();
     candidates.extend(damaged.iter().map(|(found, _)| found));
     let intact = &candidates[..intact_count];
@@ -399,8 +406,8 @@ fn longer_complete_log<'a, 'b>(
     })
 }
 
-/// The replica that takes the place of the `last` complete one, if that is damaged or has left the ELR without a loss
-/// of its own: it has given up, or has crashed while it registered.
+/// The replica that takes the place of the `last` complete one, if that is damaged or outdated, or has left the ELR
+/// without a loss of its own: it has given up, or has crashed while it registered.
 fn fallback_for<'a>(
     last: NodeId,
     partition: &PartitionRegistration,
@@ -413,7 +420,7 @@ fn fallback_for<'a>(
     };
     let position = match &report.log {
         ReportedLog::Damaged(damage) => &damage.position,
-        _ if state.loss.is_some() => return None,
+        _ if state.loss == Some(ReplicaLoss::Unflushed) => return None,
         // An empty log may be a new one, which has no high watermark for the check below.
         ReportedLog::Intact(log) if log.end > 0 || partition.replicas.iter().all(is_empty) => log,
         _ => return None,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use types::{BrokerEpoch, NodeId};
 
 use super::{Replay, ReplayErrorKind, convert};
+use crate::ManifestCounts;
 use crate::derive::{self, BrokerRestart};
 use crate::{BrokerRegistration, ChangeKind, DemotionCause, v1};
 
@@ -23,11 +24,13 @@ impl Replay {
         let is_same = |former: &Arc<BrokerRegistration>| former.incarnation == broker.incarnation;
         if !known.as_ref().is_some_and(is_same) {
             // The former process has ended, so the new one's disks are compared with the former registration.
+            let outdated = convert::directories(&body.outdated_dirs)?;
             let restart = BrokerRestart {
                 broker: id,
                 is_lossy: body.restart() == v1::Restart::Lossy,
                 former: known.as_ref().map(|former| former.log_dirs.as_slice()),
                 log_dirs: &broker.log_dirs,
+                outdated: &outdated,
             };
             self.derive_for(id, |context, topic, partition| {
                 derive::after_restart(context, topic, partition, restart)
@@ -70,8 +73,24 @@ impl Replay {
     ) -> Result<(), ReplayErrorKind> {
         let id = self.registered(body.broker_id, body.broker_epoch)?.id;
         self.image.brokers.remove(&id);
+        self.image.manifest_counts.remove(&id);
         self.delta.on_broker(id, ChangeKind::Removed);
         self.on_liveness(id);
+        Ok(())
+    }
+
+    pub(super) fn on_manifest_counts(
+        &mut self,
+        body: &v1::ManifestCounts,
+    ) -> Result<(), ReplayErrorKind> {
+        let id = convert::node_id("broker_id", body.broker_id)?;
+        let newer = ManifestCounts::from_wire(&body.counts).filter(|_| !body.counts.is_empty());
+        let newer = newer.ok_or_else(|| convert::illegal("counts", &body.counts.len()))?;
+        self.image
+            .manifest_counts
+            .entry(id)
+            .or_default()
+            .raise(&newer);
         Ok(())
     }
 

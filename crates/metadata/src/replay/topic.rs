@@ -181,6 +181,7 @@ fn new_partition(body: &v1::Partition) -> Result<PartitionRegistration, ReplayEr
             .map(|id| convert::node_id("fallback_replica", id))
             .transpose()?,
         restored_ends: body.restored_ends.iter().map(Into::into).collect(),
+        accepted_loss_epoch: body.accepted_loss_epoch.map(LeaderEpoch),
         is_pinned: body.pinned,
         is_moved_by_balancer: body.moved_by_balancer,
     })
@@ -222,6 +223,9 @@ fn changed_partition(
             .then(|| convert::node_id("leader", leader))
             .transpose()?;
         next.leader_epoch = before.leader_epoch.next();
+        if body.accepts_loss {
+            next.accepted_loss_epoch = Some(next.leader_epoch);
+        }
     }
     Ok(next)
 }

@@ -118,6 +118,7 @@ fn broker(broker: &RegisterBrokerRecord) -> v1::RegisterBroker {
         // Its next process need not wait for a session to end.
         in_controlled_shutdown: true,
         restart: v1::Restart::Clean.into(),
+        outdated_dirs: Vec::new(),
     }
 }
 

@@ -177,12 +177,11 @@ fn a_partition_whose_folder_was_removed_is_named_at_the_start() {
     assert_eq!(server.stop(), 0);
     std::fs::remove_dir_all(dir.path().join("data/colores-0")).expect("is there");
     let server = Server::start(dir.path(), &args);
-    let lost = "the partition's directory is missing, with its records up to that offset; \
-                recreating it empty";
+    let lost = "files of this replica are gone or damaged";
     let line = server.log.iter().find(|line| line.contains(lost));
     let line = line.unwrap_or_else(|| panic!("not said:\n{}", server.log.join("\n")));
     assert!(
-        line.contains("colores-0") && line.contains("\"end\":2"),
+        line.contains("colores-0") && line.contains("0..2"),
         "{line}"
     );
     assert_eq!(server.stop(), 0);

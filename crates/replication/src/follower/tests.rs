@@ -195,6 +195,7 @@ fn reconcile_logs(leader: &Log, follower: &mut Log, epoch: i32) -> usize {
                 let cut = machine.on_truncate(S, leader_epoch, end_offset, &position, &history);
                 follower.cut(cut.expect("a known epoch").offset);
             }
+            ReconcileAction::Skip { .. } => unreachable!("no log is damaged"),
             ReconcileAction::StartAt { offset } => {
                 machine.on_start_at(S, offset).expect("in turn");
                 *follower = Log::default();

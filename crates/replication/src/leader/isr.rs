@@ -57,6 +57,13 @@ impl LeaderState {
         limits: IsrLimits<'_>,
         is_eligible: &dyn Fn(NodeId, BrokerEpoch) -> bool,
     ) -> Option<IsrProposal> {
+        if let Some(successor) = self.successor {
+            if self.in_flight.is_some() || self.successor().is_some() {
+                return None;
+            }
+            self.in_flight = Some(self.successor_proposal(successor));
+            return self.in_flight.clone();
+        }
         let followers = self.choose_followers(now, limits, is_eligible);
         let belongs = |node: &NodeId| *node == self.local || followers.contains(node);
         let current = &self.registration.isr;
@@ -156,6 +163,7 @@ impl LeaderState {
 
     fn forget_proposal(&mut self) -> Option<Offset> {
         self.in_flight = None;
+        self.successor = None;
         self.advance()
     }
 

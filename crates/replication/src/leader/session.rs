@@ -103,12 +103,33 @@ impl LeaderState {
             if counts {
                 progress.advance(offset);
             }
+            self.successor.take_if(|(node, _)| *node == follower);
         }
         let advanced = self.advance();
         if let ReconcileAction::Follow { offsets, .. } = &mut answer {
             offsets.high_watermark = self.high_watermark;
         }
         Ok((answer, advanced))
+    }
+
+    /// The response to a follower whose log ends in a range that no replica can supply, which ends at `end_offset`. `None` if
+    /// the logs differ, or if the follower's acknowledgement would commit the range.
+    #[must_use]
+    pub fn skip(
+        &self,
+        position: &LogExtent,
+        log_start_offset: Offset,
+        history: &dyn EpochHistory,
+        end_offset: Offset,
+    ) -> Option<ReconcileAction> {
+        let offsets = LeaderOffsets {
+            log_start_offset,
+            ..LeaderOffsets::default()
+        };
+        let answer = reconcile(position, offsets, self.log_end_offset, history);
+        let is_prefix = matches!(answer, ReconcileAction::Follow { .. });
+        (is_prefix && end_offset <= self.high_watermark)
+            .then_some(ReconcileAction::Skip { end_offset })
     }
 
     /// The follower has written everything below `log_end_offset`; in a durable topic, synced. Returns the new high watermark if it
@@ -138,7 +159,7 @@ impl LeaderState {
         Ok(self.advance())
     }
 
-    fn session(
+    pub(super) fn session(
         &mut self,
         follower: NodeId,
         session: SessionId,

@@ -125,23 +125,6 @@ fn the_high_watermark_waits_for_the_slowest_in_sync_replica() {
 }
 
 #[test]
-fn a_disconnected_follower_may_have_all_that_it_has_reported() {
-    let mut leader = leader(&[1], 1, 10, 10);
-    follow(&mut leader, 2, 1, 4);
-    assert!(leader.may_follower_have_records_from(10), "3 is unknown");
-    follow(&mut leader, 3, 2, 0);
-    assert!(leader.may_follower_have_records_from(3));
-    assert!(!leader.may_follower_have_records_from(4));
-    leader.on_ack(NodeId(3), SessionId(2), 8).expect("counted");
-    leader.on_disconnect(NodeId(3), SessionId(2));
-    assert!(leader.may_follower_have_records_from(7));
-    assert!(!leader.may_follower_have_records_from(8));
-    // It returns with an empty disk.
-    follow(&mut leader, 3, 3, 0);
-    assert!(!leader.may_follower_have_records_from(4));
-}
-
-#[test]
 fn a_follower_outside_the_isr_does_not_hold_it_back() {
     let mut leader = leader(&[1, 2], 2, 0, 0);
     follow(&mut leader, 2, 1, 0);
@@ -511,6 +494,7 @@ proptest! {
     }
 }
 
+mod handover;
 mod rest;
 mod stalls;
 

@@ -32,6 +32,7 @@ pub(crate) fn registration_to_wire(registration: &RegistrationParams) -> wire::R
             .map(|d| uuid_to_wire(d.0))
             .collect(),
         has_offline_log_dir: registration.has_offline_log_dir,
+        manifest_counts: registration.manifest_counts.to_wire(),
         previous_broker_epoch: registration.previous_broker_epoch.0,
         restart: registration.restart.into(),
     }

@@ -27,6 +27,7 @@ use crate::proto::control::v1 as wire;
 use crate::remote_storage::{RemoteStorageRequest, RemoteStorageResponse};
 use crate::shutdown_permits::{SHUTDOWN_TRY_TIMEOUT, ShutdownRequest, ShutdownVerdict};
 use attempts::ControllerAttempts;
+use metadata::ManifestCounts;
 use pool::{ControllerCallKind, ControllerPool, ControllerStub};
 
 pub(crate) use convert::registration_to_wire;
@@ -99,6 +100,8 @@ impl ControllerClient {
         Ok(RegistrationResult {
             broker_epoch: BrokerEpoch(reply.broker_epoch),
             cluster_id: reply.cluster_id,
+            outdated_dirs: ManifestCounts::from_wire(&reply.outdated_dirs)
+                .ok_or_else(|| Error::Malformed("a directory id".to_owned()))?,
         })
     }
 

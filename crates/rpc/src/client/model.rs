@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use metadata::ManifestCounts;
 use metadata::v1::Restart;
 use metadata::{RegisteredListener, SupportedLevels};
 use types::{BrokerEpoch, DirectoryId, NodeId, Offset, ProducerId, TimestampMs, Uuid};
@@ -28,6 +29,8 @@ pub struct RegistrationParams {
     pub log_dirs: Vec<DirectoryId>,
     /// Whether another log directory is configured, and could not be opened.
     pub has_offline_log_dir: bool,
+    /// The entries in the manifest of each log directory.
+    pub manifest_counts: ManifestCounts,
     /// The broker epoch of the last run if that ended cleanly, else [`BrokerEpoch::NONE`].
     pub previous_broker_epoch: BrokerEpoch,
     /// Whether data that was not synced may have been lost since the last run.
@@ -41,6 +44,8 @@ pub struct RegistrationResult {
     pub broker_epoch: BrokerEpoch,
     /// The id of the cluster.
     pub cluster_id: String,
+    /// The log directories that are known to have had a higher count, with that count.
+    pub outdated_dirs: ManifestCounts,
 }
 
 /// What a broker reports in a heartbeat.

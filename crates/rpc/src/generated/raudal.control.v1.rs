@@ -28,13 +28,19 @@ pub struct RegisterRequest {
     /// A configured log directory is missing from `log_dirs`, because it could not be opened.
     #[prost(bool, tag = "10")]
     pub has_offline_log_dir: bool,
+    /// The entries in the manifest of each of `log_dirs`.
+    #[prost(message, repeated, tag = "11")]
+    pub manifest_counts: ::prost::alloc::vec::Vec<::metadata::v1::ManifestCount>,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RegisterResponse {
     #[prost(int64, tag = "1")]
     pub broker_epoch: i64,
     #[prost(string, tag = "2")]
     pub cluster_id: ::prost::alloc::string::String,
+    /// The log directories that are known to have had a higher count, with that count.
+    #[prost(message, repeated, tag = "3")]
+    pub outdated_dirs: ::prost::alloc::vec::Vec<::metadata::v1::ManifestCount>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Heartbeat {
@@ -77,6 +83,9 @@ pub struct HealthReport {
     pub wall_ms: i64,
     #[prost(message, repeated, tag = "5")]
     pub damaged_replicas: ::prost::alloc::vec::Vec<health_report::DamagedReplica>,
+    /// The synced entries in the manifest of each online log directory.
+    #[prost(message, repeated, tag = "6")]
+    pub manifest_counts: ::prost::alloc::vec::Vec<::metadata::v1::ManifestCount>,
 }
 /// Nested message and enum types in `HealthReport`.
 pub mod health_report {
@@ -88,6 +97,52 @@ pub mod health_report {
         pub partition: i32,
         #[prost(bool, tag = "3")]
         pub unopenable: bool,
+        /// Of a log that opens.
+        #[prost(enumeration = "Damage", tag = "4")]
+        pub damage: i32,
+    }
+    /// `rpc::ReplicaDamage` describes them.
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
+    #[repr(i32)]
+    pub enum Damage {
+        MissingRecords = 0,
+        DiscardedRecords = 1,
+        ProducersUnknown = 2,
+        EndUnknown = 3,
+    }
+    impl Damage {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::MissingRecords => "DAMAGE_MISSING_RECORDS",
+                Self::DiscardedRecords => "DAMAGE_DISCARDED_RECORDS",
+                Self::ProducersUnknown => "DAMAGE_PRODUCERS_UNKNOWN",
+                Self::EndUnknown => "DAMAGE_END_UNKNOWN",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "DAMAGE_MISSING_RECORDS" => Some(Self::MissingRecords),
+                "DAMAGE_DISCARDED_RECORDS" => Some(Self::DiscardedRecords),
+                "DAMAGE_PRODUCERS_UNKNOWN" => Some(Self::ProducersUnknown),
+                "DAMAGE_END_UNKNOWN" => Some(Self::EndUnknown),
+                _ => None,
+            }
+        }
     }
 }
 /// What a broker's metadata image amounts to.

@@ -80,7 +80,7 @@ pub struct ObjectReference {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeaderItem {
-    #[prost(oneof = "leader_item::Item", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "leader_item::Item", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10")]
     pub item: ::core::option::Option<leader_item::Item>,
 }
 /// Nested message and enum types in `LeaderItem`.
@@ -103,6 +103,10 @@ pub mod leader_item {
         Close(super::Close),
         #[prost(message, tag = "8")]
         StartWithProducers(super::StartWithProducers),
+        #[prost(message, tag = "9")]
+        LeaderLog(super::LeaderLog),
+        #[prost(message, tag = "10")]
+        Skip(super::Skip),
     }
 }
 /// Opens a partition on the stream.
@@ -118,15 +122,41 @@ pub struct Open {
     /// The epoch that the sender leads in.
     #[prost(int32, tag = "4")]
     pub leader_epoch: i32,
-    /// Whether the sender knows which records it has lost, so that the next two fields say something.
-    #[prost(bool, tag = "5")]
-    pub knows_missing: bool,
-    /// Offsets whose records the sender should have and has not: first and end (exclusive) of each range, ascending.
+    /// Only from version 0.5.0: the first offset and the end of each range that the sender has lost, ascending.
     #[prost(int64, repeated, tag = "6")]
     pub missing: ::prost::alloc::vec::Vec<i64>,
-    /// Where the sender's log begins.
-    #[prost(int64, tag = "7")]
+}
+/// The leader's log, before each response to a Position. Only from `raudal.version` 15 on.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LeaderLog {
+    #[prost(uint32, tag = "1")]
+    pub handle: u32,
+    #[prost(int64, tag = "2")]
     pub log_start_offset: i64,
+    #[prost(int64, tag = "3")]
+    pub log_end_offset: i64,
+    #[prost(int64, tag = "4")]
+    pub high_watermark: i64,
+    /// The leader epoch of the partition's last accepted loss.
+    #[prost(int32, optional, tag = "5")]
+    pub accepted_loss_epoch: ::core::option::Option<i32>,
+    /// Where the leader's epoch begins, if it would make way for a follower whose log continues there.
+    #[prost(int64, optional, tag = "6")]
+    pub yields_from: ::core::option::Option<i64>,
+    /// The epochs after the follower's last one, ascending, and the offset at which each begins.
+    #[prost(int32, repeated, tag = "7")]
+    pub epochs: ::prost::alloc::vec::Vec<i32>,
+    #[prost(int64, repeated, tag = "8")]
+    pub epoch_start_offsets: ::prost::alloc::vec::Vec<i64>,
+}
+/// The leader lacks the follower's next records: note them as lost. Only after a LeaderLog.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Skip {
+    #[prost(uint32, tag = "1")]
+    pub handle: u32,
+    /// Exclusive.
+    #[prost(int64, tag = "2")]
+    pub end_offset: i64,
 }
 /// Cut to the end of this epoch in the follower's own log, or to end_offset if that is less.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -297,6 +327,10 @@ pub mod refused {
         Storage = 4,
         /// What came does not continue the follower's log.
         Diverged = 5,
+        /// The follower has committed records that the leader lacks. Only after a LeaderLog.
+        HasCommittedRecords = 7,
+        /// The follower's log continues the leader's at `yields_from`.
+        HasLongerLog = 8,
     }
     impl Reason {
         /// String value of the enum field names used in the ProtoBuf definition.
@@ -311,6 +345,8 @@ pub mod refused {
                 Self::NotReplica => "REASON_NOT_REPLICA",
                 Self::Storage => "REASON_STORAGE",
                 Self::Diverged => "REASON_DIVERGED",
+                Self::HasCommittedRecords => "REASON_HAS_COMMITTED_RECORDS",
+                Self::HasLongerLog => "REASON_HAS_LONGER_LOG",
             }
         }
         /// Creates an enum from field names used in the ProtoBuf definition.
@@ -322,6 +358,8 @@ pub mod refused {
                 "REASON_NOT_REPLICA" => Some(Self::NotReplica),
                 "REASON_STORAGE" => Some(Self::Storage),
                 "REASON_DIVERGED" => Some(Self::Diverged),
+                "REASON_HAS_COMMITTED_RECORDS" => Some(Self::HasCommittedRecords),
+                "REASON_HAS_LONGER_LOG" => Some(Self::HasLongerLog),
                 _ => None,
             }
         }

@@ -33,9 +33,8 @@ fn item() -> impl Strategy<Value = Option<Item>> {
             topic_id: Bytes::copy_from_slice(&id),
             partition: 3,
             leader_epoch: -1,
-            knows_missing: true,
+
             missing: vec![4, 90],
-            log_start_offset: 3,
         })
     });
     let close = any::<u32>().prop_map(|handle| Item::Close(wire::Close { handle }));

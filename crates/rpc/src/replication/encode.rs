@@ -115,9 +115,8 @@ mod tests {
             topic_id: vec![9; 16].into(),
             partition: 3,
             leader_epoch: 0,
-            knows_missing: true,
+
             missing: vec![4, 90],
-            log_start_offset: 3,
         });
         let close = Item::Close(Close { handle: 0 });
         vec![

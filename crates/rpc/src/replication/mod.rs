@@ -27,7 +27,7 @@ mod wire;
 
 pub use crate::token::IncarnationToken;
 pub use ::replication::{
-    FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToLeader,
+    FollowerAck, FollowerRejection, LeaderLog, LeaderOffsets, LogExtent, MessageToLeader,
     ReconcileAction, ReplicationLane,
 };
 pub use dial::{AckReceiver, DialError, FrameSender, dial};
@@ -40,4 +40,4 @@ pub use service::{AckSender, FrameReceiver, IncomingStream, ReplicationListener,
 pub use stream::{
     ReplicationStreamError, SendPermit, StreamClosedError, StreamReceiver, StreamSender,
 };
-pub use wire::{FRAME_ITEMS_MAX, MISSING_MAX, MalformedFrameError};
+pub use wire::{FRAME_ITEMS_MAX, MalformedFrameError};

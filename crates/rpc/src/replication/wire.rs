@@ -1,10 +1,8 @@
 //! Conversions between the types of replication and the wire. If a number is out of range, the whole frame is refused.
 //! Whether the numbers make sense for the partition is not checked here.
 
-use std::ops::Range;
-
 use ::replication::{
-    FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToLeader,
+    FollowerAck, FollowerRejection, LeaderLog, LeaderOffsets, LogExtent, MessageToLeader,
     ReconcileAction, ReplicationLane,
 };
 use bytes::Bytes;
@@ -23,8 +21,6 @@ use wire::refused::Reason;
 const CLUSTER_ID_BYTES_MAX: usize = 255;
 /// The largest number of items in a frame.
 pub const FRAME_ITEMS_MAX: usize = 1 << 16;
-/// The largest number of ranges of lost records that a leader may report.
-pub const MISSING_MAX: usize = 64;
 /// The largest number of pieces in one append.
 const APPEND_PIECES_MAX: usize = 1 << 16;
 
@@ -157,19 +153,28 @@ fn to_follower(item: WireMessageToFollower) -> LeaderItem {
             topic_id,
             partition,
             leader_epoch,
-            leader_ranges,
-        } => {
-            let knows_missing = leader_ranges.is_some();
-            let ranges = leader_ranges.unwrap_or_default();
-            let missing = ranges.missing.into_iter();
-            LeaderItem::Open(wire::Open {
+            lost_end,
+        } => LeaderItem::Open(wire::Open {
+            handle,
+            topic_id: uuid_to_wire(topic_id.0),
+            partition,
+            leader_epoch: leader_epoch.0,
+            missing: if lost_end > 0 {
+                vec![0, lost_end]
+            } else {
+                Vec::new()
+            },
+        }),
+        WireMessageToFollower::LeaderLog { handle, log } => {
+            LeaderItem::LeaderLog(wire::LeaderLog {
                 handle,
-                topic_id: uuid_to_wire(topic_id.0),
-                partition,
-                leader_epoch: leader_epoch.0,
-                knows_missing,
-                missing: missing.flat_map(|it| [it.start, it.end]).collect(),
-                log_start_offset: ranges.log_start_offset,
+                log_start_offset: log.log_start_offset,
+                log_end_offset: log.log_end_offset,
+                high_watermark: log.high_watermark,
+                accepted_loss_epoch: log.accepted_loss_epoch.map(|epoch| epoch.0),
+                yields_from: log.yields_from,
+                epochs: log.epochs.iter().map(|(epoch, _)| epoch.0).collect(),
+                epoch_start_offsets: log.epochs.iter().map(|(_, start)| *start).collect(),
             })
         }
         WireMessageToFollower::Reconcile { handle, reconcile } => match reconcile {
@@ -181,6 +186,9 @@ fn to_follower(item: WireMessageToFollower) -> LeaderItem {
                 leader_epoch: leader_epoch.0,
                 end_offset,
             }),
+            ReconcileAction::Skip { end_offset } => {
+                LeaderItem::Skip(wire::Skip { handle, end_offset })
+            }
             ReconcileAction::StartAt { offset } => {
                 LeaderItem::StartAt(wire::StartAt { handle, offset })
             }
@@ -248,6 +256,16 @@ pub(super) fn leader_frame_from_wire(
 fn from_leader(item: LeaderItem) -> Result<WireMessageToFollower, MalformedFrameError> {
     Ok(match item {
         LeaderItem::Open(open) => from_open(&open)?,
+        LeaderItem::LeaderLog(log) => WireMessageToFollower::LeaderLog {
+            handle: log.handle,
+            log: Box::new(leader_log(&log)?),
+        },
+        LeaderItem::Skip(skip) => WireMessageToFollower::Reconcile {
+            handle: skip.handle,
+            reconcile: ReconcileAction::Skip {
+                end_offset: offset(skip.end_offset, "end offset")?,
+            },
+        },
         LeaderItem::Truncate(truncate) => WireMessageToFollower::Reconcile {
             handle: truncate.handle,
             reconcile: ReconcileAction::Truncate {
@@ -308,24 +326,34 @@ fn from_open(open: &wire::Open) -> Result<WireMessageToFollower, MalformedFrameE
         topic_id: TopicId(id),
         partition: open.partition,
         leader_epoch: leader_epoch(open.leader_epoch)?,
-        leader_ranges: match open.knows_missing {
-            true => Some(LeaderRanges {
-                log_start_offset: offset(open.log_start_offset, "log start offset")?,
-                missing: ranges(&open.missing)?,
-            }),
-            false => None,
-        },
+        lost_end: offset(open.missing.last().copied().unwrap_or(0), "lost offset")?,
     })
 }
 
-/// Converts pairs of first offset and end. No number may be lower than the one before.
-fn ranges(bounds: &[i64]) -> Result<Vec<Range<Offset>>, MalformedFrameError> {
-    let (pairs, rest) = bounds.as_chunks::<2>();
-    bounded("ranges", pairs.len(), MISSING_MAX)?;
-    if !rest.is_empty() || !bounds.is_sorted() || bounds.first().is_some_and(|first| *first < 0) {
-        return Err(MalformedFrameError::Field("a range of offsets"));
+fn leader_log(log: &wire::LeaderLog) -> Result<LeaderLog, MalformedFrameError> {
+    let (epochs, starts) = (&log.epochs, &log.epoch_start_offsets);
+    bounded("epochs", epochs.len(), LeaderLog::EPOCHS_MAX)?;
+    if epochs.len() != starts.len() || !epochs.is_sorted_by(|a, b| a < b) || !starts.is_sorted() {
+        return Err(MalformedFrameError::Field("list of epochs"));
     }
-    Ok(pairs.iter().map(|[start, end]| *start..*end).collect())
+    let entry = |(epoch, start): (&i32, &i64)| {
+        Ok((leader_epoch(*epoch)?, offset(*start, "epoch start offset")?))
+    };
+    Ok(LeaderLog {
+        log_start_offset: offset(log.log_start_offset, "log start offset")?,
+        log_end_offset: offset(log.log_end_offset, "log end offset")?,
+        high_watermark: offset(log.high_watermark, "high watermark")?,
+        accepted_loss_epoch: log.accepted_loss_epoch.map(leader_epoch).transpose()?,
+        yields_from: log
+            .yields_from
+            .map(|start| offset(start, "epoch start offset"))
+            .transpose()?,
+        epochs: epochs
+            .iter()
+            .zip(starts)
+            .map(entry)
+            .collect::<Result<_, _>>()?,
+    })
 }
 
 fn from_append(append: wire::Append) -> Result<WireMessageToFollower, MalformedFrameError> {
@@ -381,6 +409,8 @@ fn refused(handle: u32, reason: FollowerRejection) -> wire::Refused {
         FollowerRejection::NotReplica => (Reason::NotReplica, LeaderEpoch::NONE),
         FollowerRejection::Storage => (Reason::Storage, LeaderEpoch::NONE),
         FollowerRejection::Diverged => (Reason::Diverged, LeaderEpoch::NONE),
+        FollowerRejection::HasCommittedRecords => (Reason::HasCommittedRecords, LeaderEpoch::NONE),
+        FollowerRejection::HasLongerLog => (Reason::HasLongerLog, LeaderEpoch::NONE),
     };
     wire::Refused {
         handle,
@@ -450,6 +480,8 @@ fn reason(refused: &wire::Refused) -> Result<FollowerRejection, MalformedFrameEr
         Reason::NotReplica => FollowerRejection::NotReplica,
         Reason::Storage => FollowerRejection::Storage,
         Reason::Diverged => FollowerRejection::Diverged,
+        Reason::HasCommittedRecords => FollowerRejection::HasCommittedRecords,
+        Reason::HasLongerLog => FollowerRejection::HasLongerLog,
         Reason::Unspecified => return Err(MalformedFrameError::Field("rejection reason")),
     })
 }

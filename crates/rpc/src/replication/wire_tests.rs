@@ -12,24 +12,33 @@ fn every_leader_item() -> Vec<WireMessageToFollower> {
             topic_id: TopicId(Uuid::ONE),
             partition: 7,
             leader_epoch: LeaderEpoch(0),
-            leader_ranges: None,
+            lost_end: 0,
         },
         WireMessageToFollower::Open {
             handle: 2,
             topic_id: TopicId(Uuid::ONE),
             partition: 0,
             leader_epoch: LeaderEpoch(1),
-            leader_ranges: Some(LeaderRanges::default()),
+            lost_end: 9,
         },
-        WireMessageToFollower::Open {
+        WireMessageToFollower::LeaderLog {
             handle: 3,
-            topic_id: TopicId(Uuid::ONE),
-            partition: 0,
-            leader_epoch: LeaderEpoch(1),
-            leader_ranges: Some(LeaderRanges {
-                log_start_offset: 3,
-                missing: vec![5..7, 9..i64::MAX],
+            log: Box::default(),
+        },
+        WireMessageToFollower::LeaderLog {
+            handle: 3,
+            log: Box::new(LeaderLog {
+                log_start_offset: 1,
+                log_end_offset: 9,
+                high_watermark: 5,
+                accepted_loss_epoch: Some(LeaderEpoch(0)),
+                yields_from: Some(8),
+                epochs: vec![(LeaderEpoch(2), 4), (LeaderEpoch(3), 8)],
             }),
+        },
+        WireMessageToFollower::Reconcile {
+            handle: 3,
+            reconcile: ReconcileAction::Skip { end_offset: 7 },
         },
         WireMessageToFollower::Reconcile {
             handle: 1,
@@ -90,6 +99,8 @@ fn every_follower_item() -> Vec<MessageToLeader> {
         FollowerRejection::NotReplica,
         FollowerRejection::Storage,
         FollowerRejection::Diverged,
+        FollowerRejection::HasCommittedRecords,
+        FollowerRejection::HasLongerLog,
     ];
     let refusals = reasons.map(|reason| MessageToLeader::Refused { handle: 3, reason });
     let position = MessageToLeader::Position {
@@ -211,11 +222,10 @@ fn numbers_of_a_leader_out_of_range_are_refused() {
             ..Default::default()
         })
     };
-    let lacking = |missing: &[i64]| {
-        LeaderItem::Open(wire::Open {
-            topic_id: uuid_to_wire(Uuid::ONE),
-            missing: missing.to_vec(),
-            knows_missing: true,
+    let epochs = |epochs: &[i32], starts: &[i64]| {
+        LeaderItem::LeaderLog(wire::LeaderLog {
+            epochs: epochs.to_vec(),
+            epoch_start_offsets: starts.to_vec(),
             ..Default::default()
         })
     };
@@ -235,14 +245,18 @@ fn numbers_of_a_leader_out_of_range_are_refused() {
         open(id, 0, -1),
         LeaderItem::Open(wire::Open {
             topic_id: uuid_to_wire(Uuid::ONE),
-            knows_missing: true,
-            log_start_offset: -1,
+            missing: vec![0, -1],
             ..Default::default()
         }),
-        lacking(&[-1, 3]),
-        lacking(&[5, 3]),
-        lacking(&[3]),
-        lacking(&[0; 2 * MISSING_MAX + 2]),
+        epochs(&[1], &[]),
+        epochs(&[-1], &[0]),
+        epochs(&[1, 1], &[0, 1]),
+        epochs(&[1, 2], &[1, 0]),
+        epochs(&(0..1025).collect::<Vec<_>>(), &[0; 1025]),
+        LeaderItem::Skip(wire::Skip {
+            handle: 1,
+            end_offset: -1,
+        }),
         append(-1, vec![good.clone()]),
         append(0, vec![]),
         append(0, vec![good, Bytes::new()]),

@@ -256,6 +256,7 @@ async fn a_leader_serves_a_gap_that_all_replicas_share() -> Result<()> {
         remove_segment(cluster.node(id), 0)?;
     }
     cluster.start_all().await;
+    orders.accept_loss().await;
     orders.acknowledged.borrow_mut().remove(&0);
     orders.check_records("R13").await;
     orders.wait_for_full_isr("R13").await;
@@ -275,6 +276,7 @@ async fn the_only_replica_serves_its_gap_also_during_a_reassignment() -> Result<
     cluster.node(2).stop().await;
     orders.start_reassignment(&[2]).await?;
     cluster.node(1).start();
+    orders.accept_loss().await;
     orders.check_records("R13").await;
     Ok(())
 }
@@ -290,6 +292,8 @@ async fn replicas_with_overlapping_gaps_keep_only_the_gap_that_they_share() -> R
     }
     orders.acknowledged.borrow_mut().remove(&1);
     cluster.start_all().await;
+    sleep(Duration::from_secs(10)).await;
+    orders.accept_loss().await;
     identical_log(&cluster, "orders", 0).await?;
     orders.check_records("R13").await;
     Ok(())

@@ -14,6 +14,7 @@ use crate::disk::Disk;
 use crate::files::names::{self, LogFileKind};
 use crate::files::{SMALL_FILE_BYTES_MAX, boot_id, checkpoint, clean_shutdown, meta_properties};
 use crate::log::EPOCHS_FILE;
+use crate::manifest;
 use crate::{Error, MetaProperties};
 
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
@@ -108,6 +109,11 @@ impl KafkaDir {
         segment_bytes_max: u64,
         progress: &dyn Fn(u64),
     ) -> Result<(), Error> {
+        // Kafka has changed the logs since Raudal last ran here. The checkpoints are written below, and sync the removal.
+        let manifest = self.path.join(manifest::NAME);
+        self.disk
+            .remove(&manifest)
+            .map_err(|e| Error::io(&manifest, e))?;
         let mut recovery_points = self.recovery_points.clone();
         for (partition, log) in logs {
             let recovery_point = recovery_points.insert(partition.clone(), log.end_offset);

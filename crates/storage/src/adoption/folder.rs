@@ -11,6 +11,7 @@ use crate::Error;
 use crate::disk::Disk;
 use crate::files::checkpoint;
 use crate::log::{EPOCHS_FILE, read_topic_id};
+use crate::manifest::{self, Manifest};
 
 const KNOWN_SEGMENTS: &str = "known-segments";
 
@@ -25,9 +26,9 @@ pub struct UnopenedLog {
     checkpointed_start: Offset,
     /// The first offset in `leader-epoch-checkpoint`, which is read only if no checkpoint covers the folder.
     first_epoch_start: Offset,
-    /// The base offsets in `known-segments`.
+    /// The base offsets in the manifest, or in `known-segments` if the folder has that file.
     known_bases: Vec<Offset>,
-    /// The ranges that `known-segments` lists as missing.
+    /// The ranges that are recorded there as missing.
     known_gaps: Vec<Range<Offset>>,
 }
 
@@ -68,6 +69,14 @@ impl UnopenedLog {
             known_gaps: gaps.collect(),
             ..Self::default()
         };
+        if let Some(partition) = in_use.as_ref().filter(|_| known.is_empty()) {
+            let path = folder.with_file_name(manifest::NAME);
+            let (manifest, _) =
+                Manifest::open(disk, path.clone()).map_err(|e| Error::io(&path, e))?;
+            let recorded = manifest.log(partition).unwrap_or_default();
+            log.known_bases = recorded.segments.iter().map(|it| it.base_offset).collect();
+            log.known_gaps = recorded.lost.as_slice().to_vec();
+        }
         let starts = folder.with_file_name(LOG_STARTS);
         if let Some(partition) = &in_use
             && disk.exists(&starts).map_err(|e| Error::io(&starts, e))?
@@ -94,7 +103,7 @@ impl UnopenedLog {
         }
     }
 
-    /// The first offset of undeleted records that `known-segments` proves to be missing: before the segment with
+    /// The first offset of undeleted records that are known to be missing: before the segment with
     /// `first_base`, after the one with `last_base`, or in a gap that the broker has noted.
     #[must_use]
     pub fn first_missing(&self, first_base: Offset, last_base: Offset) -> Option<Offset> {

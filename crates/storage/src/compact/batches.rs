@@ -23,6 +23,9 @@ pub(super) struct SegmentBatches {
     position: u64,
     end: u64,
     next_offset: Offset,
+    /// Whether the next batch must begin exactly at `next_offset`.
+    is_next_exact: bool,
+    is_contiguous: bool,
 }
 
 impl SegmentBatches {
@@ -33,6 +36,7 @@ impl SegmentBatches {
         next_offset: Offset,
         step_bytes: usize,
     ) -> Result<Self, CleaningAborted> {
+        segment.check_headers()?;
         let file = segment.file().map_err(|e| segment.corrupt(e.into()))?;
         Ok(Self {
             segment: Arc::clone(segment),
@@ -42,6 +46,9 @@ impl SegmentBatches {
             position,
             end: segment.size_bytes(),
             next_offset,
+            is_next_exact: segment.entry().is_contiguous()
+                && (position, next_offset) == (0, segment.base_offset()),
+            is_contiguous: segment.entry().is_contiguous(),
         })
     }
 
@@ -56,7 +63,9 @@ impl SegmentBatches {
         throttler: &mut CleanerThrottler<'_>,
     ) -> Result<Option<Batch>, CleaningAborted> {
         if self.position >= self.end {
-            if self.segment.known_end() > Some(self.next_offset) {
+            if self.segment.known_end().is_some_and(|end| {
+                end > self.next_offset || (self.is_next_exact && end < self.next_offset)
+            }) {
                 // A rewrite would turn the lost records into an ordinary gap.
                 return Err(self.bad("the file has lost its last batches"));
             }
@@ -82,6 +91,7 @@ impl SegmentBatches {
         self.buffer = self.buffer.slice(batch.bytes.len()..);
         self.position += batch.bytes.len() as u64;
         self.next_offset = batch.header.next_offset();
+        self.is_next_exact = self.is_contiguous;
         Ok(Some(batch))
     }
 
@@ -108,7 +118,8 @@ impl SegmentBatches {
 
     fn check(&self, batch: &Batch) -> Result<(), CleaningAborted> {
         let header = &batch.header;
-        if header.base_offset < self.next_offset || header.last_offset_delta < 0 {
+        let is_gap = self.is_next_exact && header.base_offset > self.next_offset;
+        if header.base_offset < self.next_offset || is_gap || header.last_offset_delta < 0 {
             let (base, last) = (header.base_offset, header.last_offset());
             let reason = format!("offsets {base} to {last} do not continue the log");
             return Err(self.bad(&reason));

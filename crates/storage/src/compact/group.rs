@@ -19,7 +19,6 @@ pub(super) fn group<'a>(
         let sizes = Sizes::of(segment);
         if let Some((group, sum)) = groups.last_mut()
             && sum.plus(sizes).fits(&view.config)
-            && view.may_join(segment.base_offset())
             && end_offset - 1 - group.base_offset <= i64::from(i32::MAX)
         {
             group.segments.push(Arc::clone(segment));

@@ -167,9 +167,7 @@ impl CleanerWorker<'_> {
         // further round before its clean offset says anything about markers.
         let is_needed_elsewhere = header.base_offset >= round.common_clean_offset
             || round.common_clean_offset < self.view.first_dirty_offset;
-        let is_kept = header.base_offset >= round.end_offset
-            || is_needed_elsewhere
-            || self.view.has_missing();
+        let is_kept = header.base_offset >= round.end_offset || is_needed_elsewhere;
         let fate = match batch.control_record() {
             Ok(Some(ControlRecord::EndTxn(_))) if !is_kept => {
                 self.outcomes.on_marker(header, round.now_ms)
@@ -235,6 +233,10 @@ impl CleanerWorker<'_> {
             let removed = self.log.lock().remove_snapshots_up_to(offset);
             removed.map_err(gone_if_offline)?;
         }
+        let announced = self.log.lock().announce_swap(group, task.cleaned.entry);
+        announced
+            .and_then(|dir_state| dir_state.sync_manifest())
+            .map_err(gone_if_offline)?;
         let committed = self.log.lock().commit_cleaned(group, has_transactions);
         if !committed.map_err(gone_if_offline)? {
             return Err(CleaningAborted::Changed);

@@ -121,6 +121,26 @@ impl Bench {
         entries.into_iter().map(|entry| entry.name).collect()
     }
 
+    /// Leaves the folder as Kafka or an earlier version would, so that it is imported.
+    fn remove_manifest(&self) {
+        self.disk.remove(Path::new("/data/t-0.manifest")).unwrap();
+    }
+
+    /// Opens the log again after it was damaged.
+    fn reopen_damaged(&mut self) {
+        // The test may have closed it already.
+        drop(self.log.lock().close());
+        let end = self.log.lock().recovery_point();
+        let log = open_with_gaps(
+            &self.disk,
+            &self.clock,
+            &self.config,
+            end,
+            LastShutdown::Clean,
+        );
+        self.log = Arc::new(Mutex::new(log.unwrap()));
+    }
+
     /// Opens the log again, as after `shutdown`.
     fn reopen(&mut self, shutdown: LastShutdown) {
         let recovery_point = {
@@ -144,7 +164,7 @@ fn open(
     shutdown: LastShutdown,
 ) -> Result<Log, Error> {
     let log = open_with_gaps(disk, clock, config, recovery_point, shutdown)?;
-    assert_eq!(log.missing(), [], "no file was removed");
+    assert_eq!(log.missing_ranges(), [], "no file was removed");
     Ok(log)
 }
 
@@ -156,6 +176,8 @@ fn open_with_gaps(
     shutdown: LastShutdown,
 ) -> Result<Log, Error> {
     let options = LogOpenOptions {
+        high_watermark: 0,
+        clean_offset: None,
         dir: PathBuf::from(DIR),
         topic_partition: TopicPartition::new("t", 0),
         topic_id: None,

@@ -9,9 +9,6 @@ use super::{LogDirs, SharedLog};
 use crate::compact::{CleanOptions, CleanReport, CleanerThrottler, CleaningAborted, clean};
 use crate::{CleanableBytes, Error};
 
-/// Up to so many logs in a directory, the clean offsets are written after each compaction. That looks at all of them.
-const FEW_LOGS_MAX: usize = 1000;
-
 /// A log that needs compaction.
 #[derive(Debug, Clone)]
 pub struct LogToClean {
@@ -72,8 +69,8 @@ impl LogDirs {
         dirty
     }
 
-    /// Compacts a log; see [`clean`]. The new clean offset is durable on return; in a directory with many logs, after
-    /// the next checkpoint. Without it, the next start compacts more than necessary.
+    /// Compacts a log; see [`clean`]. The new clean offset is durable after the next round of
+    /// housekeeping. Without it, the next start compacts more than necessary.
     ///
     /// # Errors
     /// See [`CleaningAborted`].
@@ -84,24 +81,7 @@ impl LogDirs {
         options: &CleanOptions,
         throttler: &mut CleanerThrottler<'_>,
     ) -> Result<Option<CleanReport>, CleaningAborted> {
-        let report = clean(&dirty.log, dirty.high_watermark, now_ms, options, throttler)?;
-        if report.is_some() {
-            let dir = {
-                let logs = self.logs.read();
-                let open = logs.get(&dirty.topic_partition);
-                open.map(|open| Arc::clone(&open.dir))
-            };
-            if let Some(dir) = dir.filter(|dir| dir.log_count() <= FEW_LOGS_MAX)
-                && let Err(error) = self.write_clean_offsets(&dir)
-            {
-                tracing::warn!(
-                    path = %dir.path().display(),
-                    %error,
-                    "cannot write the cleaner offset checkpoint"
-                );
-            }
-        }
-        Ok(report)
+        clean(&dirty.log, dirty.high_watermark, now_ms, options, throttler)
     }
 
     /// The number of logs that cannot be compacted. See [`Log::uncleanable`](crate::Log::uncleanable).
@@ -112,19 +92,6 @@ impl LogDirs {
             .iter()
             .filter(|(_, log)| log.lock().uncleanable().is_some());
         given_up.count()
-    }
-
-    /// Makes the clean offset of this log durable.
-    ///
-    /// # Errors
-    /// If the disk returns an error.
-    pub fn checkpoint_clean_offset(&self, partition: &TopicPartition) -> Result<(), Error> {
-        let dir = self
-            .logs
-            .read()
-            .get(partition)
-            .map(|open| Arc::clone(&open.dir));
-        dir.map_or(Ok(()), |dir| self.write_clean_offsets(&dir))
     }
 
     pub(super) fn write_clean_offsets(&self, dir: &Arc<LogDirectory>) -> Result<(), Error> {

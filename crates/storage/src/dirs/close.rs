@@ -7,10 +7,12 @@ use types::{Offset, TopicPartition};
 
 use super::dir::LogDirectory;
 use super::flush::flush;
+use super::housekeeping::record_logs;
 use super::parallel::for_each;
 use super::{LogDirs, SharedLog};
 use crate::Error;
 use crate::log::CloseMode;
+use crate::manifest::Manifest;
 
 /// From so many logs on, the files of all are completed first and then synced together. Closing a log by itself takes
 /// four syncs.
@@ -58,7 +60,13 @@ impl LogDirs {
             flush(dir, &logs);
             self.summarize_all(dir, &logs);
         }
+        record_logs(dir, &logs, high_watermark);
+        for (name, log) in &logs {
+            self.prepare_rollback(dir, name, log);
+        }
         let closed = self.close_logs(&logs);
+        dir.state().with_manifest(Manifest::check_file)?;
+        dir.state().sync_manifest()?;
         self.checkpoint(dir)?;
         self.checkpoint_high_watermarks(dir, logs, high_watermark)?;
         closed?;
@@ -75,7 +83,7 @@ impl LogDirs {
     fn close_logs(&self, logs: &[(TopicPartition, SharedLog)]) -> Result<(), Error> {
         let first_error = Mutex::new(None);
         for_each(logs, self.recovery_threads_per_dir, |(tp, log)| {
-            if let Err(error) = log.lock().close() {
+            if let Err(error) = log.lock().close_in_directory() {
                 tracing::warn!(partition = %tp, %error, "log not closed cleanly");
                 first_error.lock().get_or_insert(error);
             }

@@ -47,12 +47,11 @@ impl LogDirs {
                 self.finish_deletions_or_warn(dir, || ());
             }
         }
-        let (dir, has_folder) = self.choose_dir(topic_partition, directory)?;
+        let (dir, has_folder) = self.choose_dir(topic_partition, topic_id, directory)?;
         dir.state().check()?;
-        if has_folder {
+        if has_folder || dir.has_recorded(topic_partition, topic_id) {
             self.open_log(&dir, topic_partition, Some(topic_id), config, None)?;
         } else {
-            dir.log_lost_folder(topic_partition);
             dir.forget_durably(topic_partition)?;
             self.add_in_memory(&dir, topic_partition, topic_id, config);
         }
@@ -86,11 +85,12 @@ impl LogDirs {
     }
 
     /// The directory for the partition's log, and whether that already has its folder. If several directories have the
-    /// folder, it must be the requested one. If none has it, it is the requested one, or else the one with the fewest
+    /// folder, it must be the requested one. If none has it, it is the requested one, the one that has lost it, or else the one with the fewest
     /// logs. Cordoned and full directories come last.
     fn choose_dir(
         &self,
         topic_partition: &TopicPartition,
+        topic_id: TopicId,
         directory: Option<DirectoryId>,
     ) -> Result<(Arc<LogDirectory>, bool), Error> {
         if let Some(directory) = directory {
@@ -116,7 +116,15 @@ impl LogDirs {
         if let Some(dir) = holder {
             return Ok((Arc::clone(dir), true));
         }
-        if let Some(dir) = self.dirs.iter().find(is_wanted) {
+        let has_lost_folder = |dir: &&Arc<LogDirectory>| {
+            !dir.is_offline() && dir.has_recorded(topic_partition, topic_id)
+        };
+        if let Some(dir) = self
+            .dirs
+            .iter()
+            .find(is_wanted)
+            .or_else(|| self.dirs.iter().find(has_lost_folder))
+        {
             return Ok((Arc::clone(dir), false));
         }
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());

@@ -15,10 +15,12 @@ use std::sync::atomic::Ordering;
 use types::{Offset, TopicPartition};
 
 use super::dir::LogDirectory;
-use super::set_aside::{deleted_name, stray_name, unique_stray_name};
 use super::{LogDirs, OpenLog};
 use crate::Error;
+use crate::files::folder_names::{deleted_name, stray_name, unique_stray_name};
 use crate::files::partition_metadata;
+use crate::log::write_known_segments;
+use crate::manifest::DiscardedRecords;
 
 /// So many folders are renamed for one sync of their directory: about 20 ms, for which the next deletion waits.
 const RENAMES_PER_SYNC: usize = 500;
@@ -118,6 +120,8 @@ impl LogDirs {
         for (tp, log) in logs {
             match self.rename(dir, tp, &deleted_name(tp, now_ms)) {
                 Ok(path) => renamed.push((tp, path, log)),
+                // The folder was removed from outside.
+                Err(error) if error.is_not_found() => dir.forget(tp),
                 Err(error) => result = result.and(Err(error)),
             }
         }
@@ -143,12 +147,18 @@ impl LogDirs {
     ) -> Result<Range<Offset>, Error> {
         let _changing = self.changing.lock();
         let open = self.logs.read().get(topic_partition).cloned();
-        let offsets = match open {
-            Some(open) => open.dir.state().lock(&open.log)?.note_set_aside(true),
-            None => 0..0,
+        let (offsets, note) = match open {
+            Some(open) => {
+                let log = open.dir.state().lock(&open.log)?;
+                (
+                    log.log_start_offset()..log.log_end_offset(),
+                    log.set_aside_note(true),
+                )
+            }
+            None => (0..0, None),
         };
         if let Some(retired) = self.retire(topic_partition, "the log was set aside")? {
-            self.rename_stray(&retired.dir, topic_partition)?;
+            self.rename_stray(&retired.dir, topic_partition, note)?;
         }
         Ok(offsets)
     }
@@ -164,7 +174,7 @@ impl LogDirs {
         let mut dirs = self.dirs.iter();
         let holder = dirs.find(|dir| corrupt.starts_with(dir.path().join(name.to_string())));
         if let Some(dir) = holder.filter(|_| self.log(name).is_none()) {
-            let path = self.rename_stray(dir, name)?;
+            let path = self.rename_stray(dir, name, None)?;
             dir.note_opened_log(name);
             tracing::warn!(
                 partition = %name,
@@ -189,19 +199,48 @@ impl LogDirs {
         Ok(())
     }
 
+    /// Sets a log aside, with what the directory knows of it. The `note` is durable first.
     pub(super) fn rename_stray(
         &self,
         dir: &LogDirectory,
         topic_partition: &TopicPartition,
+        note: Option<DiscardedRecords>,
+    ) -> Result<PathBuf, Error> {
+        let path = self.rename_to_stray(dir, topic_partition, note)?;
+        self.keep_log_start(dir, topic_partition, &path);
+        if let Some(log) = dir.state().manifest().log(topic_partition)
+            && let Err(error) = write_known_segments(&*self.deps.disk, &path, &log)
+        {
+            tracing::warn!(path = %path.display(), %error, "cannot store which offsets a stray log lacks");
+        }
+        dir.forget(topic_partition);
+        Ok(path)
+    }
+
+    pub(super) fn rename_to_stray(
+        &self,
+        dir: &LogDirectory,
+        topic_partition: &TopicPartition,
+        note: Option<DiscardedRecords>,
     ) -> Result<PathBuf, Error> {
         let name = match stray_name(topic_partition) {
             Some(name) if !self.exists(&dir.path().join(&name))? => name,
             _ => unique_stray_name(topic_partition, self.deps.clock.wall_ms()),
         };
+        dir.state()
+            .manifest()
+            .remove_notes(|earlier| earlier.stray == name);
+        if let Some(note) = note {
+            dir.state().manifest().record_note(&DiscardedRecords {
+                stray: name.clone(),
+                ..note
+            });
+            if let Err(error) = dir.state().sync_manifest() {
+                tracing::error!(partition = %topic_partition, %error, "cannot record that records were discarded");
+            }
+        }
         let path = self.rename(dir, topic_partition, &name)?;
         self.sync_names(dir)?;
-        self.keep_log_start(dir, topic_partition, &path);
-        dir.forget(topic_partition);
         Ok(path)
     }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
+use types::TopicId;
 use types::{DirectoryId, Offset, TopicPartition};
 
 use super::delete::DeletedLog;
@@ -16,19 +17,12 @@ use super::model::{DirStatus, RestartKind, SharedLog};
 use super::moved_logs::MovedLog;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskLock};
-use crate::files::summaries::EncodedSummaries;
 use crate::files::{SMALL_FILE_BYTES_MAX, boot_id, checkpoint, clean_shutdown};
+use crate::manifest::{self, Manifest, ManifestCondition};
 use crate::removals::DelayedRemovals;
 use crate::{Error, LastShutdown, LogDeps, MetaProperties};
 
 pub(super) const LOCK: &str = ".lock";
-
-/// Log summaries that are yet to be made or written. Only housekeeping and closing use them.
-#[derive(Debug, Default)]
-pub(super) struct PendingSummaries {
-    pub(super) due: Vec<(TopicPartition, SharedLog)>,
-    pub(super) made: EncodedSummaries,
-}
 
 /// Offsets by partition, as in a checkpoint file.
 pub(super) type CheckpointOffsets = HashMap<TopicPartition, Offset>;
@@ -154,7 +148,10 @@ pub(super) struct LogDirectory {
     /// Whether the last check found the clock behind, and has logged that.
     pub(super) is_clock_behind: AtomicBool,
     pub(super) rounds: Mutex<HousekeepingSchedule>,
-    pub(super) summarizing: Mutex<PendingSummaries>,
+    /// The logs whose summaries are yet to be made.
+    pub(super) summarizing: Mutex<Vec<(TopicPartition, SharedLog)>>,
+    /// Whether the manifest was found damaged, or is known to be older than it once was.
+    pub(super) has_lost_manifest: AtomicBool,
     pub(super) watch: DiskWatchdog,
 }
 
@@ -171,6 +168,9 @@ impl LogDirectory {
         let lock = take_lock(path, disk)?;
         let last_boot = read(disk, &path.join(boot_id::NAME))?;
         let marker = read(disk, &path.join(clean_shutdown::NAME))?;
+        let manifest_path = path.join(manifest::NAME);
+        let (manifest, condition) = Manifest::open(disk, manifest_path.clone())
+            .map_err(|error| Error::io(&manifest_path, error))?;
         let mut checkpoints = Checkpoints::default();
         let mut has_checkpoint = false;
         for which in CheckpointKind::ALL {
@@ -196,12 +196,16 @@ impl LogDirectory {
                         "cannot read the high watermark checkpoint; ignoring it"
                     );
                 }
+                Err(error) if condition != ManifestCondition::Absent => {
+                    tracing::warn!(%error, "cannot read a checkpoint; using the manifest");
+                }
                 Err(error) => return Err(error),
             }
         }
         let has_marker = marker.is_some();
-        let is_new = last_boot.is_none() && !has_checkpoint;
-        let (restart, shutdown) = match marker {
+        let is_new =
+            last_boot.is_none() && !has_checkpoint && condition == ManifestCondition::Absent;
+        let (mut restart, shutdown) = match marker {
             Some(text) => {
                 let broker_epoch = clean_shutdown::parse(&text).unwrap_or(-1);
                 (RestartKind::Clean { broker_epoch }, LastShutdown::Clean)
@@ -209,13 +213,30 @@ impl LogDirectory {
             None if is_new => (RestartKind::Clean { broker_epoch: -1 }, LastShutdown::Clean),
             None => after_crash(last_boot.as_deref(), disk.boot_id()),
         };
+        let is_manifest_damaged = match condition {
+            ManifestCondition::Absent | ManifestCondition::Intact => false,
+            ManifestCondition::Torn => shutdown == LastShutdown::Clean,
+            ManifestCondition::Damaged => !shutdown.is_lossy() || manifest.count() == 0,
+        };
+        if is_manifest_damaged {
+            tracing::error!(path = %manifest_path.display(), "the manifest is damaged; the logs in this directory may lack records");
+            restart = RestartKind::MachineCrash;
+        }
+        if is_manifest_damaged || shutdown == LastShutdown::FailedSync {
+            manifest.distrust_file();
+        }
         if shutdown == LastShutdown::FailedSync {
             // The error that ended the last run waits for the next sync of the file system, and must not end this one.
             drop(lock.sync_file_system());
         }
         Ok(Self {
             directory_id: identity.directory_id,
-            state: DirState::new(path, Some(Arc::clone(disk)), Arc::clone(producer_limit)),
+            state: DirState::new(
+                path,
+                Some(Arc::clone(disk)),
+                manifest,
+                Arc::clone(producer_limit),
+            ),
             disk: Some(Arc::clone(disk)),
             lock: Some(lock),
             restart,
@@ -244,6 +265,7 @@ impl LogDirectory {
             reopening: Mutex::default(),
             is_clock_behind: AtomicBool::new(false),
             rounds: Mutex::new(HousekeepingSchedule::new(deps.clock.wall_ms())),
+            has_lost_manifest: AtomicBool::new(is_manifest_damaged),
             summarizing: Mutex::default(),
             watch: DiskWatchdog::default(),
         })
@@ -251,7 +273,7 @@ impl LogDirectory {
 
     /// A directory that could not be opened.
     pub(super) fn offline(path: &Path, directory_id: DirectoryId, error: &Error) -> Self {
-        let state = DirState::new(path, None, Arc::default());
+        let state = DirState::new(path, None, Manifest::unavailable(), Arc::default());
         state.go_offline(error.to_string());
         Self {
             directory_id,
@@ -280,6 +302,7 @@ impl LogDirectory {
             reopening: Mutex::default(),
             is_clock_behind: AtomicBool::new(false),
             rounds: Mutex::new(HousekeepingSchedule::new(0)),
+            has_lost_manifest: AtomicBool::new(false),
             summarizing: Mutex::default(),
             watch: DiskWatchdog::default(),
         }
@@ -373,6 +396,16 @@ impl LogDirectory {
         self.deleting.lock().contains_key(tp)
     }
 
+    /// Whether the manifest has a log of this partition that has not moved away.
+    pub(super) fn has_recorded(&self, name: &TopicPartition, topic_id: TopicId) -> bool {
+        let recorded_id = self
+            .state
+            .manifest()
+            .read(|contents| Some(contents.logs.get(name)?.topic_id));
+        recorded_id.is_some_and(|id| id.is_none_or(|id| id == topic_id))
+            && !self.moved.lock().contains_key(name)
+    }
+
     pub(super) fn note_failed_log(&self, tp: TopicPartition) {
         self.failed_logs.lock().insert(tp);
     }
@@ -396,6 +429,23 @@ impl LogDirectory {
 
     pub(super) fn offset(&self, which: CheckpointKind, tp: &TopicPartition) -> Option<Offset> {
         self.checkpoints.lock().of(which).offsets.get(tp).copied()
+    }
+
+    /// The partitions whose checkpoints have records, with the log start offset and the highest known end of each.
+    pub(super) fn checkpointed_extents(&self) -> HashMap<TopicPartition, (Offset, Offset)> {
+        let [recovery_points, starts, high_watermarks, _] = &self.checkpoints.lock().lines;
+        let mut extents = HashMap::new();
+        for (name, end) in recovery_points
+            .offsets
+            .iter()
+            .chain(&high_watermarks.offsets)
+            .filter(|(_, end)| **end > 0)
+        {
+            let start = starts.offsets.get(name).copied().unwrap_or(0);
+            let (_, known_end) = extents.entry(name.clone()).or_insert((start, 0));
+            *known_end = (*known_end).max(*end);
+        }
+        extents
     }
 
     pub(super) fn high_watermark(&self, tp: &TopicPartition) -> Option<Offset> {
@@ -429,9 +479,10 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// Removes a partition's lines after its log was removed from the map of logs. The next [`write`](Self::write)
+    /// Removes a partition from the manifest and the checkpoints after its log was removed from the map of logs. The next [`write`](Self::write)
     /// updates the files.
     pub(super) fn forget(&self, tp: &TopicPartition) {
+        self.state.manifest().record_removal(tp);
         let mut checkpoints = self.checkpoints.lock();
         for which in CheckpointKind::ALL {
             let lines = checkpoints.of(which);
@@ -444,6 +495,9 @@ impl LogDirectory {
     /// offsets.
     pub(super) fn forget_durably(&self, tp: &TopicPartition) -> Result<(), Error> {
         self.forget(tp);
+        if self.state.manifest().has_unsynced_removal() {
+            self.state.sync_manifest()?;
+        }
         let mut checkpoints = self.checkpoints.lock();
         for which in CheckpointKind::ALL {
             let lines = checkpoints.of(which);
@@ -505,7 +559,7 @@ fn after_crash(last_boot: Option<&[u8]>, boot: Option<String>) -> (RestartKind, 
                 (RestartKind::MachineCrash, LastShutdown::PowerLoss)
             }
         }
-        // It is unknown whether writes were lost. So damage is refused, and what may be lost is reported as lost.
+        // It is unknown whether writes were lost. So damage is not truncated, and what may be lost is reported as lost.
         _ => (RestartKind::MachineCrash, LastShutdown::Unclean),
     }
 }

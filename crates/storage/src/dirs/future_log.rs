@@ -4,7 +4,7 @@
 //!                                source                    target
 //!  1  copy, without a lock       t-0                       t-0.<source id>-future
 //!  2  write the checkpoints                                lines for t-0
-//!  3  lock, copy the rest, sync
+//!  3  lock, copy the rest, sync                            an entry in the manifest
 //!  4  rename, sync: the commit   t-0.<target id>-moved
 //!  5  rename, sync, unlock                                 t-0
 //!  6  the metadata name it       removed
@@ -27,9 +27,9 @@ use types::{DirectoryId, TopicPartition};
 
 use super::dir::{CheckpointKind, LogDirectory};
 use super::moved_logs::{FolderDisposal, MovedLog, RESUME_MARKER};
-use super::set_aside::{FUTURE_SUFFIX, MOVED_SUFFIX, move_name};
 use super::{LogDirs, OpenLog, SharedLog};
 use crate::disk::{Disk, NAME_BYTES_MAX};
+use crate::files::folder_names::{FUTURE_SUFFIX, MOVED_SUFFIX, move_name};
 use crate::free_space::check_for_move;
 use crate::log::{LogCopy, RelocationOffsets};
 use crate::{Error, Log};
@@ -259,8 +259,15 @@ impl LogDirs {
         }
         log.write_caches_for_move()?;
         let (reader, dir, epochs) = (log.reader(), log.dir().to_owned(), log.epochs().to_vec());
-        let completion = future
-            .spawn_copy(move |copy| copy.complete(&reader, &dir, &epochs, LOCKED_BYTES_MAX))?;
+        let target = future.target.state().clone();
+        let (name, description) = (future.topic_partition.clone(), log.describe_all());
+        let completion = future.spawn_copy(move |copy| {
+            if !copy.complete(&reader, &dir, &epochs, LOCKED_BYTES_MAX)? {
+                return Ok(false);
+            }
+            target.manifest().record(&name, &description);
+            target.sync_manifest().map(|()| true)
+        })?;
         let Some(step) = completion.result_within(future.locked_wait) else {
             drop((log, reopening, housekeeping));
             future.locked_wait = LOCKED_WAIT_MAX.min(future.locked_wait * 2);

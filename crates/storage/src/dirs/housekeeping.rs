@@ -1,10 +1,9 @@
 //! Regular background work. Each directory has a thread for its logs.
 //!
 //! ```text
-//!  every call      flush appended records, trim tiered logs, remove files whose delay is over: only of logs that need it
+//!  every call      flush appended records, sync the manifest, trim tiered logs, remove files whose delay is over: only of logs that need it
 //!  at intervals    high watermarks │ recovery points, log starts, summaries, unused files and memory │
 //!                  retention, rolls │ silent producers
-//!  after 64 MiB    recovery points; later where there are more than 16,000 logs
 //!  on a full disk  retention at every call, and files are removed without their delay
 //! ```
 
@@ -16,15 +15,12 @@ use types::{Offset, TimestampMs, TopicPartition};
 use super::dir::{CheckpointKind, LogDirectory};
 use super::flush::flush_in_background;
 use super::{DirStatus, LogDirs, SharedLog};
+use crate::ReplicaDuty;
+use crate::log::find_returned_files;
 use crate::log::prepare_trim;
+use crate::manifest::Manifest;
 use crate::segment::buffers;
 use crate::{Error, Log, RetentionTime, RetiredSegment, SyncLag, roll_reserve};
-
-/// After this many synced bytes the recovery points are written early. Otherwise a busy broker that was killed would
-/// read gigabytes again that it had synced long before.
-const RECOVERED_BYTES_MAX: u64 = 64 << 20;
-/// But at least this much for each log of the directory, a hundred times its line: all lines are written each time.
-const RECOVERED_BYTES_PER_LOG: u64 = 4 << 10;
 
 /// The intervals of the housekeeping tasks. The flush has none, because it runs at every call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -157,7 +153,7 @@ pub struct HousekeepingReport {
     pub flushed_logs: usize,
     /// Directories that went offline since the last round.
     pub newly_offline: Vec<DirStatus>,
-    /// Logs that are offline while their directory is online, and that could not be reopened in this round. A log that
+    /// Logs that were offline while their directory is online, and that could not be reopened in this round, or lack records. A log that
     /// has to wait for the next start is reported at least once.
     pub offline_logs: Vec<TopicPartition>,
     /// Logs that have lost the file of a segment. [`find_lost_files`](crate::find_lost_files) finds out what is missing.
@@ -166,11 +162,21 @@ pub struct HousekeepingReport {
     pub expired_logs: Vec<TopicPartition>,
 }
 
-/// Checks whether removed files were put back, without holding the log's lock.
-fn check_returned_files(log: &SharedLog) {
-    let missing = log.lock().missing_files();
-    if let Some(missing) = missing.filter(|missing| missing.are_back()) {
-        log.lock().on_returned_files(&missing);
+/// Adds the logs' changes and high watermarks to the manifest, in memory. `high_watermark` is called while no lock is held.
+pub(super) fn record_logs(
+    dir: &LogDirectory,
+    logs: &[(TopicPartition, SharedLog)],
+    high_watermark: HighWatermark<'_>,
+) {
+    for (tp, log) in logs {
+        dir.watch.note_progress();
+        let truncation_count = log.lock().truncation_count();
+        let high_watermark = high_watermark(tp);
+        let mut log = log.lock();
+        if let Some(high_watermark) = high_watermark {
+            log.set_high_watermark(high_watermark, truncation_count);
+        }
+        log.record();
     }
 }
 
@@ -333,8 +339,14 @@ impl LogDirs {
         note_written(dir, &logs, due.high_watermark);
         let trimmed = prepare_trims(dir, &logs);
         report.flushed_logs = flush_in_background(dir, &logs, &*self.deps.clock);
+        record_logs(dir, &logs, high_watermark);
+        log_failure("manifest", dir.state().sync_manifest());
         if due.retention {
             self.check_listing(dir, now_ms);
+            // A note is recorded before its stray exists.
+            if let Some(_changing) = self.changing.try_lock() {
+                self.remove_obsolete_notes(dir);
+            }
         }
         let checked = if due.retention || is_disk_full {
             &logs
@@ -353,20 +365,33 @@ impl LogDirs {
             self.run_log_chores(log, due, round, removal_ms);
             if due.checkpoint {
                 self.check_folder(dir, tp, log);
-                check_returned_files(log);
+                find_returned_files(log);
+                self.prepare_rollback(dir, tp, log);
                 if log.lock().has_lost_file() {
                     report.damaged_logs.push(tp.clone());
                 }
             }
             if log.lock().needs_reopening() {
                 self.reopen(dir, tp, log);
-                if log.lock().is_offline() && !dir.is_offline() {
+                if !log.lock().integrity().allows(ReplicaDuty::CountAsComplete) && !dir.is_offline()
+                {
                     report.offline_logs.push(tp.clone());
                 }
             }
         }
-        let bytes_max = RECOVERED_BYTES_MAX.max(RECOVERED_BYTES_PER_LOG * dir.log_count() as u64);
-        if due.checkpoint || dir.state().synced_bytes() >= bytes_max {
+        log_failure(
+            "manifest",
+            dir.state().with_manifest(Manifest::maybe_compact),
+        );
+        if due.checkpoint {
+            log_failure(
+                "manifest",
+                dir.state()
+                    .with_manifest(Manifest::check_file)
+                    .and_then(|()| self.update_rollback_marker(dir)),
+            );
+        }
+        if dir.state().take_checkpoint_request() || due.checkpoint {
             dir.watch.note_progress();
             log_failure("checkpoints", self.checkpoint(dir));
             dir.store_due_boot_id();
@@ -375,6 +400,7 @@ impl LogDirs {
         if due.high_watermark {
             let unsettled = std::mem::take(&mut *dir.unsettled.lock());
             let moving = self.logs_of(dir, unsettled);
+            record_logs(dir, &moving, high_watermark);
             let written = self.checkpoint_high_watermarks(dir, moving, high_watermark);
             log_failure("high watermarks", written);
         }
@@ -415,22 +441,16 @@ impl LogDirs {
         if retired.is_empty() {
             return 0;
         }
-        if let Err(error) = self.write_log_starts(dir) {
-            tracing::warn!(
-                path = %dir.path().display(),
-                %error,
-                "cannot write the log start offset checkpoint"
-            );
-            // The files stay until the next start, unless the disk is full because of them. Removing them is safe: the
-            // first remaining segment shows the log start offset too.
+        retired.iter().for_each(|(log, _)| log.lock().record());
+        if let Err(error) = dir.state().sync_manifest() {
+            tracing::warn!(path = %dir.path().display(), %error, "cannot store the log start offsets");
+            // The files stay until the next start, unless the disk is full because of them. A crash before the next sync would then report
+            // them as missing.
             if !error.is_disk_full() {
                 return 0;
             }
-            for (log, _) in &retired {
-                dir.watch.note_progress();
-                log.lock().note_fewer_segments();
-            }
         }
+        log_failure("checkpoints", self.write_log_starts(dir));
         let now_ms = round.cluster_time_ms.unwrap_or(round.now_ms);
         let count = retired.iter().map(|(_, segments)| segments.len()).sum();
         for (log, segments) in retired {
@@ -451,55 +471,43 @@ impl LogDirs {
             let mut opened = partitions.iter().filter_map(|tp| logs.get(tp));
             opened.any(|open| Arc::ptr_eq(&open.dir, dir))
         };
+        for tp in partitions {
+            let open = self.logs.read().get(tp).cloned();
+            if let Some(open) = open {
+                open.dir.state().lock(&open.log)?.record();
+            }
+        }
         let mut dirs = self.dirs.iter().filter(has_any);
-        dirs.try_for_each(|dir| self.write_log_starts(dir))
+        dirs.try_for_each(|dir| {
+            dir.state()
+                .sync_manifest()
+                .and_then(|()| self.write_log_starts(dir))
+        })
     }
 
     fn write_log_starts(&self, dir: &Arc<LogDirectory>) -> Result<(), Error> {
-        let mut cut = Vec::new();
         // A log that starts at 0 gets a line too: after a truncation its old line may have a larger offset.
-        dir.write(CheckpointKind::LogStart, || {
+        self.write_checkpoint(dir, CheckpointKind::LogStart, Log::log_start_offset)
+    }
+
+    fn write_checkpoint(
+        &self,
+        dir: &Arc<LogDirectory>,
+        which: CheckpointKind,
+        offset: fn(&Log) -> Offset,
+    ) -> Result<(), Error> {
+        dir.write(which, || {
             let logs = self.logs_in(dir).into_iter();
-            let start_of = |(tp, log): (TopicPartition, SharedLog)| {
-                let (start, cut_of_start) = on_disk(&log, |log| {
-                    // The log may have moved to another directory since it was listed.
-                    let is_here = log.dir_state().path() == dir.path();
-                    (
-                        log.log_start_offset(),
-                        log.unrecorded_cut_of_start().filter(|_| is_here),
-                    )
-                })?;
-                cut.extend(cut_of_start.map(|number| (log, number)));
-                Some((tp, start))
-            };
-            logs.filter_map(start_of).collect()
-        })?;
-        cut.into_iter()
-            .try_for_each(|(log, number)| log.lock().on_log_start_recorded(number))
+            logs.filter_map(|(tp, log)| Some((tp, on_disk(&log, offset)?)))
+                .collect()
+        })
     }
 
     /// Writes log start offsets, clean offsets and recovery points to their checkpoints.
     pub(super) fn checkpoint(&self, dir: &Arc<LogDirectory>) -> Result<(), Error> {
-        let synced_bytes = dir.state().synced_bytes();
-        // A log that is truncated from here on may have its new offsets in one checkpoint and not in another.
-        let logs = self.logs_in(dir).into_iter();
-        let cut = logs.filter_map(|(_, log)| {
-            let number = log.lock().unrecorded_cut()?;
-            Some((log, number))
-        });
-        let cut: Vec<_> = cut.collect();
         self.write_log_starts(dir)?;
         self.write_clean_offsets(dir)?;
-        dir.write(CheckpointKind::RecoveryPoint, || {
-            let logs = self.logs_in(dir).into_iter();
-            logs.filter_map(|(tp, log)| Some((tp, on_disk(&log, Log::recovery_point)?)))
-                .collect()
-        })?;
-        dir.state().note_recorded(synced_bytes);
-        for (log, number) in cut {
-            log.lock().on_cut_recorded(number);
-        }
-        Ok(())
+        self.write_checkpoint(dir, CheckpointKind::RecoveryPoint, Log::recovery_point)
     }
 
     /// Writes down the high watermarks of these logs. One that has reached the end of its log moves again only after a
@@ -535,6 +543,15 @@ impl LogDirs {
         }
         dir.unsettled.lock().extend(unsettled);
         written
+    }
+
+    /// Takes a log offline if its folder is gone. Its open files keep existing, but what is written to them is lost with the process.
+    fn check_folder(&self, dir: &LogDirectory, topic_partition: &TopicPartition, log: &SharedLog) {
+        // When a log is deleted, it is closed before its folder is renamed, so it does not count as lost.
+        if !log.lock().is_in_memory() && matches!(self.has_folder(dir, topic_partition), Ok(false))
+        {
+            log.lock().on_lost_files();
+        }
     }
 
     /// The regular tasks of one log.

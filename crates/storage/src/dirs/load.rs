@@ -12,11 +12,16 @@ use types::{DirectoryId, Offset, TopicId, TopicPartition};
 
 use super::dir::{CheckpointKind, LogDirectory};
 use super::duplicate_logs::DuplicateLogs;
+use super::flush::flush;
+use super::manifest::ROLLBACK_MARKER;
 use super::parallel::{LISTING_THREADS, for_each};
-use super::set_aside::{DELETE_SUFFIX, FUTURE_SUFFIX, parse_deleted_name, parse_move_name};
 use super::{LogDirs, OpenLog, RestartKind};
 use crate::disk::DirEntry;
+use crate::files::folder_names::{
+    DELETE_SUFFIX, FUTURE_SUFFIX, parse_deleted_name, parse_move_name,
+};
 use crate::files::names::{self, LogFileKind};
+use crate::log::is_folder_of;
 use crate::log::{LogStateSummary, read_topic_id};
 use crate::{Error, LastShutdown, Log, LogConfig, LogOpenOptions, RecoveryReport};
 
@@ -83,7 +88,14 @@ impl LogDirs {
             .clone()
             .for_each(|dir| self.check_listing(dir, now_ms));
         let mut listings: Vec<_> = online.map(|dir| (dir, self.list_folders(dir))).collect();
+        for (dir, folders) in listings.iter().filter(|(dir, _)| !dir.is_offline()) {
+            if let Err(error) = self.begin_manifest(dir, folders) {
+                dir.state()
+                    .go_offline(format!("cannot write the manifest: {error}"));
+            }
+        }
         report.lock().interrupted_moves = self.recover_moves(&mut listings, decide);
+        self.forget_obsolete_logs(&listings, decide);
         let listings = listings.into_iter().filter(|(dir, _)| !dir.is_offline());
         let found: Vec<_> = listings
             .map(|(dir, folders)| (dir, Self::find_logs(dir, &folders)))
@@ -98,8 +110,14 @@ impl LogDirs {
             }
         });
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
-            // After a crash, the lines of a log that was set aside would make its folder pass for a lost one.
-            if let Err(error) = dir.write_forgotten() {
+            if dir.shutdown().is_lossy() {
+                // A start that was interrupted may have removed the snapshots of lost records without a sync.
+                flush(dir, &self.logs_in(dir));
+            }
+            if let Err(error) = self
+                .finish_manifest(dir)
+                .and_then(|()| dir.write_forgotten())
+            {
                 tracing::warn!(path = %dir.path().display(), %error, "cannot write checkpoints");
             }
             dir.on_recovered();
@@ -132,7 +150,7 @@ impl LogDirs {
     /// The partitions that have a folder in the directory. Also notes the folders that wait for their removal.
     fn find_logs(dir: &LogDirectory, folders: &[DirEntry]) -> Vec<TopicPartition> {
         let (mut found, mut deleted) = (Vec::new(), HashSet::new());
-        for entry in folders {
+        for entry in folders.iter().filter(|entry| entry.name != ROLLBACK_MARKER) {
             if entry.name.ends_with(DELETE_SUFFIX) {
                 let path = dir.path().join(&entry.name);
                 dir.removals.lock().add(0, [path]);
@@ -142,7 +160,7 @@ impl LogDirs {
             let topic_partition = TopicPartition::from_dir_name(&entry.name);
             found.extend(topic_partition.filter(|tp| &*tp.topic != METADATA_LOG));
         }
-        // After a crash the checkpoints may still know a deleted log, whose folder would then pass for a lost one.
+        // After a crash the manifest may still have a deleted log, whose folder would then pass for a lost one.
         for name in &found {
             deleted.remove(name);
         }
@@ -172,7 +190,10 @@ impl LogDirs {
         for_each(summarized, LISTING_THREADS, |topic_partition| {
             let files = (self.deps.disk).list(&dir.path().join(topic_partition.to_string()));
             let both = summaries.get(&topic_partition).zip(files.ok());
-            match both.and_then(|(bytes, files)| LogStateSummary::of_folder(bytes, &files)) {
+            let manifest = dir.state().manifest().log(&topic_partition);
+            match both.zip(manifest).and_then(|((bytes, files), manifest)| {
+                LogStateSummary::of_folder(bytes, &files, manifest)
+            }) {
                 None => others.lock().push(topic_partition),
                 summary => self.load_one(dir, topic_partition, summary, rules, report),
             }
@@ -189,11 +210,12 @@ impl LogDirs {
         (decide, duplicates): Rules<'_>,
         report: &Mutex<LoadReport>,
     ) {
-        let loaded = match summary.as_ref().map(|it| Some(it.topic_id)) {
+        let loaded = match summary.as_ref().map(|it| it.manifest.topic_id) {
             Some(topic_id) => Ok((topic_id, decide(&topic_partition, topic_id))),
             None => self.decide_on(dir, &topic_partition, decide),
         };
         let loaded = loaded.and_then(|(topic_id, decision)| {
+            let mut note = None;
             let is_replica =
                 |directory| self.is_replica(dir, &topic_partition, directory, duplicates);
             let config = match decision {
@@ -209,8 +231,11 @@ impl LogDirs {
                     let options = options(dir, &topic_partition, topic_id, config);
                     match Log::open_in(options, self.deps.clone(), dir.state().clone()) {
                         Ok((log, _)) => {
-                            let offsets = log.note_set_aside(may_be_copied);
-                            let displaced = (topic_partition.clone(), offsets);
+                            note = log.set_aside_note(may_be_copied);
+                            let displaced = (
+                                topic_partition.clone(),
+                                log.log_start_offset()..log.log_end_offset(),
+                            );
                             report.lock().displaced.push(displaced);
                         }
                         Err(error) if error.is_failed_sync() => {
@@ -232,7 +257,20 @@ impl LogDirs {
                 let opened = (topic_partition.clone(), opened);
                 report.lock().opened.push(opened);
             } else {
-                let path = self.rename_stray(dir, &topic_partition)?;
+                // If the folder is another topic's, the replica has lost its own.
+                let recorded_id = dir
+                    .state()
+                    .manifest()
+                    .log(&topic_partition)
+                    .and_then(|log| log.topic_id);
+                let is_lost = recorded_id.is_some()
+                    && recorded_id != topic_id
+                    && decide(&topic_partition, recorded_id).is_replica();
+                let path = if is_lost {
+                    self.rename_to_stray(dir, &topic_partition, None)?
+                } else {
+                    self.rename_stray(dir, &topic_partition, note)?
+                };
                 report.lock().strays.push(path);
             }
             Ok(())
@@ -252,7 +290,25 @@ impl LogDirs {
         decide: LoadDecider<'_>,
     ) -> Result<(Option<TopicId>, LoadDecision), Error> {
         let path = dir.path().join(topic_partition.to_string());
-        let topic_id = read_topic_id(&self.deps.disk, &path)?;
+        let topic_id = read_topic_id(&self.deps.disk, &path);
+        if let Some(log) = dir
+            .state()
+            .manifest()
+            .log(topic_partition)
+            .filter(|log| log.topic_id.is_some())
+        {
+            let is_own = match &topic_id {
+                Ok(Some(id)) => {
+                    log.topic_id == Some(*id) || is_folder_of(&self.deps.disk, &path, &log)?
+                }
+                Ok(None) | Err(Error::Corrupt { .. }) => true,
+                Err(_) => false,
+            };
+            if is_own {
+                return Ok((log.topic_id, decide(topic_partition, log.topic_id)));
+            }
+        }
+        let topic_id = topic_id?;
         let decision = if topic_id.is_none() && self.is_lost(dir, topic_partition, &path)? {
             LoadDecision::Stray
         } else {
@@ -292,14 +348,14 @@ impl LogDirs {
     ) -> Result<RecoveryReport, Error> {
         let options = options(dir, topic_partition, topic_id, config);
         let (deps, state) = (self.deps.clone(), dir.state().clone());
-        let opened = match summary.filter(|it| it.fits(&options)) {
+        let opened = match summary {
             Some(it) => Ok((
                 Log::of_summary(it, options, deps, state),
                 RecoveryReport::default(),
             )),
             None => Log::open_in(options, deps, state),
         };
-        let (mut log, report) = opened.map_err(|error| match error.is_failed_sync() {
+        let (log, report) = opened.map_err(|error| match error.is_failed_sync() {
             true => dir.state().on_error(error),
             // A single log that cannot be read, or does not fit into memory, does not affect the other logs.
             false => error,
@@ -309,9 +365,7 @@ impl LogDirs {
             dir.trusts_sync_all.store(false, Ordering::Relaxed);
         }
         dir.unsettled.lock().insert(topic_partition.clone());
-        if let Some(clean_offset) = dir.offset(CheckpointKind::Clean, topic_partition) {
-            log.restore_clean_offset(clean_offset);
-        }
+
         self.add_log(dir, log);
         Ok(report)
     }
@@ -355,6 +409,8 @@ fn options(
         config,
         recovery_point: offset(CheckpointKind::RecoveryPoint),
         log_start_offset: offset(CheckpointKind::LogStart),
+        high_watermark: offset(CheckpointKind::HighWatermark),
+        clean_offset: dir.offset(CheckpointKind::Clean, topic_partition),
         shutdown: match dir.shutdown() {
             LastShutdown::FailedSync => LastShutdown::FailedSync,
             _ if dir.returned_strays.lock().contains(topic_partition) => LastShutdown::PowerLoss,

@@ -3,7 +3,7 @@
 //! ```text
 //!  <log dir>/.lock  meta.properties  .kafka_cleanshutdown  boot-id
 //!            recovery-point-offset-checkpoint  log-start-offset-checkpoint
-//!            replication-offset-checkpoint  cleaner-offset-checkpoint  log-summaries  recovery-state  discarded/
+//!            replication-offset-checkpoint  cleaner-offset-checkpoint  manifest  recovery-state
 //!            topic-0/…  topic-1/…  topic-0.<32 hex digits>-delete/…  topic-7-stray/…
 //! ```
 //!
@@ -28,7 +28,7 @@ mod hang;
 mod housekeeping;
 mod identity;
 mod load;
-mod lost_folder;
+mod manifest;
 mod model;
 mod moved_logs;
 mod parallel;
@@ -36,7 +36,7 @@ mod probe;
 mod recovery;
 mod reopen;
 mod scrub_progress;
-mod set_aside;
+
 mod strays;
 mod summaries;
 #[cfg(test)]
@@ -46,6 +46,7 @@ mod writeback;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::{Mutex, RwLock};
@@ -92,6 +93,8 @@ pub struct LogDirs {
     recovery_threads_per_dir: usize,
     opening: Opening,
     producer_limit: Arc<ProducerIdLimit>,
+    /// See [`LogDirs::set_rollback_possible`].
+    is_rollback_possible: AtomicBool,
 }
 
 impl LogDirs {
@@ -130,6 +133,7 @@ impl LogDirs {
                 changing: Mutex::default(),
                 recovery_threads_per_dir: options.recovery_threads_per_dir.max(1),
                 opening: Opening::default(),
+                is_rollback_possible: AtomicBool::new(false),
                 producer_limit,
             }),
         }
@@ -313,25 +317,16 @@ impl LogDirs {
         }
     }
 
-    /// The high watermark of an open log from its directory's checkpoint; 0 if there is none.
+    /// The highest high watermark that any directory has recorded for a log, even if the log does not open; 0 if there is none.
     #[must_use]
-    pub fn checkpointed_high_watermark(&self, topic_partition: &TopicPartition) -> Offset {
-        // `logs` is released before the directory's checkpoints are locked.
-        let dir = {
-            let logs = self.logs.read();
-            logs.get(topic_partition).map(|open| Arc::clone(&open.dir))
+    pub fn recorded_high_watermark(&self, name: &TopicPartition) -> Offset {
+        let recorded = |dir: &Arc<LogDirectory>| {
+            let of_manifest = dir
+                .state()
+                .manifest()
+                .read(|contents| Some(contents.logs.get(name)?.state.high_watermark));
+            of_manifest.or_else(|| dir.high_watermark(name))
         };
-        dir.and_then(|dir| dir.high_watermark(topic_partition))
-            .unwrap_or(0)
-    }
-
-    /// The highest high watermark that any directory has checkpointed for a log, even if the log does not open.
-    #[must_use]
-    pub fn highest_checkpointed_high_watermark(&self, topic_partition: &TopicPartition) -> Offset {
-        let checkpointed = self
-            .dirs
-            .iter()
-            .filter_map(|dir| dir.high_watermark(topic_partition));
-        checkpointed.max().unwrap_or(0)
+        self.dirs.iter().filter_map(recorded).max().unwrap_or(0)
     }
 }

@@ -20,11 +20,11 @@ use types::{DirectoryId, TopicPartition};
 use super::LogDirs;
 use super::dir::LogDirectory;
 use super::load::{LoadDecider, LoadDecision};
-use super::set_aside::{
-    FUTURE_SUFFIX, MOVED_SUFFIX, deleted_name, move_name, parse_move_name, unique_stray_name,
-};
 use crate::Error;
 use crate::disk::DirEntry;
+use crate::files::folder_names::{
+    FUTURE_SUFFIX, MOVED_SUFFIX, deleted_name, move_name, parse_move_name, unique_stray_name,
+};
 use crate::log::read_topic_id;
 
 /// An empty file in a future log whose move is to start again after a restart. Opening the log removes it, like

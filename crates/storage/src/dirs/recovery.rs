@@ -1,5 +1,4 @@
-//! What the directories hold for the recovery of a cluster: stray logs, the broker's recovery state, and notes about
-//! discarded records.
+//! What the directories hold for the recovery of a cluster: stray logs, and the broker's recovery state.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,10 +11,10 @@ use types::{Offset, PartitionIndex, TopicId, TopicPartition};
 
 use super::LogDirs;
 use super::dir::{CheckpointKind, LogDirectory};
-use super::set_aside::parse_stray_name;
+use crate::Error;
 use crate::disk::Disk;
+use crate::files::folder_names::parse_stray_name;
 use crate::log::read_topic_id;
-use crate::{DiscardedRecords, Error};
 
 const STATE_FILE: &str = "recovery-state";
 /// The name of a copy that could not be replaced.
@@ -92,19 +91,6 @@ impl LogDirs {
         is_stored
     }
 
-    /// The notes about discarded records in all online directories.
-    ///
-    /// # Errors
-    /// A directory cannot be listed.
-    pub fn discarded(&self) -> Result<Vec<DiscardedRecords>, Error> {
-        let mut notes = Vec::new();
-        for dir in self.online() {
-            let found = DiscardedRecords::list(&self.deps.disk, dir.path());
-            notes.extend(found.map_err(|error| Error::io(dir.path(), error))?);
-        }
-        Ok(notes)
-    }
-
     /// Renames stray folders to the name that `wanted` returns for their topic id and partition, so that
     /// [`LogDirs::load`] finds them. A log of another topic with that name is set aside; a log of the same topic is
     /// newer than the stray, and stays. Their recovery points are gone, so these logs are read in full.
@@ -142,7 +128,15 @@ impl LogDirs {
     /// Stores the log start offset in a folder that was just set aside, so that deleted records stay deleted if it is
     /// opened again. A failure is logged.
     pub(super) fn keep_log_start(&self, dir: &LogDirectory, name: &TopicPartition, folder: &Path) {
-        let start = dir.offset(CheckpointKind::LogStart, name).unwrap_or(0);
+        let recorded = dir
+            .state()
+            .manifest()
+            .log(name)
+            .filter(|log| !log.state.is_outdated)
+            .map(|log| log.state.log_start_offset);
+        let start = recorded
+            .or_else(|| dir.offset(CheckpointKind::LogStart, name))
+            .unwrap_or(0);
         if self.kept_log_start(folder).unwrap_or(0) == start {
             return;
         }
@@ -206,7 +200,7 @@ impl LogDirs {
             }
             let found = read_topic_id(&self.deps.disk, &dir.path().join(name.to_string()))?;
             if found.is_some_and(|found| found != topic_id) {
-                let path = self.rename_stray(dir, name)?;
+                let path = self.rename_stray(dir, name, None)?;
                 tracing::warn!(path = %path.display(), "the log of another topic with this name was set aside");
             } else {
                 is_free = false;

@@ -31,10 +31,7 @@ impl LogDirs {
         let Some(options) = log.lock().begin_reopening() else {
             return;
         };
-        if let Ok(false) = self.has_folder(dir, topic_partition) {
-            // Opening would create an empty log, and the next start could no longer see that the records are missing.
-            return;
-        }
+
         let opened = Log::open_in(options, self.deps.clone(), dir.state().clone());
         let mut log = log.lock();
         match opened {

@@ -7,18 +7,16 @@ use types::{DirectoryId, LeaderEpoch, Offset, TimestampMs, TopicId, TopicPartiti
 
 use super::LogDirs;
 use super::dir::LogDirectory;
-use super::set_aside::{
-    FUTURE_SUFFIX, MOVED_SUFFIX, deleted_name, parse_move_name, parse_stray_name,
-};
+use crate::Error;
 use crate::adoption::UnopenedLog;
 use crate::disk::{DirEntry, Disk};
+use crate::files::folder_names::KEEP_FILE;
+use crate::files::folder_names::{
+    FUTURE_SUFFIX, MOVED_SUFFIX, deleted_name, parse_move_name, parse_stray_name,
+};
 use crate::files::names::{self, LogFileKind};
 use crate::log::{fingerprint, read_topic_id};
 use crate::segment::scan::{ChecksumPolicy, SegmentScan};
-use crate::{DiscardedRecords, Error};
-
-/// An empty file in a stray folder that may have the only copy of records.
-const KEEP_FILE: &str = "stray-keep";
 
 /// A folder with a log that no replica uses.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -154,7 +152,7 @@ impl LogDirs {
         written.map_err(|error| Error::io(&path, error))
     }
 
-    /// Deletes a stray log with the [note](DiscardedRecords) about its records. Housekeeping removes the files. Returns
+    /// Deletes a stray log with the [note](crate::DiscardedRecords) about its records. Housekeeping removes the files. Returns
     /// `false`, and does nothing, if the folder has changed since it was read.
     ///
     /// # Errors
@@ -177,20 +175,9 @@ impl LogDirs {
         // Otherwise a crash could leave the stray with a part of its files.
         self.sync_names(dir)?;
         dir.removals.lock().add_sized(0, deleted, stray.size_bytes);
-        if let Some(topic_id) = stray.topic_id
-            && let StrayContents::Records {
-                end_offset,
-                last_epoch,
-                ..
-            } = stray.contents
-        {
-            let is_of_stray = |note: &DiscardedRecords| {
-                (note.topic_id, note.partition) == (topic_id, stray.partition.partition)
-                    && (note.offsets.end, note.last_epoch) == (end_offset, last_epoch)
-            };
-            let removed = DiscardedRecords::remove(disk, dir.path(), is_of_stray);
-            removed.map_err(|error| Error::io(dir.path(), error))?;
-        }
+        dir.state()
+            .manifest()
+            .remove_notes(|note| stray.path.ends_with(&note.stray) && !note.stray.is_empty());
         Ok(true)
     }
 }

@@ -22,6 +22,8 @@ mod flush;
 mod full;
 mod hang;
 mod in_memory;
+mod integrity;
+mod manifest;
 mod many;
 mod moves;
 mod reopen;
@@ -47,6 +49,14 @@ impl Bench {
         Self { disk, clock }
     }
 
+    /// A bench with a copy of the disk.
+    fn fork(&self) -> Self {
+        Self {
+            disk: self.disk.copy(),
+            clock: Arc::clone(&self.clock),
+        }
+    }
+
     fn deps(&self) -> LogDeps {
         LogDeps {
             disk: Arc::new(self.disk.clone()),
@@ -67,7 +77,7 @@ impl Bench {
         let report = dirs.load(&|_, _| LoadDecision::Open(config()));
         assert!(report.failed.is_empty(), "{report:?}");
         for (tp, log) in dirs.logs() {
-            assert_eq!(log.lock().missing(), [], "{tp}");
+            assert_eq!(log.lock().missing_ranges(), [], "{tp}");
         }
         dirs
     }
@@ -245,8 +255,8 @@ fn logs_are_spread_over_the_directories_and_found_again() {
         assert_eq!(log.lock().log_end_offset(), i64::from(partition));
         assert_eq!(log.lock().topic_id(), Some(topic_id(9)));
     }
-    assert_eq!(dirs.checkpointed_high_watermark(&tp(1)), 5);
-    assert_eq!(dirs.checkpointed_high_watermark(&tp(99)), 0);
+    assert_eq!(dirs.recorded_high_watermark(&tp(5)), 5);
+    assert_eq!(dirs.recorded_high_watermark(&tp(99)), 0);
 }
 
 #[test]
@@ -340,9 +350,10 @@ fn a_log_that_cannot_be_opened_does_not_stop_the_others_nor_count_as_closed() {
         .unwrap();
     close(&dirs, 1);
     drop(dirs);
-    bench
-        .disk
-        .overwrite(Path::new("/d/a/t-0/00000000000000000000.log"), b"short");
+    bench.disk.overwrite(
+        Path::new("/d/a/t-0/00000000000000000000.log.swap"),
+        b"short",
+    );
     let dirs = bench.open();
     let report = dirs.load(&|_, _| LoadDecision::Open(config()));
     assert_eq!(report.failed.len(), 1);

@@ -93,7 +93,7 @@ pub(crate) fn format_segments(lines: &[(Offset, Option<Offset>)]) -> Vec<u8> {
 }
 
 /// The lines with the version and the number of entries.
-pub(crate) fn header(count: usize) -> String {
+fn header(count: usize) -> String {
     let mut text = String::new();
     line(&mut text, format_args!("{VERSION}"));
     line(&mut text, format_args!("{count}"));

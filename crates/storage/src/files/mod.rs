@@ -4,10 +4,10 @@
 pub(crate) mod boot_id;
 pub(crate) mod checkpoint;
 pub(crate) mod clean_shutdown;
+pub(crate) mod folder_names;
 pub(crate) mod meta_properties;
 pub(crate) mod names;
 pub(crate) mod partition_metadata;
-pub(crate) mod summaries;
 
 use std::fmt;
 

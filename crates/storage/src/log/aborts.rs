@@ -4,41 +4,36 @@
 //! ```text
 //!  log start        doubted below                     newest snapshot             log end
 //!      ▼                  ▼                                  ▼                       ▼
-//!      [ scanned on demand | vouched for by `known-aborts`   | replayed at each start ]
+//!      [ scanned on demand | vouched for by the manifest     | replayed at each start ]
 //! ```
 //!
-//! Kafka's format cannot show that a file was lost, shortened or never written. So a log with transactions writes
-//! `known-aborts` with each producer snapshot: the number and the checksum of each segment's entries. Kafka and older
-//! versions of Raudal ignore it. Where the files do not match it, or it is missing as in a log that Kafka wrote, the
+//! Kafka's format cannot show that a file was lost, shortened or never written. So a log with transactions records
+//! the number and the checksum of each segment's entries in the manifest, with each producer snapshot. Where the files do not match,
+//! or nothing is recorded as in a log that Kafka wrote, the
 //! index is doubted. That costs nothing until a `read_committed` fetch or compaction meets a transactional batch there.
 //! Then the headers of the whole log are scanned once ([`scan_for_aborts`]).
 //!
 //! No step depends on the order in which files reach the disk, and a full disk only keeps entries in memory.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Buf, BufMut};
 use parking_lot::Mutex;
-use protocol::records::{BatchHeader, crc32c};
+use protocol::records::BatchHeader;
 use types::Offset;
 
 use super::listing::LogFolderListing;
 use super::replay::replay;
 use super::{Log, LogReader, ReadResult};
-use crate::files::SMALL_FILE_BYTES_MAX;
 use crate::files::names::LogFileKind;
+use crate::integrity::ReplicaDuty;
+use crate::manifest::{KnownAborts, SegmentAborts};
 use crate::producers::{AbortedSearch, ProducerExpiryFilter, ProducerStateManager};
 use crate::segment::abort_index::AbortIndexDigest;
 use crate::segment::aborts::AbortSearchError;
 use crate::segment::{LogSegment, SegmentReadMode};
 use crate::{AbortedTransaction, Error, ReadError, RegionRead};
-
-pub(super) const NAME: &str = "known-aborts";
-const VERSION: i16 = 0;
 
 /// Passes without the log's lock. The second one reads what was appended during the first, so that little is left for
 /// the last one, under the lock.
@@ -47,59 +42,13 @@ const UNLOCKED_PASS_COUNT: usize = 2;
 /// A scan that has met damage is not repeated sooner. Consumers ask again at once, and each try reads up to the damage.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_mins(1);
 
-/// The contents of `known-aborts`.
-///
-/// ```text
-///  | crc 4 | version 2 = 0 | complete from 8 | complete to 8 | segment 20 | segment 20 | …
-///          `---------------------- CRC-32C covers ----------------------
-///  segment: base offset 8, number of entries 8, their checksum 4
-/// ```
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct KnownAborts {
-    /// Every abort with its marker in this range has its entry.
-    complete: Range<Offset>,
-    /// The entries with markers below the end of that range, by base offset. Segments without any are left out.
-    tallies: BTreeMap<Offset, AbortIndexDigest>,
-}
-
-impl KnownAborts {
-    fn encode(&self) -> Vec<u8> {
-        let mut body = Vec::new();
-        body.put_i16(VERSION);
-        body.put_i64(self.complete.start);
-        body.put_i64(self.complete.end);
-        for (base_offset, tally) in &self.tallies {
-            body.put_i64(*base_offset);
-            body.put_u64(tally.count);
-            body.put_u32(tally.checksum);
-        }
-        [&crc32c(&body).to_be_bytes()[..], &body].concat()
-    }
-
-    /// `None` if the bytes are damaged, or of an unknown version.
-    fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let crc = bytes.try_get_u32().ok()?;
-        if crc != crc32c(bytes) || bytes.try_get_i16().ok()? != VERSION {
-            return None;
-        }
-        let complete = bytes.try_get_i64().ok()?..bytes.try_get_i64().ok()?;
-        let mut tallies = BTreeMap::new();
-        while bytes.has_remaining() {
-            let base_offset = bytes.try_get_i64().ok()?;
-            let count = bytes.try_get_u64().ok()?;
-            let checksum = bytes.try_get_u32().ok()?;
-            tallies.insert(base_offset, AbortIndexDigest { count, checksum });
-        }
-        Some(Self { complete, tallies })
-    }
-}
-
 /// The state of a log's index of aborted transactions.
 #[derive(Debug, Default)]
 pub(super) struct AbortIndexState {
-    /// Whether the log is known to have had a transaction. Other logs have neither `.txnindex`
-    /// files nor `known-aborts`.
+    /// Whether the log is known to have had a transaction. Other logs have no `.txnindex` files.
     pub(super) is_kept: bool,
+    /// What the manifest has, or is about to get.
+    pub(super) known: Option<KnownAborts>,
     /// The index may lack aborts whose marker is below this offset.
     pub(super) doubted_below: Offset,
     /// The segments that have an index, by base offset, so that a search skips the others. Shared
@@ -113,24 +62,24 @@ pub(super) struct AbortIndexState {
 }
 
 impl Log {
-    /// About the size of `known-aborts`.
-    pub(super) fn known_aborts_bytes(&self) -> usize {
-        const SEGMENT_LEN: usize = 20;
-        SEGMENT_LEN * self.aborts.segments.as_ref().map_or(0, |it| it.len())
-    }
-
     /// Reads the entries below `replay_from`, where the replay of the producers begins and makes the others anew.
-    /// Returns whether `known-aborts` speaks of records that the log has lost.
     pub(super) fn open_aborts(
         &mut self,
         listing: &LogFolderListing,
         replay_from: Offset,
-    ) -> Result<bool, Error> {
-        let known = match listing.has_known_aborts {
-            true => self.read_known_aborts()?,
-            false => None,
+    ) -> Result<(), Error> {
+        let known = self.aborts.known.clone().unwrap_or_default();
+        let complete = known.start_offset..known.end_offset;
+        let digest = |it: &SegmentAborts| {
+            (
+                it.base_offset,
+                AbortIndexDigest {
+                    count: it.count,
+                    checksum: it.checksum,
+                },
+            )
         };
-        let complete = known.as_ref().map_or(0..0, |it| it.complete.clone());
+        let digests: BTreeMap<_, _> = known.segments.iter().map(digest).collect();
         let mut doubted_below = match complete.end >= replay_from {
             true => complete.start,
             false => replay_from,
@@ -144,39 +93,26 @@ impl Log {
                     .map_err(|e| Error::io(&segment.path(LogFileKind::TransactionIndex), e))?;
                 self.aborts.is_kept = true;
             }
-            let listed = known.as_ref().and_then(|known| known.tallies.get(&base));
+            let listed = digests.get(&base);
             // Compaction has merged segments, and their entries may not have come along.
             let inside = base.saturating_add(1)..self.end_of(i);
-            let has_swallowed = known.as_ref().is_some_and(|known| {
-                !inside.is_empty() && known.tallies.range(inside).next().is_some()
-            });
+            let has_swallowed = !inside.is_empty() && digests.range(inside).next().is_some();
             if base < replay_from && (has_swallowed || found != listed.copied().unwrap_or_default())
             {
                 doubted_below = doubted_below.max(self.end_of(i));
             }
         }
-        self.aborts.is_kept |= listing.has_known_aborts || self.producers.has_transactions();
+        self.aborts.is_kept |= self.aborts.known.is_some() || self.producers.has_transactions();
         self.aborts.has_unwritten = self.aborts.is_kept;
         self.aborts.doubted_below = doubted_below.min(replay_from);
-        Ok(complete.end > self.log_end_offset)
+        Ok(())
     }
 
-    fn read_known_aborts(&self) -> Result<Option<KnownAborts>, Error> {
-        let path = self.dir.join(NAME);
-        match self.disk().read(&path, SMALL_FILE_BYTES_MAX) {
-            Ok(bytes) => Ok(KnownAborts::decode(&bytes)),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(Error::io(&path, error)),
-        }
-    }
-
-    /// Call it before the log gets batches whose aborts are not indexed. Durable on return, because `known-aborts` would
-    /// vouch for them after a crash.
-    pub(super) fn doubt_aborts_below(&mut self, end: Offset) -> Result<(), Error> {
+    /// Call it before the log gets batches whose aborts are not indexed, and sync the manifest. It would vouch for them after a crash.
+    pub(super) fn doubt_aborts_below(&mut self, end: Offset) {
         self.aborts.doubted_below = self.aborts.doubted_below.max(end);
-        let path = self.dir.join(NAME);
-        self.disk().remove(&path).map_err(|e| Error::io(&path, e))?;
-        self.sync_names()
+        self.aborts.known = self.aborts.known.take().map(|_| KnownAborts::default());
+        self.record();
     }
 
     /// Called after the segments have changed, or one has got its index.
@@ -230,58 +166,41 @@ impl Log {
         true
     }
 
-    /// Writes `known-aborts` after the log has lost records, or removes it: it must not vouch for offsets that get
-    /// other records. `end` is the log's end.
-    ///
-    /// # Errors
-    /// If the file can be neither written nor removed.
-    pub(super) fn vouch_for_aborts(&mut self, end: Offset) -> Result<(), Error> {
-        if self.try_to_vouch_for_aborts(end) {
-            return Ok(());
-        }
-        let path = self.dir.join(NAME);
-        self.disk().remove(&path).map_err(|e| Error::io(&path, e))
-    }
-
-    /// Writes all entries, and then `known-aborts` as of `end`, which is the log's end. The next flush syncs them.
-    /// Returns `false` if the former file stays. The next start believes it as far as it still matches.
-    pub(super) fn try_to_vouch_for_aborts(&mut self, end: Offset) -> bool {
+    /// Writes all entries, and has the manifest vouch for them as of `end`, which is the log's end. The next flush syncs them.
+    pub(super) fn vouch_for_aborts(&mut self, end: Offset) {
         if !self.aborts.is_kept {
-            return true;
+            return;
         }
         self.mark_names();
+        self.is_manifest_behind = true;
         if !self.try_to_write_aborts() {
-            return false;
+            // A start believes the former digests as far as they match, but they must not cover offsets that get other records.
+            self.aborts.known = Some(
+                self.aborts
+                    .known
+                    .take()
+                    .filter(|known| known.end_offset <= end)
+                    .unwrap_or_default(),
+            );
+            return;
         }
+        let mut segments = Vec::new();
         for segment in self.aborts.segments.iter().flat_map(|it| it.iter()) {
             if segment.take_unsynced_aborts() {
                 (self.unsynced.files).insert(segment.path(LogFileKind::TransactionIndex));
             }
+            let AbortIndexDigest { count, checksum } = segment.tally_of_aborts();
+            segments.extend((count > 0).then_some(SegmentAborts {
+                base_offset: segment.base_offset(),
+                count,
+                checksum,
+            }));
         }
-        let path = self.dir.join(NAME);
-        if let Err(error) = self.disk().replace(&path, &self.known_aborts(end), false) {
-            tracing::warn!(
-                path = %path.display(),
-                %error,
-                "cannot write the list of aborted transactions"
-            );
-            return false;
-        }
-        self.unsynced.files.insert(path);
-        true
-    }
-
-    fn known_aborts(&self, end: Offset) -> Vec<u8> {
-        // Missing segments may come back, with markers and without their index.
-        let missing = self.ends_of_missing().into_iter();
-        let start = missing.fold(self.aborts.doubted_below, Offset::max);
-        let segments = self.aborts.segments.iter().flat_map(|it| it.iter());
-        let tallies = segments.map(|it| (it.base_offset(), it.tally_of_aborts()));
-        let known = KnownAborts {
-            complete: start..end,
-            tallies: tallies.filter(|(_, tally)| tally.count > 0).collect(),
-        };
-        known.encode()
+        self.aborts.known = Some(KnownAborts {
+            start_offset: self.aborts.doubted_below,
+            end_offset: end,
+            segments,
+        });
     }
 
     fn replace_aborts(&mut self, entries: &[AbortedTransaction]) {
@@ -292,7 +211,7 @@ impl Log {
         }
         self.aborts.doubted_below = 0;
         self.on_aborts_changed();
-        self.try_to_vouch_for_aborts(self.log_end_offset);
+        self.vouch_for_aborts(self.log_end_offset);
     }
 }
 
@@ -345,7 +264,7 @@ impl LogReader {
         mode: SegmentReadMode,
     ) -> Result<Vec<AbortedTransaction>, AbortSearchError> {
         // After a start, every log without transactions is doubted up to its last snapshot. None of them is scanned.
-        let from = match read.first_offset < self.aborts_doubted_below {
+        let from = match read.first_offset < self.aborts_doubted_below || !self.lost.is_empty() {
             true => first_transactional(&read.bytes),
             false => Some(read.first_offset),
         };
@@ -365,12 +284,22 @@ impl LogReader {
         }
         let segments = self.aborting_segments.as_deref().unwrap_or_default();
         let first = segments.partition_point(|it| it.base_offset() <= from);
+        let lost = self.lost.first_from(from);
         let mut search = AbortedSearch::new(from, end);
         for segment in segments.iter().skip(first.saturating_sub(1)) {
-            if search.is_complete() {
+            if search.is_complete()
+                || lost
+                    .as_ref()
+                    .is_some_and(|lost| lost.start <= segment.base_offset())
+            {
                 break;
             }
             segment.search_aborts(&mut search, mode)?;
+        }
+        if let Some(lost) = lost.filter(|_| !search.is_complete()) {
+            let reason =
+                format!("the lost records at offsets {lost:?} may have aborted a transaction");
+            return Err(AbortSearchError::Read(Error::Invalid(reason).into()));
         }
         Ok(search.finish())
     }
@@ -380,7 +309,7 @@ impl LogReader {
 ///
 /// # Errors
 /// [`ReadError::Changed`] if the log was truncated since the compaction began, because outcomes may be open again;
-/// or if it may lack markers.
+/// or if it has lost records, which may be markers.
 pub(crate) fn aborted_for_cleaning(
     log: &Mutex<Log>,
     from: Offset,
@@ -388,7 +317,7 @@ pub(crate) fn aborted_for_cleaning(
 ) -> Result<Vec<AbortedTransaction>, ReadError> {
     let search = || {
         let reader = match log.lock() {
-            log if log.is_cleaning_outdated() || log.may_lack_markers() => {
+            log if log.is_cleaning_outdated() || !log.integrity().allows(ReplicaDuty::Compact) => {
                 return Err(AbortSearchError::Read(ReadError::Changed));
             }
             log => log.reader(),

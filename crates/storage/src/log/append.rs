@@ -19,6 +19,7 @@ use types::{LeaderEpoch, TimestampMs};
 use super::reserve::BlockReservation;
 use super::{AppendInfo, EpochsFile, Log, ValidatedBatch};
 use crate::epochs::LeaderEpochCache;
+use crate::integrity::ReplicaDuty;
 use crate::producers::{AppendDecision, producer_of};
 use crate::{AppendError, AppendOrigin, Error};
 
@@ -101,9 +102,12 @@ impl Log {
         })
     }
 
-    /// Checks that the log is online, and has seen no later leader.
+    /// Checks that the log is online, may lead, and has seen no later leader.
     pub(super) fn check_leader_epoch(&self, epoch: LeaderEpoch) -> Result<(), AppendError> {
         self.check_online()?;
+        if !self.state_without_segments().allows(ReplicaDuty::Lead) {
+            return Err(Error::Invalid("the log has lost records at its end".to_owned()).into());
+        }
         let latest = self.epochs.latest();
         if epoch < latest {
             return Err(AppendError::StaleLeaderEpoch { epoch, latest });
@@ -238,7 +242,7 @@ impl Log {
             });
         }
         let offset = first.base_offset();
-        if (self.lost().iter()).any(|lost| lost.start <= last.last_offset && offset < lost.end) {
+        if self.lost().overlaps(&(offset..last.last_offset + 1)) {
             return Err(AppendError::RetryOfMissing { offset });
         }
         let log_append_time = placed
@@ -336,7 +340,6 @@ impl Log {
         };
         self.reserve_space(size_of(placed))?;
         self.create_folder()
-            .and_then(|()| self.allow_gaps_before(placed))
             .map_err(|error| self.dir_state.on_error(error))?;
         let now_ms = self.now_ms();
         let max_timestamp = placed.iter().map(|p| p.header.max_timestamp).max();
@@ -349,7 +352,10 @@ impl Log {
         rolled.map_err(|error| self.dir_state.on_error(error))?;
         let former_epochs = self.note_epochs(placed)?;
         let position = self.active_segment().size_bytes();
-        if let Err(error) = self.write_parts(placed, now_ms) {
+        if let Err(error) = self
+            .announce(placed)
+            .and_then(|()| self.write_parts(placed, now_ms))
+        {
             // With epochs beyond its end, the log would reject these batches when they are sent again.
             if let Some(epochs) = former_epochs {
                 self.epochs = epochs;
@@ -359,7 +365,24 @@ impl Log {
         }
         self.log_end_offset = last.header.next_offset();
         self.update_state(placed, position, now_ms);
+        self.check_invariants();
         Ok(())
+    }
+
+    /// Writes the manifest if the batches have a gap or a new epoch. A start would take either for damage.
+    fn announce(&mut self, placed: &[PlacedBatch<'_>]) -> Result<(), Error> {
+        let mut end = self.log_end_offset;
+        for PlacedBatch { header, .. } in placed {
+            if header.base_offset > end {
+                (self.gaps_end, self.is_manifest_behind) = (header.next_offset(), true);
+            }
+            end = header.next_offset();
+        }
+        if self.is_manifest_behind {
+            self.write_manifest()
+        } else {
+            Ok(())
+        }
     }
 
     /// Refuses records if they would take the last of the disk, unless their blocks are reserved already.
@@ -384,12 +407,17 @@ impl Log {
         let former = self.epochs.clone();
         let mut epochs = former.clone();
         for PlacedBatch { header, .. } in placed {
+            self.copy_leader_epochs(
+                &mut epochs,
+                header.partition_leader_epoch,
+                header.base_offset + 1,
+            );
             if header.partition_leader_epoch > epochs.latest() {
                 epochs.assign(header.partition_leader_epoch, header.base_offset);
             }
         }
         if self.epochs_file == EpochsFile::Due {
-            self.epochs = epochs;
+            (self.epochs, self.is_manifest_behind) = (epochs, true);
         } else {
             self.set_epochs(epochs)?;
         }
@@ -413,8 +441,7 @@ impl Log {
         let file = segment.open_file();
         let file = file.map_err(|e| self.dir_state.on_error(Error::io(&path(), e)))?;
         let Err(error) = segment.write(&*file, &mut parts) else {
-            segment.publish(size_of(placed), now_ms);
-            self.unsynced.appended_bytes += size_of(placed);
+            segment.publish(placed.iter().map(|batch| &batch.header), now_ms);
             self.has_new_records = true;
             self.note_chores();
             return Ok(());

@@ -1,11 +1,11 @@
 //! Extends a tiered log at its start, with records that were only in the bucket.
 //!
 //! ```text
-//!  begin_backfill ─► write … ─► finish ─► prepend ─► lower_log_start ─► [checkpoint the log start offset]
+//!  begin_backfill ─► write … ─► finish ─► prepend ─► lower_log_start ─► [store the log start offset]
 //!  ….cleaned files, without the log's lock   renamed
 //! ```
 //!
-//! Until the checkpoint has the lower offset, a start may remove the new segment again, as it would a deleted one.
+//! Until the manifest has the lower offset, a start may remove the new segment again, as it would a deleted one.
 
 use std::io::IoSlice;
 use std::ops::Range;
@@ -22,6 +22,7 @@ use super::{CleanedFiles, Log};
 use crate::disk::write_all_at;
 use crate::epochs::LeaderEpochCache;
 use crate::files::names::{self, LogFileKind};
+use crate::manifest::SegmentEntry;
 use crate::segment::{BuiltIndexes, IndexBuilder, LogSegment, SegmentIndexes};
 use crate::{Error, free_space};
 
@@ -30,10 +31,9 @@ use crate::{Error, free_space};
 pub struct BackfillSegment {
     files: CleanedFiles,
     offsets: Range<Offset>,
-    /// The exclusive end of the batches so far.
-    next_offset: Offset,
+    /// The batches so far.
+    entry: SegmentEntry,
     last_epoch: LeaderEpoch,
-    size_bytes: u64,
     modified_ms: TimestampMs,
     builder: IndexBuilder,
     indexes: BuiltIndexes,
@@ -45,18 +45,19 @@ impl BackfillSegment {
     /// # Errors
     /// If a batch is corrupt or does not continue the segment, or the disk returns an error.
     pub fn write(&mut self, batches: &Bytes) -> Result<(), Error> {
+        let (start, mut entry) = (self.entry.size_bytes, self.entry);
         let mut length = 0;
         for batch in split_batches(batches.clone()) {
             let batch = batch.map_err(invalid)?;
-            let (header, position) = (&batch.header, self.size_bytes + length as u64);
+            let (header, position) = (&batch.header, entry.size_bytes);
             if header.base_offset >= self.offsets.end {
                 break;
             }
             batch.check_crc().map_err(invalid)?;
-            if header.base_offset < self.next_offset || header.next_offset() > self.offsets.end {
+            if header.base_offset < entry.end_offset || header.next_offset() > self.offsets.end {
                 return Err(invalid(format!(
                     "the batch at offset {} does not lie between the offsets {} and {}",
-                    header.base_offset, self.next_offset, self.offsets.end
+                    header.base_offset, entry.end_offset, self.offsets.end
                 )));
             }
             if header.last_offset() - self.offsets.start > RELATIVE_OFFSET_MAX {
@@ -68,15 +69,15 @@ impl BackfillSegment {
             if let Some(entries) = self.builder.on_batch(position, header) {
                 self.indexes.push(entries);
             }
-            (self.next_offset, self.last_epoch) =
-                (header.next_offset(), header.partition_leader_epoch);
+            entry.push(header);
+            self.last_epoch = header.partition_leader_epoch;
             length += batch.bytes.len();
         }
         if length > 0 {
             let parts = &mut [IoSlice::new(&batches[..length])];
-            write_all_at(&*self.files.log, parts, self.size_bytes)
+            write_all_at(&*self.files.log, parts, start)
                 .map_err(|error| Error::io(&self.files.dir, error))?;
-            self.size_bytes += length as u64;
+            self.entry = entry;
         }
         Ok(())
     }
@@ -87,7 +88,7 @@ impl BackfillSegment {
     /// If the disk returns an error.
     pub fn finish(&mut self) -> Result<(), Error> {
         // Recovery accepts a gap that is wider than a segment can be.
-        if (1..=RELATIVE_OFFSET_MAX).contains(&(self.offsets.end - self.next_offset)) {
+        if (1..=RELATIVE_OFFSET_MAX).contains(&(self.offsets.end - self.entry.end_offset)) {
             self.write(&gap_batch(
                 self.offsets.end,
                 self.last_epoch,
@@ -138,9 +139,8 @@ impl Log {
         Ok(BackfillSegment {
             files: self.create_cleaned(base_offset)?,
             offsets,
-            next_offset: base_offset,
+            entry: SegmentEntry::empty(base_offset),
             last_epoch: LeaderEpoch::NONE,
-            size_bytes: 0,
             modified_ms,
             builder: IndexBuilder::new(base_offset, self.config.index_interval_bytes),
             indexes: BuiltIndexes::default(),
@@ -164,7 +164,8 @@ impl Log {
             return Ok(false);
         }
         // The segment has no index of aborted transactions, so the first read that needs one scans the log.
-        self.doubt_aborts_below(end)?;
+        self.doubt_aborts_below(end);
+        self.dir_state.sync_manifest()?;
         self.truncation_count += 1;
         if let Err(error) = self.rename_backfill(base) {
             self.remove_segment_files(base)?;
@@ -173,13 +174,20 @@ impl Log {
         let mut indexes = SegmentIndexes::of_files(self.disk(), &self.dir, base, 0, 0);
         indexes.offsets.trust(&backfill.indexes.offsets);
         indexes.times.trust(&backfill.indexes.times);
-        let (size, modified_ms) = (backfill.size_bytes, backfill.modified_ms);
-        let segment = LogSegment::new(self.disk(), &self.dir, base, size, modified_ms, indexes);
-        segment.set_known_end(backfill.next_offset);
+        let (size, modified_ms) = (backfill.entry.size_bytes, backfill.modified_ms);
+        let segment = LogSegment::new(
+            self.disk(),
+            &self.dir,
+            backfill.entry,
+            size,
+            modified_ms,
+            indexes,
+        );
+        segment.damage.trust_headers();
         self.change_segments(|segments| segments.insert(0, Arc::new(segment)));
-        self.forget_missing(base..end);
-        self.note_segments();
-        self.try_to_vouch_for_aborts(self.log_end_offset);
+        self.damage.lost.remove(base..end);
+        self.note_chores();
+        self.vouch_for_aborts(self.log_end_offset);
         Ok(true)
     }
 
@@ -208,6 +216,7 @@ impl Log {
             epochs.truncate_start(offset);
             self.set_epochs(epochs)?;
             self.log_start_offset = offset;
+            self.note_chores();
         }
         Ok(self.first_base_offset())
     }
@@ -216,8 +225,7 @@ impl Log {
     /// started again at a later offset since the segment was chosen.
     fn continues_at(&self, end: Offset) -> bool {
         let first = self.first_base_offset();
-        let covers = |lost: &Range<Offset>| lost.contains(&end) && first <= lost.end;
-        end == first || (end < first && self.lost().iter().any(covers))
+        end == first || (end < first && self.lost().covers(&(end..first)))
     }
 
     /// Whether retention has taken out a segment whose files it has not removed yet. They may have the names of the new one.

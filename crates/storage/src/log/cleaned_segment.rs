@@ -4,12 +4,13 @@ use std::io::{self, IoSlice};
 use std::sync::Arc;
 
 use protocol::records::BatchHeader;
-use types::{Offset, TimestampMs};
+use types::TimestampMs;
 
 use crate::cleaner_throttler::{CleanerThrottler, CleaningAborted};
 use crate::disk::{DiskFile, write_all_at};
 use crate::files::names::LogFileKind;
 use crate::log::{CleanedFiles, SegmentGroup};
+use crate::manifest::SegmentEntry;
 use crate::segment::abort_index::encode_aborts;
 use crate::segment::{BuiltIndexes, IndexBuilder, LogSegment, SegmentIndexes};
 use crate::{AbortedTransaction, Error, LogConfig, free_space};
@@ -30,11 +31,10 @@ pub(crate) struct CleanedSegment {
     indexes: BuiltIndexes,
     /// The aborted transactions of the markers written so far.
     pub(crate) aborts: Vec<AbortedTransaction>,
-    /// Bytes of the batches so far, and how many of them are in the file.
-    size_bytes: u64,
+    /// The batches so far.
+    pub(crate) entry: SegmentEntry,
+    /// How many of their bytes are in the file.
     written_bytes: u64,
-    /// The offset after the last batch so far.
-    end_offset: Offset,
     buffer: Vec<u8>,
     buffer_bytes: usize,
 }
@@ -51,9 +51,8 @@ impl CleanedSegment {
             builder: IndexBuilder::new(group.base_offset, config.index_interval_bytes),
             indexes: BuiltIndexes::default(),
             aborts: Vec::new(),
-            size_bytes: 0,
+            entry: SegmentEntry::empty(group.base_offset),
             written_bytes: 0,
-            end_offset: group.base_offset,
             buffer: Vec::new(),
             buffer_bytes,
         }
@@ -97,8 +96,8 @@ impl CleanedSegment {
         let path = segment.path(LogFileKind::Log);
         let from = segment.file().map_err(|e| Error::io(&path, e))?;
         let mut buffer = vec![0; COPY_BYTES];
-        while self.written_bytes < self.size_bytes {
-            let rest = self.size_bytes - self.written_bytes;
+        while self.written_bytes < self.entry.size_bytes {
+            let rest = self.entry.size_bytes - self.written_bytes;
             let step = usize::try_from(rest).unwrap_or(COPY_BYTES).min(COPY_BYTES);
             let buffer = &mut buffer[..step];
             let read = from.read_at(buffer, self.written_bytes);
@@ -119,15 +118,14 @@ impl CleanedSegment {
         bytes: &[u8],
         throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
-        if let Some(entries) = self.builder.on_batch(self.size_bytes, header) {
+        if let Some(entries) = self.builder.on_batch(self.entry.size_bytes, header) {
             self.indexes.push(entries);
         }
-        self.size_bytes += bytes.len() as u64;
-        self.end_offset = header.next_offset();
+        self.entry.push(header);
         if self.is_unchanged() {
             return Ok(());
         }
-        if self.size_bytes > SIZE_BYTES_MAX {
+        if self.entry.size_bytes > SIZE_BYTES_MAX {
             let reason = "a rewritten segment would be larger than 2 GiB".to_owned();
             return Err(Error::Invalid(reason).into());
         }
@@ -187,22 +185,22 @@ impl CleanedSegment {
         let mut indexes = SegmentIndexes::of_files(like.disk(), like.dir(), base, 0, 0);
         indexes.offsets.trust(&self.indexes.offsets);
         indexes.times.trust(&self.indexes.times);
-        let size = self.size_bytes;
+        let size = self.entry.size_bytes;
         let segment = LogSegment::new(
             like.disk(),
             like.dir(),
-            base,
+            self.entry,
             size,
             like.modified_ms(),
             indexes,
         );
-        segment.set_known_end(self.end_offset);
+        segment.damage.trust_headers();
         segment.trust_aborts(&self.aborts);
         segment
     }
 
     pub(crate) fn size_bytes(&self) -> u64 {
-        self.size_bytes
+        self.entry.size_bytes
     }
 }
 

@@ -11,13 +11,14 @@
 //! The clean offset only says where the next compaction begins. If it is lost, that begins at the log start and reads
 //! more than necessary.
 
-use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use types::{Offset, TimestampMs};
 
 use super::Log;
+use crate::integrity::ReplicaDuty;
+use crate::manifest::SegmentReplacement;
 use crate::producers::LastBatches;
 use crate::segment::LogSegment;
 use crate::{Error, LogConfig, SegmentTimes};
@@ -55,7 +56,7 @@ pub struct CompactionProgress {
 #[derive(Debug, Default)]
 pub(super) struct LogCleaningState {
     /// Below this offset no key has two records. Exclusive; `None` before the first compaction.
-    clean_offset: Option<Offset>,
+    pub(super) clean_offset: Option<Offset>,
     /// Whether the log is being compacted or repaired.
     pub(super) is_running: bool,
     /// The log's `truncation_count` when the compaction began.
@@ -64,6 +65,8 @@ pub(super) struct LogCleaningState {
     uncleanable: Option<String>,
     /// The compacted segment that waits as `.swap` to replace the old ones.
     pub(super) pending: Option<PendingSwap>,
+    /// The same segment for the manifest, from before it is renamed.
+    pub(super) replacement: Option<SegmentReplacement>,
     /// Alive while the log is being copied to another directory.
     pub(super) pause: Weak<()>,
 }
@@ -85,8 +88,6 @@ pub(crate) struct CleaningView {
     pub(crate) first_dirty_offset: Offset,
     /// The segment with this offset, and all later ones, must not be compacted.
     limit_offset: Offset,
-    /// Base offsets of segments that must not be merged with the segment before them.
-    apart: Vec<Offset>,
 }
 
 impl Log {
@@ -96,24 +97,16 @@ impl Log {
         self.cleaning.clean_offset
     }
 
-    /// `None` before the first compaction. A gap limits the result, because it may hide tombstones that compaction has not
-    /// applied. The `unrecoverable` ranges, which no replica has, do not.
+    /// `None` before the first compaction. Missing offsets limit the result, because their repair may bring back values whose
+    /// tombstones this log has applied.
     #[must_use]
-    pub fn compaction_progress(
-        &self,
-        unrecoverable: &[Range<Offset>],
-    ) -> Option<CompactionProgress> {
-        let mut gaps = self.lost();
-        gaps.retain(|gap| {
-            !unrecoverable
-                .iter()
-                .any(|range| range.start <= gap.start && gap.end <= range.end)
-        });
+    pub fn compaction_progress(&self) -> Option<CompactionProgress> {
+        let missing_from = self
+            .missing()
+            .first_from(0)
+            .map_or(Offset::MAX, |missing| missing.start);
         Some(CompactionProgress {
-            clean_offset: gaps
-                .iter()
-                .map(|gap| gap.start)
-                .fold(self.clean_offset()?, Offset::min),
+            clean_offset: self.clean_offset()?.min(missing_from),
             generation: self.truncation_count,
         })
     }
@@ -134,15 +127,6 @@ impl Log {
     pub(super) fn continue_cleaning(&mut self, former: &LogCleaningState) {
         self.cleaning.is_running = former.is_running;
         self.cleaning.began_after = former.began_after;
-        if let Some(offset) = former.clean_offset {
-            self.restore_clean_offset(offset);
-        }
-    }
-
-    /// Takes over the clean offset from the checkpoint, limited by the end of the log.
-    pub(crate) fn restore_clean_offset(&mut self, offset: Offset) {
-        let max = self.clean_offset_max.min(self.recovery_point);
-        self.cleaning.clean_offset = Some(offset.min(max)).filter(|offset| *offset >= 0);
     }
 
     /// Lowers the clean offset when the log is truncated or repaired at `end`. That may remove a damaged segment, so
@@ -154,22 +138,14 @@ impl Log {
         }
     }
 
-    /// Whether segments are missing that may have markers. Aborted records would then pass for committed, and replace
-    /// the values of their keys for good.
-    pub(super) fn may_lack_markers(&self) -> bool {
-        self.aborts.is_kept && !self.lost().is_empty() && !self.missing.files.is_empty()
-    }
-
-    /// What compaction can work on; `None` if the log is not compacted, is offline, cannot be compacted, may lack
-    /// markers, or is being compacted or moved.
+    /// What compaction can work on; `None` if the log is not compacted, is offline or incomplete, cannot be compacted,
+    /// or is being compacted or moved.
     pub(crate) fn cleaning_view(&self, high_watermark: Offset) -> Option<CleaningView> {
         let cleaning = &self.cleaning;
         let is_excluded = cleaning.is_running
             || cleaning.uncleanable.is_some()
-            || cleaning.pause.strong_count() > 0
-            // A rewrite would turn a truncated segment into an ordinary gap.
-            || (self.config.compact && self.is_damaged());
-        if !self.config.compact || is_excluded || self.is_offline() || self.may_lack_markers() {
+            || cleaning.pause.strong_count() > 0;
+        if !self.config.compact || is_excluded || !self.integrity().allows(ReplicaDuty::Compact) {
             return None;
         }
         let clean_offset = cleaning.clean_offset.unwrap_or(0);
@@ -181,9 +157,8 @@ impl Log {
             // that a power failure cannot take back.
             limit_offset: self
                 .last_stable_offset(high_watermark)
-                .min(self.recovery_point)
+                .min(self.synced.base_offset)
                 .min(self.undurable_transaction.unwrap_or(Offset::MAX)),
-            apart: self.ends_of_missing(),
         })
     }
 
@@ -214,6 +189,7 @@ impl Log {
         self.cleaning.is_running = false;
         if clean_offset.is_some() && !self.is_cleaning_outdated() {
             self.cleaning.clean_offset = clean_offset;
+            self.note_chores();
         }
     }
 
@@ -232,17 +208,6 @@ impl Log {
 }
 
 impl CleaningView {
-    /// Whether the segment with this base offset may be merged with the one before. Not if segments are missing between
-    /// them: the gap would no longer be visible, and the files may be put back.
-    pub(crate) fn may_join(&self, base_offset: Offset) -> bool {
-        !self.apart.contains(&base_offset)
-    }
-
-    /// Whether segments are missing. They may come back, with records whose markers are then needed.
-    pub(crate) fn has_missing(&self) -> bool {
-        !self.apart.is_empty()
-    }
-
     /// Only records below this offset may be compacted. It is the base offset of a segment.
     ///
     /// # Errors
@@ -273,11 +238,7 @@ impl CleaningView {
         if lag_ms <= 0 || end <= self.first_dirty_offset {
             return Ok(false);
         }
-        let times = SegmentTimes {
-            largest_timestamp: segment.max_of_time_index()?.map(|max| max.timestamp),
-            modified: segment.modified_ms(),
-        };
-        Ok(times.newest(now_ms) > now_ms.saturating_sub(lag_ms))
+        Ok(SegmentTimes::of(segment)?.newest(now_ms) > now_ms.saturating_sub(lag_ms))
     }
 
     /// How much there is to compact; `None` if nothing.

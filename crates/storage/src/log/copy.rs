@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use types::{LeaderEpoch, Offset};
 
-use super::{EPOCHS_FILE, LogReader, aborts, gap_limit, known_segments, producer_expiry};
+use super::{EPOCHS_FILE, LogReader, producer_expiry};
 use crate::Error;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskFile, write_all_at};
@@ -24,12 +24,7 @@ const CHUNK_BYTES: u64 = 1 << 20;
 /// A larger backlog of unsynced bytes would delay the syncs of the target's other logs.
 const UNSYNCED_BYTES_MAX: u64 = 16 << 20;
 /// The copied files that have no offset in their name. The leader epochs are written from memory.
-const NAMED_FILES: [&str; 4] = [
-    partition_metadata::NAME,
-    known_segments::NAME,
-    aborts::NAME,
-    producer_expiry::NAME,
-];
+const NAMED_FILES: [&str; 2] = [partition_metadata::NAME, producer_expiry::NAME];
 
 /// The progress of one segment.
 #[derive(Debug, Clone)]
@@ -163,7 +158,7 @@ impl LogCopy {
                 Some((_, LogFileKind::Log)) => continue,
                 Some((base, kind)) => self.auxiliary_size(base, kind) == Some(entry.size_bytes),
                 None if NAMED_FILES.contains(&entry.name.as_str()) => false,
-                None if gap_limit::is_file(&entry.name) => false,
+
                 None => continue,
             };
             if !is_copied {

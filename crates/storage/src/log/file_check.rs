@@ -1,15 +1,20 @@
 //! Finds the segments whose files were removed while the log is in use.
 
 use std::io::ErrorKind;
+use std::iter::successors;
+use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use types::Offset;
 
 use super::Log;
+use super::listing::ListedSegment;
 use crate::files::names::LogFileKind;
+use crate::manifest::SegmentEntry;
 use crate::segment::LogSegment;
 
-/// Removes the segments without a file from the log: [`Log::missing`] then includes their offsets. Waits for the disk,
+/// Removes the segments without a file from the log: [`Log::integrity`] then includes their offsets. Waits for the disk,
 /// but does not hold the log's lock meanwhile.
 pub fn find_lost_files(log: &Mutex<Log>) {
     let mut gone = match log.lock() {
@@ -23,6 +28,35 @@ pub fn find_lost_files(log: &Mutex<Log>) {
     });
     if !gone.is_empty() {
         log.lock().remove_lost_segments(&gone);
+    }
+}
+
+/// Has the log opened again if the files of a lost range are back and complete. Waits for the disk without the log's lock.
+pub(crate) fn find_returned_files(shared: &Mutex<Log>) {
+    let (lost, disk, dir) = match shared.lock() {
+        log if log.is_offline() || log.damage.lost.is_empty() => return,
+        log => (
+            log.damage.lost.clone(),
+            Arc::clone(log.disk()),
+            Arc::clone(&log.dir),
+        ),
+    };
+    // An incomplete file may still be being copied.
+    let end_of_file = |base: Offset| {
+        let segment =
+            ListedSegment::default().to_segment(&disk, &dir, SegmentEntry::imported(base, 0));
+        let size_bytes = segment.file().and_then(|file| file.len()).ok()?;
+        segment.scan_entry(size_bytes, |_| true).ok()?.known_end()
+    };
+    let is_back = |offsets: &Range<Offset>| {
+        successors(Some(offsets.start), |base| end_of_file(*base)).any(|end| end == offsets.end)
+    };
+    if lost.as_slice().iter().any(is_back) {
+        let mut log = shared.lock();
+        if log.damage.lost == lost && !log.is_offline() {
+            tracing::info!(partition = %log.topic_partition, "missing segments are back; reopening the log");
+            let _refusal = log.stay_offline("missing segments are back".to_owned());
+        }
     }
 }
 
@@ -48,9 +82,13 @@ impl Log {
         let bases = self.segments.iter().map(|segment| segment.base_offset());
         let segments = self.segments.iter().zip(bases.skip(1));
         let lost = segments.filter(|(segment, _)| is_gone(segment) && !segment.is_empty());
-        let lost: Vec<_> = lost.map(|(it, end)| it.base_offset()..end).collect();
+        let lost: Vec<_> = lost
+            .map(|(it, end)| it.base_offset()..it.known_end().unwrap_or(end))
+            .collect();
         self.change_segments(|segments| segments.retain(|segment| !is_gone(segment)));
         self.unsynced.sealed.retain(|segment| !is_gone(segment));
-        self.add_missing_files(lost);
+        lost.into_iter()
+            .for_each(|offsets| self.damage.lost.insert(offsets));
+        self.note_chores();
     }
 }

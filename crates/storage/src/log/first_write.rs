@@ -53,7 +53,7 @@ impl Log {
         self.epochs_file = EpochsFile::Due;
         // Counted only after the folder exists, because a sync of the directory covers all folders counted before.
         self.unsynced.folder = Some(self.dir_state.note_folder());
-        self.note_if_missing();
+        self.is_manifest_behind = true;
         Ok(())
     }
 

@@ -23,6 +23,7 @@ use crate::dir_state::DirState;
 use crate::disk::Disk;
 use crate::files::names::LogFileKind;
 use crate::files::partition_metadata;
+use crate::manifest::SegmentEntry;
 use crate::producers::snapshot;
 use crate::segment::LogSegment;
 
@@ -60,7 +61,8 @@ pub struct FlushJob {
     dir_state: DirState,
     segments: Vec<Arc<LogSegment>>,
     unsynced: Unsynced,
-    up_to: Offset,
+    /// The active segment when the flush began.
+    up_to: SegmentEntry,
     /// First offset of the oldest transaction that is open there.
     open_transaction: Option<Offset>,
     truncation_count: u64,
@@ -101,7 +103,13 @@ impl FlushJob {
             Err(error) if error.is_not_found() && self.is_retired.load(Ordering::Acquire) => Ok(()),
             // The folder or a file in it was removed from outside. That affects only this log, not its disk.
             Err(error) if error.is_not_found() => Err(error),
-            Err(error) if error.is_short_of_resources() => Err(error),
+            // Only a write of the manifest fails for lack of space, and loses nothing.
+            Err(error)
+                if error.is_short_of_resources()
+                    || (error.is_disk_full() && !error.is_failed_sync()) =>
+            {
+                Err(error)
+            }
             Err(error) => Err(self.dir_state.fail(format!("fsync failed: {error}"))),
             // Another sync may have failed meanwhile.
             Ok(()) => self.dir_state.check(),
@@ -136,7 +144,10 @@ impl FlushJob {
         }
         folder.map_or(Ok(()), |number| {
             self.dir_state.sync_folder(&self.disk, number)
-        })
+        })?;
+        let manifest = self.dir_state.manifest();
+        let synced = manifest.sync_up_to(self.unsynced.manifest_count);
+        synced.map_err(|error| Error::io(manifest.path(), error))
     }
 
     fn sync_file(&self, path: &Path) -> Result<(), Error> {
@@ -149,7 +160,7 @@ impl FlushJob {
 
 impl Unsynced {
     fn add(&mut self, other: Self) {
-        self.appended_bytes += other.appended_bytes;
+        self.manifest_count = self.manifest_count.max(other.manifest_count);
         self.names |= other.names;
         self.epochs |= other.epochs;
         self.sealed.extend(other.sealed);
@@ -159,15 +170,21 @@ impl Unsynced {
 }
 
 impl Log {
-    /// Makes everything appended so far durable, and moves the recovery point. Blocks for the disk.
+    /// Makes everything appended so far durable, moves the recovery point, and stores that in the manifest. Blocks for the disk.
     ///
     /// # Errors
     /// A failed fsync takes the whole log directory offline. After [`Error::Io`] nothing is lost: call it again.
     pub fn flush(&mut self) -> Result<(), Error> {
+        self.flush_and_record()?;
+        self.dir_state.sync_manifest()
+    }
+
+    pub(super) fn flush_and_record(&mut self) -> Result<(), Error> {
         if let Some(job) = self.begin_flush()? {
             let result = job.run();
             self.finish_flush(job, result)?;
         }
+        self.record();
         Ok(())
     }
 
@@ -178,9 +195,7 @@ impl Log {
     /// If the log is offline.
     pub fn begin_flush(&mut self) -> Result<Option<FlushJob>, Error> {
         self.check_online()?;
-        if self.missing.is_list_due {
-            self.note_segments();
-        }
+
         if self.recovery_point >= self.log_end_offset && self.unsynced.is_empty() {
             return Ok(None);
         }
@@ -210,7 +225,7 @@ impl Log {
                 .cloned()
                 .collect(),
             unsynced: self.syncing.unsynced.clone(),
-            up_to: self.log_end_offset,
+            up_to: self.active_segment().entry(),
             open_transaction: self.producers.first_open_offset(),
             truncation_count: self.truncation_count,
             is_retired: Arc::clone(&self.is_retired),
@@ -233,12 +248,11 @@ impl Log {
             }
             self.note_chores();
         } else if job.truncation_count == self.truncation_count {
-            if job.up_to >= self.recovery_point {
-                self.recovery_point = job.up_to;
+            let place = |entry: SegmentEntry| (entry.base_offset, entry.size_bytes);
+            if place(job.up_to) >= place(self.synced) {
+                (self.synced, self.recovery_point) = (job.up_to, job.up_to.end_offset);
                 self.undurable_transaction = job.open_transaction;
             }
-            self.dir_state.note_synced(job.unsynced.appended_bytes);
-            self.maybe_remove_previous_list();
         }
         run
     }
@@ -249,10 +263,10 @@ impl Log {
         self.dir_state.sync_pacer().has_backlog()
     }
 
-    /// Whether housekeeping has work to do for this log: a flush, a list of segments to write, or files to remove.
+    /// Whether housekeeping has work to do for this log: a flush, or files to remove.
     pub(crate) fn has_chores(&self) -> bool {
         let is_behind = self.recovery_point < self.log_end_offset || !self.unsynced.is_empty();
-        !self.is_offline() && (is_behind || self.missing.is_list_due || !self.removals.is_empty())
+        !self.is_offline() && (is_behind || !self.removals.is_empty())
     }
 
     /// Tells housekeeping that it has work to do for this log.
@@ -343,7 +357,7 @@ impl Log {
         if since_bytes < self.snapshot_due_bytes {
             return false;
         }
-        let size_bytes = (snapshot::size_bytes(&self.producers) + self.known_aborts_bytes()) as u64;
+        let size_bytes = (snapshot::size_bytes(&self.producers)) as u64;
         let due_bytes = size_bytes * RECORD_BYTES_PER_SNAPSHOT_BYTE;
         let is_due = size_bytes <= SMALL_SNAPSHOT_BYTES_MAX || since_bytes >= due_bytes;
         // The margin lets the records catch up with a snapshot that keeps growing.
@@ -383,8 +397,14 @@ impl Log {
     /// # Errors
     /// As [`Log::flush`]. The log then does not count as cleanly closed.
     pub fn close(&mut self) -> Result<(), Error> {
+        self.close_in_directory()?;
+        self.dir_state.sync_manifest()
+    }
+
+    /// As [`close`](Self::close), but the caller syncs the manifest.
+    pub(crate) fn close_in_directory(&mut self) -> Result<(), Error> {
         self.complete_files(CloseMode::AsKafka)?;
-        self.flush()?;
+        self.flush_and_record()?;
         self.close_files();
         self.offline = Some("the log was closed".to_owned());
         Ok(())

@@ -7,19 +7,19 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs, TopicId};
 
-use super::gap_limit;
+use super::import::is_side_file;
 use super::swap_recovery::finish_swaps;
 use crate::Error;
 use crate::disk::{DirEntry, Disk, write_all_at};
 use crate::files::names::{self, LogFileKind};
 use crate::files::{SMALL_FILE_BYTES_MAX, partition_metadata};
+use crate::manifest::{LogManifest, SegmentEntry};
 use crate::segment::{LogSegment, SegmentIndexes};
 
 /// The files of a log at rest, beside those with an offset in their name.
-const USUAL_FILES: [&str; 4] = [
+const USUAL_FILES: [&str; 3] = [
     partition_metadata::NAME,
     super::EPOCHS_FILE,
-    super::known_segments::NAME,
     super::producer_expiry::NAME,
 ];
 
@@ -40,16 +40,27 @@ impl ListedSegment {
         (offsets, self.time_index_bytes.unwrap_or(0) / 12)
     }
 
-    /// The segment, with all of its files trusted.
+    /// The segment, whose index files are trusted. Bytes beyond the size of `entry` are no part of it.
     pub(super) fn to_segment(
         self,
         disk: &Arc<dyn Disk>,
         dir: &Arc<Path>,
-        base: Offset,
+        entry: SegmentEntry,
     ) -> LogSegment {
         let (offsets, times) = self.entry_counts();
-        let indexes = SegmentIndexes::of_files(disk, dir, base, offsets, times);
-        LogSegment::new(disk, dir, base, self.size_bytes, self.modified_ms, indexes)
+        let indexes = SegmentIndexes::of_files(disk, dir, entry.base_offset, offsets, times);
+        let segment = LogSegment::new(
+            disk,
+            dir,
+            entry,
+            self.size_bytes.min(entry.size_bytes),
+            self.modified_ms,
+            indexes,
+        );
+        if self.size_bytes != entry.size_bytes {
+            segment.damage.mark_found();
+        }
+        segment
     }
 
     /// Whether the index files, judged by their sizes, may belong to a sealed segment, whose time index has at least
@@ -67,12 +78,10 @@ impl ListedSegment {
 pub(super) struct LogFolderListing {
     pub(super) segments: BTreeMap<Offset, ListedSegment>,
     pub(super) snapshots: BTreeSet<Offset>,
-    pub(super) gap_limit: Option<Offset>,
+    /// The names of the files that only an import reads.
+    pub(super) side_files: Vec<String>,
     pub(super) has_epochs: bool,
-    pub(super) has_known_segments: bool,
-    pub(super) has_previous_known_segments: bool,
-    pub(super) has_known_aborts: bool,
-    pub(super) has_lowered: bool,
+
     pub(super) has_producer_expiry: bool,
 }
 
@@ -105,7 +114,7 @@ impl LogFolderListing {
     pub(super) fn of_settled(entries: &[DirEntry]) -> Option<Self> {
         let is_usual = |entry: &DirEntry| match names::parse(&entry.name) {
             Some((_, kind)) => kind != LogFileKind::TransactionIndex,
-            None => USUAL_FILES.contains(&entry.name.as_str()) || gap_limit::is_file(&entry.name),
+            None => USUAL_FILES.contains(&entry.name.as_str()),
         };
         let mut listing = Self::default();
         entries.iter().for_each(|entry| listing.note(entry));
@@ -142,13 +151,10 @@ impl LogFolderListing {
         if entry.name == super::EPOCHS_FILE {
             self.has_epochs = true;
         }
-        self.has_known_segments |= entry.name == super::known_segments::NAME;
-        self.has_previous_known_segments |= entry.name == super::known_segments::PREVIOUS_NAME;
-        self.has_known_aborts |= entry.name == super::aborts::NAME;
         self.has_producer_expiry |= entry.name == super::producer_expiry::NAME;
-        self.has_lowered |= entry.name == super::lowered_offsets::NAME;
-        // A move that was retried can leave an earlier file too.
-        self.gap_limit = self.gap_limit.max(gap_limit::parse(&entry.name));
+        if is_side_file(&entry.name) {
+            self.side_files.push(entry.name.clone());
+        }
         let Some((offset, kind)) = names::parse(&entry.name) else {
             return;
         };
@@ -166,12 +172,11 @@ impl LogFolderListing {
     }
 }
 
-/// The file of the gap limit has its suffix only so that other versions remove it.
 fn is_leftover(name: &str) -> bool {
     [names::DELETED, names::CLEANED, names::TEMPORARY]
         .iter()
         .any(|suffix| name.ends_with(suffix))
-        && !gap_limit::is_file(name)
+        && !is_side_file(name)
 }
 
 fn remove(disk: &Arc<dyn Disk>, dir: &Path, name: &str) -> Result<(), Error> {
@@ -231,6 +236,30 @@ pub(super) fn write_topic_id(
         }
         Error::io(&path, error)
     })
+}
+
+/// Whether the last segment that the manifest lists, and that has a file, ends with the batch that it names. That tells a damaged
+/// topic id from the folder of another topic.
+pub(crate) fn is_folder_of(
+    disk: &Arc<dyn Disk>,
+    dir: &Path,
+    manifest: &LogManifest,
+) -> Result<bool, Error> {
+    let dir = Arc::from(dir);
+    for entry in manifest
+        .segments
+        .iter()
+        .rev()
+        .filter(|entry| entry.size_bytes > 0)
+    {
+        let segment = ListedSegment::default().to_segment(disk, &dir, *entry);
+        match segment.scan_entry(entry.size_bytes, |_| true) {
+            Ok(found) => return Ok(entry.matches(&found)),
+            Err(error) if error.is_not_found() || matches!(error, Error::Corrupt { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(false)
 }
 
 /// The topic id in a partition's folder. `None` if there is none: the folder is older than topic ids, or the machine

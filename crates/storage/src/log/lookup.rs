@@ -6,7 +6,6 @@ use std::sync::Arc;
 use types::{Offset, TimestampMs};
 
 use super::{Log, LogReader, TimestampOffset};
-use crate::epochs::LeaderEpochCache;
 use crate::segment::LogSegment;
 use crate::segment::timestamps::{MaxBatch, TimestampSearchRange};
 use crate::{Error, ReadError};
@@ -72,17 +71,17 @@ impl LogReader {
         up_to: Offset,
     ) -> Result<Option<TimestampOffset>, ReadError> {
         let range = self.range(up_to);
-        // If all of a segment is in range, the last entry of its time index has its largest timestamp. So only the best
+        // If all of a segment is in range, the manifest has its largest timestamp. So only the best
         // one of these segments has to be searched.
         let mut covered: Option<(usize, &Arc<LogSegment>, TimestampMs)> = None;
         let mut best: Option<(usize, &Arc<LogSegment>, MaxBatch)> = None;
         for (index, segment) in self.in_range(range) {
             if !self.is_covered(index, segment, range) {
                 self.take_larger(&mut best, index, segment, range, false)?;
-            } else if let Some(max) = segment.max_of_time_index()?
-                && covered.is_none_or(|(_, _, best)| max.timestamp > best)
+            } else if let Some(max) = segment.max_timestamp()?
+                && covered.is_none_or(|(_, _, best)| max > best)
             {
-                covered = Some((index, segment, max.timestamp));
+                covered = Some((index, segment, max));
             }
         }
         if let Some((index, segment, timestamp)) = covered
@@ -188,14 +187,13 @@ impl LogReader {
     fn confirm_damage(&self, error: &ReadError) {
         if let ReadError::Storage(Error::Corrupt { offset, .. }) = error {
             let offset = self.log_start_offset().max(*offset);
-            let no_epochs = LeaderEpochCache::default();
-            drop(self.read_verified(offset, &no_epochs));
+
+            drop(self.read_verified(offset));
         }
     }
 }
 
 /// Whether all records of a sealed segment are older than `timestamp`.
 fn is_older(segment: &LogSegment, timestamp: TimestampMs) -> Result<bool, ReadError> {
-    let max = segment.max_of_time_index()?;
-    Ok(max.is_some_and(|max| max.timestamp < timestamp))
+    Ok(segment.max_timestamp()?.is_some_and(|max| max < timestamp))
 }

@@ -22,17 +22,20 @@ mod cleaned_segment;
 mod cleaning;
 mod copy;
 mod damage;
-mod epochs_load;
+
+mod description;
 mod file_check;
 mod first_write;
 mod flush;
-mod gap_limit;
-mod known_segments;
+mod import;
+mod invariants;
+mod stray_copy;
+
 mod listing;
 mod lookup;
-mod lowered_offsets;
+
 mod mirrored;
-mod missing_files;
+
 mod model;
 mod open;
 mod producer_expiry;
@@ -76,6 +79,8 @@ use crate::removals::DelayedRemovals;
 use crate::segment::{IndexBuilder, LogSegment};
 use crate::{Error, LogConfig};
 
+use self::damage::LogDamageState;
+use crate::manifest::SegmentEntry;
 pub use crate::segment::timestamps::TimestampOffset;
 use aborts::AbortIndexState;
 pub(crate) use aborts::aborted_for_cleaning;
@@ -86,11 +91,11 @@ pub use cleaning::{CleanableBytes, CompactionProgress};
 pub(crate) use cleaning::{CleaningReservation, CleaningView};
 pub(crate) use copy::LogCopy;
 pub use file_check::find_lost_files;
+pub(crate) use file_check::find_returned_files;
 pub(crate) use flush::CloseMode;
 pub use flush::FlushJob;
-use known_segments::MissingRanges;
-pub(crate) use listing::read_topic_id;
-use lowered_offsets::LoweredOffsets;
+pub(crate) use import::{import_lost_folder, write_known_segments};
+pub(crate) use listing::{is_folder_of, read_topic_id};
 pub use model::{
     AppendInfo, LastShutdown, LogDeps, LogOpenOptions, ReadResult, RecoveryReport, ValidatedBatch,
 };
@@ -126,8 +131,18 @@ pub struct Log {
     log_start_offset: Offset,
     log_end_offset: Offset,
     recovery_point: Offset,
-    /// See [`gap_limit`]. `None` while the folder has no such file.
-    gap_limit: Option<Offset>,
+    /// The part of a segment that ends at the recovery point, as it was when that was synced.
+    synced: SegmentEntry,
+    /// No unsynced batch that follows a gap ends beyond this offset.
+    gaps_end: Offset,
+    /// For the manifest. It exceeds the log end offset if a power failure has lost committed records.
+    high_watermark: Offset,
+    /// Whether the manifest has to be written before the next records, because a start could not verify them.
+    is_manifest_behind: bool,
+    /// The files of version 0.5.0 that were imported, and are removed once the manifest is durable.
+    side_files: Vec<String>,
+    /// The epochs that the leader has beyond this log's end.
+    leader_epochs: Vec<(LeaderEpoch, Offset)>,
     /// First offset of the oldest transaction whose marker may lie beyond the recovery point.
     undurable_transaction: Option<Offset>,
     epochs: LeaderEpochCache,
@@ -159,8 +174,6 @@ pub struct Log {
     truncation_count: u64,
     /// Files of deleted segments.
     removals: DelayedRemovals,
-    /// Limits for offsets from the directory's checkpoints, until these have the offsets of the last truncation.
-    lowered: Option<LoweredOffsets>,
     /// Why this log is offline although its directory is not: it was closed or deleted, or an operation failed
     /// half-way.
     offline: Option<String>,
@@ -171,9 +184,7 @@ pub struct Log {
     /// flushes that are under way.
     is_retired: Arc<AtomicBool>,
     cleaning: LogCleaningState,
-    /// Upper limit for the clean offset from its checkpoint, which may be older than a truncation.
-    clean_offset_max: Offset,
-    missing: MissingRanges,
+    damage: LogDamageState,
 }
 
 /// The state of the file `leader-epoch-checkpoint`.
@@ -203,16 +214,17 @@ struct Active {
     completed_at: Option<Offset>,
 }
 
-/// What the next flush must sync besides the records, and how many bytes of records.
+/// What the next flush must sync besides the records.
 #[derive(Clone, Debug, Default)]
 struct Unsynced {
-    appended_bytes: u64,
+    /// The entries of the manifest that describe these records.
+    manifest_count: u64,
     /// Whether files were created or removed.
     names: bool,
     epochs: bool,
     /// Sealed segments whose index files were written.
     sealed: Vec<Arc<LogSegment>>,
-    /// Other files that were written: aborted transactions, the list of segments, and the producer snapshots of a tiered log.
+    /// Other files that were written: aborted transactions, and the producer snapshots of a tiered log.
     files: BTreeSet<PathBuf>,
     /// Set while the partition's folder and its first files are not durable. It is the number from
     /// [`DirState::note_folder`]. An empty log is not synced because of it: the next start can create it again.
@@ -368,7 +380,28 @@ impl Log {
         Ok(())
     }
 
+    /// Takes the epochs that the leader has beyond this log's end, for the records that will be copied. Their batches may not show where
+    /// an epoch began, because compaction has removed its first ones.
+    pub fn set_leader_epochs(&mut self, epochs: Vec<(LeaderEpoch, Offset)>) {
+        self.leader_epochs = epochs;
+    }
+
+    /// Adds the leader's epochs up to `epoch_max` that begin below `end`.
+    fn copy_leader_epochs(
+        &self,
+        epochs: &mut LeaderEpochCache,
+        epoch_max: LeaderEpoch,
+        end: Offset,
+    ) {
+        for &(epoch, start) in &self.leader_epochs {
+            if epoch > epochs.latest() && epoch <= epoch_max && start < end {
+                epochs.assign(epoch, start.max(self.log_end_offset));
+            }
+        }
+    }
+
     fn defer_epochs_file(&mut self) {
+        self.is_manifest_behind = true;
         if !self.is_in_memory && self.epochs_file != EpochsFile::Due {
             self.epochs_file = EpochsFile::Deferred;
         }
@@ -376,6 +409,7 @@ impl Log {
 
     /// Writes the epochs to their file before they take effect.
     fn set_epochs(&mut self, epochs: LeaderEpochCache) -> Result<(), Error> {
+        self.is_manifest_behind = true;
         if self.is_in_memory {
             self.epochs = epochs;
             return Ok(());

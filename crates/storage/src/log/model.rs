@@ -28,7 +28,7 @@ pub enum LastShutdown {
     /// The log is scanned from the recovery point on. Only the last batch of the active segment may be incomplete.
     Killed,
     /// The logs were not closed, and it is unknown whether the machine stayed up. The log is scanned from the recovery
-    /// point on, with all checksums. Damage is refused, except at the end of the active segment.
+    /// point on, with all checksums. Only the active segment may be truncated.
     Unclean,
     /// The machine went down, and any write that was not synced may be lost. The log is scanned from the recovery point
     /// on, and may be truncated anywhere above it.
@@ -52,14 +52,18 @@ pub struct LogOpenOptions {
     pub dir: PathBuf,
     /// The partition.
     pub topic_partition: TopicPartition,
-    /// Written to `partition.metadata` if that does not exist. Opening fails if the file has another topic id.
+    /// Written to `partition.metadata` if that does not exist. Opening fails if the file has another topic id, unless the manifest has this one.
     pub topic_id: Option<TopicId>,
     /// The settings.
     pub config: LogConfig,
-    /// Records below this offset were durable, and are trusted.
+    /// From its checkpoint: records below it were durable. This and the next three offsets count only for a log that has no manifest.
     pub recovery_point: Offset,
     /// The log start offset from its checkpoint. The log may start later.
     pub log_start_offset: Offset,
+    /// The high watermark from its checkpoint.
+    pub high_watermark: Offset,
+    /// The clean offset from its checkpoint.
+    pub clean_offset: Option<Offset>,
     /// How the last process ended.
     pub shutdown: LastShutdown,
 }

@@ -36,7 +36,7 @@ impl Log {
         self.producers
             .expire(now_ms, self.config.producer_id_expiration_ms);
         // The batches that a repair restores may be those of live producers.
-        let has_seen_all = || self.missing.unreplayed_from.is_none() && self.lost().is_empty();
+        let has_seen_all = || self.damage.unreplayed_from.is_none();
         if self.producers.len() == 0 && has_seen_all() {
             let end = high_watermark.min(self.log_end_offset);
             self.producers.raise_expiry_offset(end);

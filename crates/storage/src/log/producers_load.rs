@@ -17,28 +17,14 @@ const NEWEST_SNAPSHOTS_KEPT: usize = 2;
 impl Log {
     /// Restores the producers. If a crash has lost records, new records get their offsets. The producers of the lost
     /// records must not survive: the next batch of such a producer could pass for a retry, and be acknowledged without
-    /// being written. So their snapshots are removed durably. Before that the recovery point is lowered in a file. If
-    /// this start is interrupted, the next one may not see the snapshots, but must still sync their removal, because
-    /// another power failure could bring them back.
+    /// being written. So their snapshots are removed durably.
     ///
-    /// Also opens the index of aborted transactions, and returns what [`open_aborts`](Self::open_aborts) does.
-    pub(super) fn recover_producers(&mut self, listing: &LogFolderListing) -> Result<bool, Error> {
+    /// Also opens the index of aborted transactions.
+    pub(super) fn recover_producers(&mut self, listing: &LogFolderListing) -> Result<(), Error> {
         let has_lost_records = self.snapshots.last() > Some(&self.log_end_offset);
-        if has_lost_records {
-            match self.lower_recovery_point(self.log_end_offset, false) {
-                Err(error) if error.is_disk_full() => {
-                    tracing::warn!(
-                        partition = %self.topic_partition,
-                        %error,
-                        "cannot lower the recovery point after losing records"
-                    );
-                }
-                result => result?,
-            }
-        }
         let filter = self.stored_expiry_filter(listing.has_producer_expiry);
         let from = self.load_newest_snapshot(&filter)?;
-        let is_vouched_beyond_end = self.open_aborts(listing, from)?;
+        self.open_aborts(listing, from)?;
         self.replay_producers(from, &filter, |segment, entry| {
             segment.push_abort(entry);
         })?;
@@ -46,10 +32,18 @@ impl Log {
         if self.aborts.is_kept || has_aborts || self.producers.has_transactions() {
             self.on_aborts_changed();
         }
+        if self
+            .aborts
+            .known
+            .as_ref()
+            .is_some_and(|known| known.end_offset > self.log_end_offset)
+        {
+            self.vouch_for_aborts(self.log_end_offset);
+        }
         if has_lost_records {
             self.sync_names()?;
         }
-        Ok(is_vouched_beyond_end)
+        Ok(())
     }
 
     /// Restores the producers after a truncation. The index of aborted transactions stays, because it is being read.
@@ -107,16 +101,35 @@ impl Log {
         &mut self,
         from: Offset,
         filter: &ProducerExpiryFilter,
-        on_aborted: impl FnMut(&LogSegment, AbortedTransaction),
+        mut on_aborted: impl FnMut(&LogSegment, AbortedTransaction),
     ) -> Result<(), Error> {
         let offsets = from..self.log_end_offset;
-        replay(
-            &self.segments,
-            offsets,
-            &mut self.producers,
-            filter,
-            on_aborted,
-        )?;
+        // Without a snapshot, the lost segments before the first one are missed too.
+        let seen_end = if self.snapshots.contains(&from) {
+            from
+        } else {
+            self.log_start_offset.min(from)
+        };
+        if let Some(lost) = self.damage.lost.first_from(seen_end) {
+            self.damage.note_unreplayed(lost.start.max(seen_end));
+        }
+        for segment in &self.segments[self.segment_of(from)..] {
+            match replay(
+                std::slice::from_ref(segment),
+                offsets.clone(),
+                &mut self.producers,
+                filter,
+                &mut on_aborted,
+            ) {
+                Err(Error::Corrupt { .. }) => segment.damage.mark_found(),
+                replayed => replayed?,
+            }
+            let is_replayed =
+                segment.known_end().is_none_or(|end| end > from) && !offsets.is_empty();
+            if is_replayed && segment.damage.is_found() {
+                self.damage.note_unreplayed(segment.base_offset().max(from));
+            }
+        }
         self.producers.on_rebuilt(filter);
         self.on_producers_loaded();
         self.markers_known_from = from;

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::records::split_batches;
+use protocol::records::BatchHeader;
 use types::{LeaderEpoch, Offset};
 
-use super::append::RELATIVE_OFFSET_MAX;
 use super::{Log, ReadResult};
+use crate::OffsetRanges;
 use crate::dir_state::DirState;
 use crate::epochs::LeaderEpochCache;
 use crate::files::names::LogFileKind;
@@ -27,15 +27,15 @@ pub struct LogReader {
     log_end_offset: Offset,
     verifies_crc: bool,
     is_direct: bool,
-    latest_epoch: LeaderEpoch,
+    epochs: LeaderEpochCache,
     /// See [`ReadRequest::epoch_max`].
     epoch_max: Option<LeaderEpoch>,
-    /// Kafka's compaction leaves gaps by removing whole segments.
-    may_have_gaps: bool,
     index_interval_bytes: u64,
     /// See [`AbortIndexState`](super::aborts::AbortIndexState).
     pub(super) aborting_segments: Option<Arc<[Arc<LogSegment>]>>,
     pub(super) aborts_doubted_below: Offset,
+    /// The offsets without a file, which may have had abort markers.
+    pub(super) lost: OffsetRanges,
 }
 
 impl Log {
@@ -49,12 +49,13 @@ impl Log {
             log_end_offset: self.log_end_offset,
             verifies_crc: self.config.verify_reads,
             is_direct: false,
-            latest_epoch: self.epochs.latest(),
+            epochs: self.epochs.clone(),
             epoch_max: None,
-            may_have_gaps: self.config.compact,
+
             index_interval_bytes: self.config.index_interval_bytes,
             aborting_segments: self.aborts.segments.clone(),
             aborts_doubted_below: self.aborts.doubted_below,
+            lost: self.lost(),
         }
     }
 }
@@ -90,40 +91,18 @@ impl LogReader {
     /// continue after them.
     #[must_use]
     pub fn checking_epochs(mut self) -> Self {
-        self.epoch_max = self.latest_epoch.is_known().then_some(self.latest_epoch);
+        self.epoch_max = Some(self.epochs.latest()).filter(|epoch| epoch.is_known());
         self
     }
 
     /// Reads some batches of one segment from `offset` on with all checks, whatever the log's configuration says. Returns
     /// the next offset and the batches, which end before any damage. Waits for the disk.
-    pub(super) fn read_verified(
-        &self,
-        offset: Offset,
-        epochs: &LeaderEpochCache,
-    ) -> Result<(Offset, Bytes), ReadError> {
+    pub(super) fn read_verified(&self, offset: Offset) -> Result<(Offset, Bytes), ReadError> {
         let mut reader = self.clone().checking_epochs();
         reader.is_direct = true;
         let first = reader.segments_from(offset).next();
         let (segment, end) = first.ok_or(ReadError::Changed)?;
         let read = reader.read(offset, VERIFIED_BYTES, end, true)?;
-        let mut length = 0;
-        for batch in split_batches(read.bytes.clone()).flatten() {
-            // No checksum covers the epoch. Batches that were converted from the formats v0 and v1 have none.
-            let (last, epoch) = (
-                batch.header.last_offset(),
-                batch.header.partition_leader_epoch,
-            );
-            let expected = epochs.at(last);
-            if epoch.is_known() && expected.is_known() && epoch != expected {
-                segment.damage.mark_found();
-                if length > 0 {
-                    return Ok((batch.header.base_offset, read.bytes.slice(..length)));
-                }
-                let reason = format!("offset {last} has leader epoch {epoch}, not {expected}");
-                return Err(Error::Invalid(reason).into());
-            }
-            length += batch.bytes.len();
-        }
         if read.bytes.is_empty() || read.next_offset >= end {
             segment.close();
             return Ok((end, read.bytes));
@@ -273,7 +252,7 @@ impl LogReader {
     ) -> Result<ReadResult, ReadError> {
         let mut wanted =
             self.request(mode, offset, max_bytes, max_offset_exclusive, min_one_batch)?;
-        let mut has_skipped = false;
+
         for (segment, end) in self.segments_from(offset) {
             if segment.base_offset() >= wanted.max_offset_exclusive {
                 break;
@@ -283,24 +262,56 @@ impl LogReader {
                 .read(&wanted)
                 .map_err(|error| self.on_segment_error(segment, error))?;
             if let Some(found) = found {
-                // Without compaction each segment reaches to the next one.
-                if has_skipped && !self.may_have_gaps {
-                    log_gap(segment, offset);
-                }
-                return Ok(ReadResult {
+                let is_doubted = found.is_from_disk || segment.damage.is_found();
+                let read = ReadResult {
                     bytes: found.bytes,
                     first_offset: found.first_offset,
                     next_offset: found.next_offset,
-                });
+                };
+                return if is_doubted {
+                    self.check_epochs(segment, read)
+                } else {
+                    Ok(read)
+                };
             }
-            // A mirror leaves a gap where the next batch is beyond the reach of a segment.
-            has_skipped |= end - segment.base_offset() <= RELATIVE_OFFSET_MAX;
         }
         Ok(ReadResult {
             bytes: Bytes::new(),
             first_offset: offset,
             next_offset: offset,
         })
+    }
+
+    /// Cuts the result before the first batch with a wrong leader epoch. That epoch is damaged, or the file is from before a truncation.
+    fn check_epochs(
+        &self,
+        segment: &LogSegment,
+        mut read: ReadResult,
+    ) -> Result<ReadResult, ReadError> {
+        let (mut length, mut next_offset) = (0, read.first_offset);
+        while let Some(Ok(header)) = read.bytes.get(length..).map(BatchHeader::parse) {
+            if self.epochs.contradicts(&header) {
+                segment.damage.mark_found();
+                if length == 0 {
+                    return Err(ReadError::Storage(Error::Corrupt {
+                        path: segment.path(LogFileKind::Log),
+                        position: 0,
+                        offset: header.base_offset,
+                        reason: format!(
+                            "the batch has the wrong leader epoch {}",
+                            header.partition_leader_epoch
+                        ),
+                    }));
+                }
+                read.bytes.truncate(length);
+                return Ok(ReadResult {
+                    next_offset,
+                    ..read
+                });
+            }
+            (length, next_offset) = (length + header.size_in_bytes(), header.next_offset());
+        }
+        Ok(read)
     }
 
     /// A bad sector in a closed segment damages only this replica. If the whole disk is failing, the next write shows it.
@@ -321,14 +332,4 @@ impl LogReader {
             error => error,
         }
     }
-}
-
-/// Logs a gap. The reader continues behind it as a consumer would, so without this line it would go unnoticed.
-fn log_gap(next: &LogSegment, offset: Offset) {
-    tracing::error!(
-        next = %next.path(LogFileKind::Log).display(),
-        from = offset,
-        to = next.base_offset(),
-        "a segment's files are missing; records are lost unless the topic was compacted earlier"
-    );
 }

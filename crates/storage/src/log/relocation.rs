@@ -93,8 +93,7 @@ impl Log {
     pub(crate) fn relocate(&mut self, dir: &Path, dir_state: &DirState, copy: Result<Self, Error>) {
         self.dir = dir.into();
         self.dir_state = dir_state.clone();
-        self.recovery_point = self.log_end_offset;
-        self.lowered = None;
+        (self.synced, self.recovery_point) = (self.active_segment().entry(), self.log_end_offset);
         self.is_noted = false;
         if let Err(error) = copy.and_then(|copy| self.replace_with_copy(copy)) {
             let error = dir_state.on_error(error);
@@ -108,15 +107,15 @@ impl Log {
         if reopened.log_end_offset != self.log_end_offset {
             return Err(Error::Invalid("the log end offset has changed".to_owned()));
         }
-        // The files lack pending transaction verifications, and the leader's gaps beyond the log end.
+        // The files lack pending transaction verifications.
         let producers = std::mem::take(&mut self.producers);
-        let at_leader = std::mem::take(&mut self.missing.at_leader);
+
         let markers_known_from = self.markers_known_from;
         self.replace_reopened(reopened);
         self.producers = producers;
         self.count_producers();
         self.markers_known_from = markers_known_from;
-        self.note_missing_at_leader(&at_leader);
+
         Ok(())
     }
 }

@@ -33,10 +33,7 @@ impl Log {
     pub(crate) fn on_lost_files(&mut self) {
         if !self.is_offline() && !self.is_retired.load(Ordering::Acquire) {
             let dir = self.dir.display();
-            let reason = format!(
-                "its directory {dir} or a file in it is missing; restore it before the next \
-                 start, or this replica loses its records"
-            );
+            let reason = format!("its directory {dir} or a file in it is missing");
             let _refusal = self.go_offline(reason);
         }
     }
@@ -60,6 +57,11 @@ impl Log {
             return None;
         }
         self.needs_reopening = false;
+        if !self.is_half_truncated {
+            self.dir_state
+                .manifest()
+                .record(&self.topic_partition, &self.describe());
+        }
         self.truncation_count += 1;
         self.segments
             .iter()
@@ -75,6 +77,8 @@ impl Log {
             config: self.config.clone(),
             recovery_point: self.recovery_point,
             log_start_offset: self.log_start_offset,
+            high_watermark: self.high_watermark,
+            clean_offset: self.clean_offset(),
             shutdown: LastShutdown::Killed,
         }
     }
@@ -83,6 +87,14 @@ impl Log {
     /// that were written. Only a log that was being truncated may differ, because its next session with the leader
     /// begins with its end offset.
     pub(crate) fn replace_reopened(&mut self, mut reopened: Self) -> bool {
+        if !self.is_half_truncated {
+            // This process knows how far the log went, even if its files are gone.
+            reopened.set_leader_epochs(self.epochs.entries().to_vec());
+            if reopened.skip_damaged(self.log_end_offset).is_ok() {
+                reopened.damage.is_end_unknown = self.damage.is_end_unknown;
+            }
+            reopened.leader_epochs = std::mem::take(&mut self.leader_epochs);
+        }
         let ends_alike = reopened.log_end_offset == self.log_end_offset;
         if !ends_alike && !self.is_half_truncated {
             return false;
@@ -101,6 +113,7 @@ impl Log {
         }
         reopened.set_config(self.config.clone());
         reopened.syncing.flush_count = self.syncing.flush_count;
+        reopened.is_manifest_behind = true;
         reopened.continue_cleaning(&self.cleaning);
         *self = Self {
             // Flushes that are under way compare these.

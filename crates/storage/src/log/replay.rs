@@ -34,7 +34,12 @@ pub(super) fn replay(
             if header.next_offset() <= offsets.start {
                 continue;
             }
-            if !header.is_control() {
+            // The flag in the header may be what is damaged.
+            let known = producers.get(header.producer_id);
+            let is_transactional = header.is_transactional()
+                || known
+                    .is_some_and(|it| it.coordinator_epoch >= 0 || it.transaction_start.is_some());
+            if !header.is_control() && !is_transactional {
                 if header.has_producer() {
                     producers.on_batch(header, header.max_timestamp);
                     producers.filter(header.producer_id, filter);
@@ -43,7 +48,7 @@ pub(super) fn replay(
             }
             let bytes = scan.read_batch(&scanned);
             let bytes = bytes.map_err(|e| segment.corrupt(e.into()))?;
-            // One flipped bit makes a commit of an abort.
+            // One flipped bit makes a commit of an abort, or begins a transaction that never ends.
             let batch = Batch::parse(&bytes).and_then(|batch| batch.check_crc().map(|()| batch));
             let batch = batch.map_err(|error| {
                 segment.corrupt(ScanStopReason::Bad {
@@ -52,7 +57,9 @@ pub(super) fn replay(
                     reason: error.to_string(),
                 })
             })?;
-            if let Ok(Some(ControlRecord::EndTxn(marker))) = batch.control_record()
+            if !header.is_control() {
+                producers.on_batch(header, header.max_timestamp);
+            } else if let Ok(Some(ControlRecord::EndTxn(marker))) = batch.control_record()
                 && let Some(entry) = producers.on_marker(header, marker, header.max_timestamp)
             {
                 on_aborted(segment, entry);

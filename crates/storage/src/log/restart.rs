@@ -3,9 +3,12 @@
 use types::Offset;
 
 use super::Log;
+use super::listing::{ListedSegment, LogFolderListing};
 use crate::Error;
 use crate::epochs::LeaderEpochCache;
+use crate::manifest::{LogManifest, LogStateEntry, SegmentEntry};
 use crate::producers::{ProducerExpiryFilter, ProducerStateManager, snapshot};
+use crate::segment::LogSegment;
 
 impl Log {
     /// Removes all records and starts again at `offset`, for a follower whose log ends below the leader's start.
@@ -17,7 +20,7 @@ impl Log {
     }
 
     /// Removes all records and starts again at `offset`, with the producers of a snapshot that was taken there. An
-    /// empty slice stands for no producers. Durable on return. A crash leaves a prefix of the old log, an empty log at
+    /// empty slice stands for no producers. Durable on return. A crash leaves the old log, an empty log at
     /// offset 0, or the new log with its producers.
     ///
     /// # Errors
@@ -70,12 +73,45 @@ impl Log {
         self.create_folder()
             .map_err(|error| self.dir_state.on_error(error))?;
         self.cancel_swap()?;
-        self.lower_recovery_point(fallback, true)
-            .map_err(|error| self.dir_state.on_error(error))?;
+        self.on_truncation(fallback);
+        self.write_fence(&self.describe_restart(fallback))?;
         // An open file would keep its disk space.
         self.close_files();
         let result = self.replace_files(offset, producers);
         result.map_err(|error| self.on_failed_truncation(error))
+    }
+
+    /// The fence for the removal of all segments. A start that finds it completes the removal, and begins at `offset`.
+    pub(super) fn describe_restart(&self, offset: Offset) -> LogManifest {
+        LogManifest {
+            topic_id: self.topic_id,
+            state: LogStateEntry {
+                log_start_offset: offset,
+                is_restarting: true,
+                is_end_unknown: self.damage.is_end_unknown,
+                accepted_loss_epoch: self.damage.accepted_loss_epoch.map(|epoch| epoch.0),
+                ..LogStateEntry::default()
+            },
+            segments: vec![SegmentEntry::empty(offset)],
+            ..LogManifest::default()
+        }
+    }
+
+    /// Completes a restart at `offset` that was interrupted. Durable on return.
+    pub(super) fn finish_restart(
+        &mut self,
+        listing: &mut LogFolderListing,
+        offset: Offset,
+    ) -> Result<(), Error> {
+        for base in std::mem::take(&mut listing.segments).into_keys() {
+            self.remove_segment_files(base)?;
+        }
+        for snapshot in std::mem::take(&mut listing.snapshots) {
+            self.remove_snapshot(snapshot)?;
+        }
+        LogSegment::create(self.disk(), &self.dir, offset, self.now_ms())?;
+        listing.segments.insert(offset, ListedSegment::default());
+        self.sync_names()
     }
 
     fn replace_files(
@@ -87,17 +123,19 @@ impl Log {
         for snapshot in std::mem::take(&mut self.snapshots) {
             self.remove_snapshot(snapshot)?;
         }
-        self.forget_segments(offset)?;
+        self.damage.truncate(0);
+        self.gaps_end = 0;
         if let Some(producers) = &producers {
             // The snapshot is durable before the segment exists.
             self.write_snapshot_file(offset, &snapshot::encode(producers), true)?;
         }
         self.start_empty(offset)?;
-        self.note_if_missing();
+        self.epochs = LeaderEpochCache::default();
+
         self.adopt_producers(producers.unwrap_or_default());
         self.aborts.doubted_below = 0;
-        self.vouch_for_aborts(offset)?;
         self.set_epochs(LeaderEpochCache::default())?;
+        self.vouch_for_aborts(offset);
         self.flush()
     }
 

@@ -13,6 +13,7 @@ use types::{Offset, TimestampMs};
 use super::Log;
 use crate::Error;
 use crate::files::names::{self, LogFileKind};
+use crate::integrity::ReplicaDuty;
 use crate::segment::LogSegment;
 
 /// A record's timestamp may be this far ahead of the clock and still counts as right. It is the default of
@@ -47,6 +48,13 @@ impl From<TimestampMs> for RetentionTime {
 }
 
 impl SegmentTimes {
+    pub(super) fn of(segment: &LogSegment) -> Result<Self, Error> {
+        Ok(Self {
+            largest_timestamp: segment.max_timestamp()?,
+            modified: segment.modified_ms(),
+        })
+    }
+
     /// Whether all its records are older than `retention.ms`.
     #[must_use]
     pub fn are_older_than(self, retention_ms: i64, now: RetentionTime) -> bool {
@@ -103,10 +111,7 @@ impl Log {
                 );
             }
         }
-        let mut count = count.min(self.segments.len() - 1);
-        while count > 0 && self.is_followed_by_missing_files(count - 1) {
-            count -= 1;
-        }
+        let count = count.min(self.segments.len() - 1);
         if count == 0 {
             return Ok(Vec::new());
         }
@@ -122,14 +127,6 @@ impl Log {
         let mut retired = Vec::new();
         self.change_segments(|segments| retired.extend(segments.drain(..count).map(retire)));
         Ok(retired)
-    }
-
-    /// The age of missing segments is unknown, and other replicas may have them, so they expire with the next segment.
-    /// The one before them stays as long, because their repair replays the producers from there.
-    fn is_followed_by_missing_files(&self, index: usize) -> bool {
-        let offsets = self.segments[index].base_offset()..self.end_of(index);
-        let mut gaps = self.missing.files.iter();
-        gaps.any(|gap| offsets.contains(&gap.start) && gap.end > self.log_start_offset)
     }
 
     /// Without a snapshot at `start`, a restart or a truncation would miss the batches that are about to be deleted. A later
@@ -176,14 +173,17 @@ impl Log {
         // A start removes the segments below the offset without reading them.
         self.maybe_snapshot_before_deletion(self.segments[self.segment_of(offset)].base_offset());
         self.move_log_start(offset);
-        if self.is_trim_due() {
-            self.note_chores();
-        }
+
         Ok(true)
     }
 
     fn move_log_start(&mut self, offset: Offset) {
         self.log_start_offset = offset;
+        self.damage
+            .lost
+            .remove(0..offset.min(self.first_base_offset()));
+        self.damage.accepted.remove(0..offset);
+        self.note_chores();
         let mut epochs = self.epochs.clone();
         if !epochs.truncate_start(offset) {
             return;
@@ -223,7 +223,9 @@ impl Log {
     }
 
     fn applies_retention(&self) -> bool {
-        self.config.delete && !self.config.is_tiered
+        self.config.delete
+            && !self.config.is_tiered
+            && self.state_without_segments().allows(ReplicaDuty::Delete)
     }
 
     fn count_beyond_size(&self, high_watermark: Offset) -> usize {
@@ -251,32 +253,23 @@ impl Log {
         else {
             return Ok(0);
         };
+        // The age of lost records is unknown, and followers would delete their copies with this log's.
+        let lost_from = self
+            .lost()
+            .first_from(0)
+            .map_or(Offset::MAX, |lost| lost.start);
         let mut failed = None;
-        let count = self.count_while(|i, segment| match self.times_of(i, segment) {
-            Ok(times) => times.are_older_than(limit_ms, now) && self.end_of(i) <= high_watermark,
+        let count = self.count_while(|i, segment| match SegmentTimes::of(segment) {
+            Ok(times) => {
+                times.are_older_than(limit_ms, now)
+                    && self.end_of(i) <= high_watermark.min(lost_from)
+            }
             Err(error) => {
                 failed = Some(error);
                 false
             }
         });
         failed.map_or(Ok(count), Err)
-    }
-
-    pub(super) fn times_of(
-        &self,
-        index: usize,
-        segment: &LogSegment,
-    ) -> Result<SegmentTimes, Error> {
-        let is_active = index + 1 == self.segments.len();
-        let largest_timestamp = if is_active {
-            self.active.builder.max_timestamp()
-        } else {
-            segment.sealed_max_timestamp()?
-        };
-        Ok(SegmentTimes {
-            largest_timestamp,
-            modified: segment.modified_ms(),
-        })
     }
 
     /// Renames the files of retired segments to `….deleted`; they are removed after `file.delete.delay.ms`. The log
@@ -293,7 +286,6 @@ impl Log {
         if self.offline.is_some() {
             return Ok(());
         }
-        self.note_segments();
         for retired in retired {
             self.rename_away(&retired.segment, now_ms)?;
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use protocol::records::NO_TIMESTAMP;
 use types::{Offset, TimestampMs};
 
 use super::reserve::BlockReservation;
@@ -9,6 +10,7 @@ use super::{Active, Log};
 use crate::files::names::{self, LogFileKind};
 use crate::producers::snapshot;
 use crate::segment::index::{OffsetEntry, TimeEntry};
+use crate::segment::scan::ScanStopReason;
 use crate::segment::{IndexBuilder, LogSegment};
 use crate::{Error, roll_reserve};
 
@@ -125,8 +127,14 @@ impl Log {
         let segment = Arc::clone(self.active_segment());
         let scan = segment.scan(0, segment.base_offset());
         let mut scan = scan.map_err(|e| segment.corrupt(e.into()))?;
-        let first = scan.next().map_err(|stop| segment.corrupt(stop))?;
-        self.active.first_timestamp = first.map(|scanned| scanned.header.max_timestamp);
+        self.active.first_timestamp = match scan.next() {
+            Ok(first) => first.map(|scanned| scanned.header.max_timestamp),
+            Err(ScanStopReason::Bad { .. }) => {
+                segment.damage.mark_found();
+                Some(NO_TIMESTAMP)
+            }
+            Err(stop) => return Err(segment.corrupt(stop)),
+        };
         Ok(self.active.first_timestamp)
     }
 
@@ -150,12 +158,12 @@ impl Log {
         }
         let now_ms = self.now_ms();
         let segment = LogSegment::create(self.disk(), &self.dir, base_offset, now_ms)?;
-        self.active_segment().set_known_end(self.log_end_offset);
+
         self.change_segments(|segments| segments.push(Arc::new(segment)));
         self.log_end_offset = base_offset;
         self.mark_names();
         self.start_active(base_offset, now_ms);
-        self.note_rolled_segment();
+
         Ok(())
     }
 
@@ -209,7 +217,7 @@ impl Log {
     /// Writes a snapshot of the producers as of the log's end, from which recovery can start. Not synced here,
     /// because it can be rebuilt from the log.
     pub(super) fn write_producer_snapshot(&mut self, offset: Offset) -> Result<(), Error> {
-        self.try_to_vouch_for_aborts(offset);
+        self.vouch_for_aborts(offset);
         self.write_snapshot_file(offset, &snapshot::encode(&self.producers), false)
     }
 

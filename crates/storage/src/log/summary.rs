@@ -9,14 +9,15 @@ use std::sync::Arc;
 
 use bytes::{Buf, BufMut};
 use twox_hash::XxHash3_64;
-use types::{LeaderEpoch, Offset, TimestampMs, TopicId, Uuid};
+use types::TimestampMs;
 
-use super::known_segments::{self, KnownSegments};
+use super::listing::ListedSegment;
 use super::listing::LogFolderListing;
 use super::{EpochsFile, LastShutdown, Log, LogDeps, LogOpenOptions};
 use crate::dir_state::DirState;
 use crate::disk::DirEntry;
 use crate::epochs::LeaderEpochCache;
+use crate::manifest::LogManifest;
 use crate::producers::{ProducerExpiryFilter, snapshot};
 use crate::segment::IndexBuilder;
 use crate::segment::index::{IndexEnd, IndexEntry, OffsetEntry, TimeEntry};
@@ -28,35 +29,33 @@ const PRODUCERS_MAX: usize = 256;
 #[derive(Debug)]
 pub(crate) struct LogStateSummary {
     listing: LogFolderListing,
-    pub(crate) topic_id: TopicId,
-    log_start_offset: Offset,
-    log_end_offset: Offset,
+    pub(crate) manifest: LogManifest,
     /// The ends of the active segment's indexes.
     index_ends: (IndexEnd<OffsetEntry>, IndexEnd<TimeEntry>),
     bytes_since_entry: u64,
     max_timestamp: Option<TimeEntry>,
     epochs_file: EpochsFile,
-    epochs: LeaderEpochCache,
     /// A valid producer snapshot at the log end offset.
     producers: Vec<u8>,
 }
 
 impl LogStateSummary {
-    /// `None` unless the bytes were made for a folder with just these files.
-    pub(crate) fn of_folder(mut bytes: &[u8], files: &[DirEntry]) -> Option<Self> {
+    /// `None` unless the bytes were made for a folder with just these files, and these are as the manifest says.
+    pub(crate) fn of_folder(
+        mut bytes: &[u8],
+        files: &[DirEntry],
+        manifest: LogManifest,
+    ) -> Option<Self> {
         let bytes = &mut bytes;
-        if bytes.try_get_u64().ok()? != fingerprint(files) {
+        let listing = LogFolderListing::of_settled(files)?;
+        if bytes.try_get_u64().ok()? != fingerprint(files) || !is_settled(&manifest, &listing) {
             return None;
         }
-        let topic_id = TopicId(Uuid::from_bytes(bytes.try_get_u128().ok()?.to_be_bytes()));
-        let (log_start_offset, log_end_offset) =
-            (bytes.try_get_i64().ok()?, bytes.try_get_i64().ok()?);
+        let log_end_offset = manifest.segments.last()?.end_offset;
         let none = ProducerExpiryFilter::open_transactions();
         Some(Self {
-            listing: LogFolderListing::of_settled(files)?,
-            topic_id,
-            log_start_offset,
-            log_end_offset,
+            listing,
+            manifest,
             index_ends: (take_end(bytes)?, take_end(bytes)?),
             bytes_since_entry: bytes.try_get_u64().ok()?,
             max_timestamp: take_entry(bytes)?,
@@ -64,18 +63,11 @@ impl LogStateSummary {
                 0 => EpochsFile::Deferred,
                 _ => EpochsFile::Current,
             },
-            epochs: take_epochs(bytes)?,
+
             producers: snapshot::decode_filtered(bytes, log_end_offset, &none)
                 .map(|_| bytes.to_vec())
                 .ok()?,
         })
-    }
-
-    /// Whether the directory's checkpoints agree. They are written at other times, and may be older or newer.
-    pub(crate) fn fits(&self, options: &LogOpenOptions) -> bool {
-        let first = self.listing.segments.keys().next().copied().unwrap_or(0);
-        options.log_start_offset.max(first) == self.log_start_offset
-            && options.recovery_point <= self.log_end_offset
     }
 }
 
@@ -89,7 +81,6 @@ impl Log {
             && !(self.is_offline() || self.has_chores() || self.active.is_torn)
             && self.syncing.flush_count == 0
             && self.unsynced.folder.is_none()
-            && self.lowered.is_none()
             // A start has to give these blocks back.
             && !self.active.reservation.has(active.size_bytes() + 1)
     }
@@ -109,61 +100,48 @@ impl Log {
 
         let mut out = Vec::new();
         out.put_u64(fingerprint(files));
-        out.put_slice(self.topic_id?.0.as_bytes());
-        out.put_i64(self.log_start_offset);
-        out.put_i64(self.log_end_offset);
+
         let indexes = self.active_segment().indexes.read();
         put_end(&mut out, indexes.offsets.end()?);
         put_end(&mut out, indexes.times.end()?);
         out.put_u64(self.active.builder.bytes_since_entry());
         put_entry(&mut out, self.active.builder.max());
         out.put_u8(is_file_current.into());
-        out.put_u32(epochs.entries().len().try_into().ok()?);
-        for (epoch, start) in epochs.entries() {
-            out.put_i32(epoch.0);
-            out.put_i64(*start);
-        }
+
         out.extend(snapshot::encode(&self.producers));
         Some(out)
     }
 
     /// Whether these files are the whole log, and a start would have nothing to repair or remove.
     fn is_all_in(&self, listing: &LogFolderListing) -> bool {
-        let listed = listing.segments.iter();
-        let listed = listed.map(|(base, it)| (*base, it.size_bytes));
-        let own = self.segments.iter();
         let indexes = self.active_segment().indexes.read();
         let counts = listing
             .segments
             .values()
             .next_back()
-            .map(|it| it.entry_counts());
-        let second = self.segments.get(1);
-        listed.eq(own.map(|it| (it.base_offset(), it.size_bytes())))
+            .map(ListedSegment::entry_counts);
+        is_settled(&self.describe_all(), listing)
             && counts.is_some_and(|it| it.0 >= indexes.offsets.len() && it.1 >= indexes.times.len())
-            && second.is_none_or(|it| it.base_offset() > self.log_start_offset)
             && !(self.aborts.is_kept || self.producers.has_transactions())
             && self.producers.len() <= PRODUCERS_MAX
-            && self.missing.files.is_empty()
-            && self.missing.at_leader.is_empty()
-            && self.missing.unreplayed_from.is_none()
     }
 
-    /// Opens a log without reading more than its list of segments. The summary must [fit](LogStateSummary::fits).
+    /// Opens a log without reading its files.
     pub(crate) fn of_summary(
         summary: LogStateSummary,
         options: LogOpenOptions,
         deps: LogDeps,
         dir_state: DirState,
     ) -> Self {
-        let (listing, end) = (summary.listing, summary.log_end_offset);
+        let (listing, manifest) = (summary.listing, summary.manifest);
+        let synced = manifest.segments.last().copied().unwrap_or_default();
+        let end = synced.end_offset;
         let are_indexes_synced = options.shutdown == LastShutdown::Clean;
         let mut log = Self {
-            log_start_offset: summary.log_start_offset,
             log_end_offset: end,
             recovery_point: end,
-            gap_limit: listing.gap_limit,
-            epochs: summary.epochs,
+            synced,
+            epochs: LeaderEpochCache::from_entries(manifest.epochs.clone()).unwrap_or_default(),
             epochs_file: summary.epochs_file,
             markers_known_from: end,
             snapshots: listing.snapshots,
@@ -172,22 +150,18 @@ impl Log {
         };
         // As after a start from a snapshot of the producers at the log's end.
         log.aborts.doubted_below = end;
-        log.missing.has_list = listing.has_known_segments;
-        let listed = listing.segments.iter();
+        log.restore_state(&manifest);
+        log.epochs.truncate_end(end);
+        let listed = listing.segments.values().zip(&manifest.segments);
         let segments =
-            listed.map(|(base, it)| Arc::new(it.to_segment(log.disk(), &log.dir, *base)));
+            listed.map(|(file, entry)| Arc::new(file.to_segment(log.disk(), &log.dir, *entry)));
         log.segments = segments.collect();
         let filter = log.stored_expiry_filter(listing.has_producer_expiry);
         log.producers =
             snapshot::decode_filtered(&summary.producers, end, &filter).unwrap_or_default();
         log.producers.on_rebuilt(&filter);
         log.on_producers_loaded();
-        if log.segments.len() > 1
-            && let Ok(Some(known)) =
-                KnownSegments::read(log.disk(), &log.dir.join(known_segments::NAME))
-        {
-            log.restore_known_ends(&known);
-        }
+
         let active = Arc::clone(log.active_segment());
         let mut indexes = active.indexes.write();
         let (offset, time) = summary.index_ends;
@@ -199,6 +173,23 @@ impl Log {
                 .after(summary.bytes_since_entry);
         log
     }
+}
+
+/// Whether the manifest lists exactly these segments, and nothing that is missing or unfinished.
+fn is_settled(manifest: &LogManifest, listing: &LogFolderListing) -> bool {
+    let listed = listing
+        .segments
+        .iter()
+        .map(|(base, file)| (*base, file.size_bytes, false));
+    let state = &manifest.state;
+    listed.eq(manifest
+        .segments
+        .iter()
+        .map(|entry| (entry.base_offset, entry.size_bytes, entry.is_damaged)))
+        && (manifest.segments.get(1))
+            .is_none_or(|second| second.base_offset > state.log_start_offset)
+        && manifest.lost.is_empty()
+        && !(state.is_outdated || state.is_restarting || state.replacement.is_some())
 }
 
 /// A hash of the names, sizes and modification times of the files.
@@ -236,15 +227,4 @@ fn take_entry<E: IndexEntry>(bytes: &mut &[u8]) -> Option<Option<E>> {
         0 => Some(None),
         _ => E::decode(bytes.split_off(..E::SIZE)?).map(Some),
     }
-}
-
-fn take_epochs(bytes: &mut &[u8]) -> Option<LeaderEpochCache> {
-    let count = bytes.try_get_u32().ok()?;
-    let entry = |_| {
-        Some((
-            LeaderEpoch(bytes.try_get_i32().ok()?),
-            bytes.try_get_i64().ok()?,
-        ))
-    };
-    LeaderEpochCache::from_entries((0..count).map(entry).collect::<Option<_>>()?)
 }

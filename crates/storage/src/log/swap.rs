@@ -1,7 +1,7 @@
 //! Replaces segments by the compacted one that was made from them.
 //!
 //! ```text
-//!  1  ….log.cleaned  ….index.cleaned  ….timeindex.cleaned      written and synced, beside the log
+//!  1  ….log.cleaned  ….index.cleaned  ….timeindex.cleaned      written and synced, beside the log; then a fence describes them
 //!  2  ….index.swap  ….timeindex.swap  ….log.swap               the swap is decided by the last of these renames
 //!  3  fsync of the directory                                   without the log's lock
 //!  4  the old files ▶ ….deleted, the new ones ▶ ….index, ….timeindex, ….log
@@ -24,8 +24,10 @@ use types::{Offset, TimestampMs};
 use super::Log;
 use super::cleaning::PendingSwap;
 use crate::Error;
+use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskFile, write_all_at};
 use crate::files::names::{self, LogFileKind};
+use crate::manifest::{SegmentEntry, SegmentReplacement};
 use crate::segment::index::IndexEntry;
 use crate::segment::{BuiltIndexes, LogSegment};
 
@@ -96,8 +98,7 @@ impl Log {
     pub(crate) fn create_cleaned(&mut self, base_offset: Offset) -> Result<CleanedFiles, Error> {
         self.check_online()?;
         self.cancel_swap()?;
-        // The new segment may have gaps, and a truncation can make it the active one.
-        self.update_gap_limit(self.active_segment().base_offset())?;
+
         Ok(CleanedFiles {
             disk: Arc::clone(self.disk()),
             dir: Arc::clone(&self.dir),
@@ -134,8 +135,10 @@ impl Log {
             tracing::warn!(
                 partition = %self.topic_partition,
                 %error,
-                "cannot roll back an unfinished compaction yet"
-            );
+                "cannot roll back an unfinished compaction yet" );
+        } else {
+            self.cleaning.replacement = None;
+            self.note_chores();
         }
         for kind in KINDS {
             let path = beside(&self.dir, base_offset, kind, names::CLEANED);
@@ -163,6 +166,24 @@ impl Log {
         is_same && first + group.segments.len() < self.segments.len()
     }
 
+    /// Ends step 1: adds the new segment to the manifest, beside those that it replaces. Sync the manifest before step 2.
+    ///
+    /// # Errors
+    /// If the log is offline.
+    pub(crate) fn announce_swap(
+        &mut self,
+        group: &SegmentGroup,
+        segment: SegmentEntry,
+    ) -> Result<DirState, Error> {
+        self.check_online()?;
+        self.cleaning.replacement = Some(SegmentReplacement {
+            segment,
+            end_offset: group.end_offset,
+        });
+        self.record();
+        Ok(self.dir_state.clone())
+    }
+
     /// Step 2. Returns `false` if the group's segments are no longer in the log.
     ///
     /// # Errors
@@ -173,7 +194,7 @@ impl Log {
         has_transactions: bool,
     ) -> Result<bool, Error> {
         self.check_online()?;
-        if !self.has_group(group) {
+        if !self.has_group(group) || self.cleaning.replacement.is_none() {
             return Ok(false);
         }
         self.cleaning.pending = Some(group.pending());
@@ -238,11 +259,11 @@ impl Log {
         self.change_segments(|segments| {
             segments.splice(replaced, [Arc::new(cleaned)]);
         });
-        self.cleaning.pending = None;
+        (self.cleaning.pending, self.cleaning.replacement) = (None, None);
         self.mark_names();
-        self.note_segments();
         self.remove_surplus_snapshots();
-        self.try_to_vouch_for_aborts(self.log_end_offset);
+        self.vouch_for_aborts(self.log_end_offset);
+        self.record();
         Ok(true)
     }
 

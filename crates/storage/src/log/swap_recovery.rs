@@ -19,6 +19,7 @@ use super::swap::beside;
 use crate::Error;
 use crate::disk::{DirEntry, Disk};
 use crate::files::names::{self, LogFileKind};
+use crate::manifest::SegmentEntry;
 use crate::segment::{LogSegment, SegmentIndexes};
 
 /// The kinds of files that a segment has besides its log file.
@@ -109,7 +110,14 @@ impl Recovery<'_> {
         let size = entry.map_or(0, |entry| entry.size_bytes);
         let file = self.disk.open(&path).map_err(|e| Error::io(&path, e))?;
         let indexes = SegmentIndexes::of_files(self.disk, self.dir, base, 0, 0);
-        let segment = LogSegment::new(self.disk, self.dir, base, size, 0, indexes);
+        let segment = LogSegment::new(
+            self.disk,
+            self.dir,
+            SegmentEntry::imported(base, size),
+            size,
+            0,
+            indexes,
+        );
         let mut scan = segment.scan_of(file, 0, base);
         while let Some(_batch) = scan
             .next()

@@ -19,7 +19,8 @@ mod damage;
 mod disk;
 mod flush;
 mod follower;
-mod gap_limit;
+mod gaps;
+mod manifest;
 mod many_segments;
 mod mirrored;
 mod missing;
@@ -31,7 +32,6 @@ mod regions;
 mod reserve;
 mod retention;
 mod room;
-mod segment_list;
 mod tiered;
 mod truncation;
 mod write_costs;
@@ -40,6 +40,20 @@ const DIR: &str = "/data/t-0";
 const NOW_MS: i64 = 1_700_000_000_000;
 const HOUR_MS: i64 = 3_600_000;
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
+
+impl Log {
+    pub(crate) fn missing_ranges(&self) -> Vec<std::ops::Range<Offset>> {
+        self.integrity().missing.as_slice().to_vec()
+    }
+
+    pub(crate) fn make_dirty(&mut self) {
+        self.cleaning.clean_offset = Some(0);
+    }
+
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.segments.iter().any(|it| it.damage.is_found())
+    }
+}
 
 /// A log on a disk in memory, with small segments and many index entries.
 struct Bench {
@@ -73,6 +87,8 @@ impl Bench {
             config: self.config.clone(),
             recovery_point,
             log_start_offset: 0,
+            high_watermark: 0,
+            clean_offset: None,
             shutdown,
         }
     }
@@ -106,6 +122,20 @@ impl Bench {
         let recovery_point = log.recovery_point();
         drop(log);
         self.open(recovery_point, LastShutdown::Unclean)
+    }
+
+    /// Leaves the folder as Kafka or an earlier version would, so that it is imported.
+    fn remove_manifest(&self) {
+        self.disk.remove(Path::new("/data/t-0.manifest")).unwrap();
+    }
+
+    /// A bench with a copy of the disk.
+    fn fork(&self) -> Self {
+        Self {
+            disk: self.disk.copy(),
+            clock: Arc::clone(&self.clock),
+            config: self.config.clone(),
+        }
     }
 
     fn path(&self, name: &str) -> PathBuf {

@@ -39,7 +39,7 @@ impl Log {
                 base_offset: segment.base_offset(),
                 end_offset: self.end_of(index),
                 bytes: segment.size_bytes(),
-                times: self.times_of(index, segment)?,
+                times: SegmentTimes::of(segment)?,
             });
         }
         Ok(summaries)

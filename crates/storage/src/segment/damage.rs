@@ -1,31 +1,57 @@
 //! Detects damage that no checksum covers: wrong offsets, wrong leader epochs, and a file that has lost its end.
 //!
-//! A gap alone proves nothing, because compaction leaves gaps, which stay when `cleanup.policy` changes. Only a
-//! contradiction counts: batches that overlap, or a file that ends before an index entry or its known end offset.
+//! A segment without gaps is verified batch by batch. One with gaps is compared with its digest as a whole, before its first read. In
+//! an imported one only a contradiction counts: batches that overlap, or a file that ends before an index entry or its known end offset.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
+use parking_lot::Mutex;
 use protocol::records::{BatchHeader, HEADER_LEN};
 use types::{LeaderEpoch, Offset};
 
+use super::scan::SegmentScan;
+use super::survey::SegmentSurvey;
 use super::{LogSegment, ReadRequest, SegmentReadMode};
 use crate::disk::is_short_of_resources;
 use crate::files::names::LogFileKind;
+use crate::manifest::SegmentEntry;
 use crate::{Error, ReadError};
 
-/// Whether a read has found damage in a segment. It is not stored: after a restart, a read finds the damage again.
+/// What is known of the damage in a segment.
 #[derive(Debug, Default)]
 pub(crate) struct SegmentDamage {
     is_found: AtomicBool,
     is_reported: AtomicBool,
-    /// See [`LogSegment::known_end`].
-    known_end: AtomicI64,
+    /// Whether the headers still have to be compared with the digest of the gaps.
+    are_headers_unchecked: AtomicBool,
+    /// Whether they differ from it, so that no offset in the file is certain.
+    are_headers_wrong: AtomicBool,
     /// One more than [`blocked_at`](Self::blocked_at), or 0.
     blocked_end: AtomicI64,
+    pub(super) survey: Mutex<Option<Arc<SegmentSurvey>>>,
 }
 
 impl SegmentDamage {
+    pub(super) fn of(entry: &SegmentEntry, size_bytes: u64) -> Self {
+        Self {
+            is_found: AtomicBool::new(entry.is_damaged || size_bytes != entry.size_bytes),
+            are_headers_unchecked: AtomicBool::new(entry.has_gaps()),
+            ..Self::default()
+        }
+    }
+
+    /// Whether a read has to [check the headers](LogSegment::check_headers) first.
+    pub(super) fn are_headers_unchecked(&self) -> bool {
+        self.are_headers_unchecked.load(Ordering::Acquire)
+    }
+
+    /// Called for a segment whose batches this process has just written or verified.
+    pub(crate) fn trust_headers(&self) {
+        self.are_headers_unchecked.store(false, Ordering::Release);
+    }
+
     pub(crate) fn mark_found(&self) {
         self.is_found.store(true, Ordering::Relaxed);
     }
@@ -91,15 +117,54 @@ impl PreviousBatch {
 }
 
 impl LogSegment {
-    /// The offset after the last batch that this closed segment was written with; `None` if it was empty, or if Kafka or
-    /// an older version closed it.
+    /// The offset after the segment's last batch; `None` if it is empty, or if it was imported without that.
     pub(crate) fn known_end(&self) -> Option<Offset> {
-        let end = self.damage.known_end.load(Ordering::Relaxed);
-        (end > self.base_offset).then_some(end)
+        self.entry.lock().known_end()
     }
 
-    pub(crate) fn set_known_end(&self, end: Offset) {
-        self.damage.known_end.store(end, Ordering::Relaxed);
+    /// Compares the headers of a segment that has gaps with their digest, once. Waits for the disk.
+    pub(crate) fn check_headers(&self) -> Result<(), Error> {
+        if !self.damage.are_headers_unchecked() {
+            return Ok(());
+        }
+        let entry = self.entry();
+        if !self.damage.are_headers_wrong.load(Ordering::Relaxed) {
+            match self.scan_entry(entry.size_bytes, |_| true) {
+                Ok(found) if entry.matches(&found) => {
+                    self.damage.trust_headers();
+                    return Ok(());
+                }
+                Ok(_) | Err(Error::Corrupt { .. }) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        self.damage.are_headers_wrong.store(true, Ordering::Relaxed);
+        self.damage.mark_found();
+        Err(Error::Corrupt {
+            path: self.path(LogFileKind::Log),
+            position: 0,
+            offset: self.base_offset,
+            reason: "its batch headers differ from the manifest".to_owned(),
+        })
+    }
+
+    /// Describes the first `size_bytes` of the file from its headers, all of which have to be `is_valid`.
+    pub(crate) fn scan_entry(
+        &self,
+        size_bytes: u64,
+        is_valid: impl Fn(&BatchHeader) -> bool,
+    ) -> Result<SegmentEntry, Error> {
+        let file = self.file().map_err(|error| self.corrupt(error.into()))?;
+        let base = self.base_offset;
+        let mut scan = SegmentScan::headers(file, base, 0, size_bytes, base);
+        let mut found = SegmentEntry::empty(base);
+        while let Some(scanned) = scan.next().map_err(|stop| self.corrupt(stop))? {
+            if !is_valid(&scanned.header) {
+                break;
+            }
+            found.push(&scanned.header);
+        }
+        Ok(found)
     }
 
     /// Whether the batch at `position` fits between its neighbours. `rest` has the bytes that were read from there on.
@@ -124,6 +189,11 @@ impl LogSegment {
         {
             return Ok(false);
         }
+        let entry = *self.entry.lock();
+        let has_predecessor = previous.epoch.is_some() || position == 0;
+        if entry.is_contiguous() && has_predecessor && header.base_offset != previous.next_offset {
+            return Ok(false);
+        }
         let is_same_epoch = |max| epoch == previous.epoch.unwrap_or(max);
         let is_continuous = header.base_offset == previous.next_offset
             && wanted.epoch_max.is_none_or(is_same_epoch);
@@ -133,12 +203,15 @@ impl LogSegment {
         let size = header.size_in_bytes();
         let is_end = |end| end == header.next_offset() || end > wanted.segment_end_offset;
         let is_last =
-            position + size as u64 >= self.size_bytes() && self.known_end().is_none_or(is_end);
+            position + size as u64 >= self.size_bytes() && entry.known_end().is_none_or(is_end);
         let next = match rest.get(size..size + HEADER_LEN) {
             Some(bytes) => BatchHeader::parse(bytes).ok(),
             None => self.header_at(position + size as u64, wanted.mode)?,
         };
         Ok(match next {
+            Some(next) if entry.is_contiguous() && !previous.confirms_offsets(header) => {
+                next.base_offset == header.next_offset()
+            }
             Some(next) => PreviousBatch::of(header).may_precede(&next, wanted),
             None => is_last || previous.confirms_offsets(header),
         })

@@ -180,15 +180,6 @@ impl<E: IndexEntry> SegmentIndex<E> {
             .copied()
     }
 
-    /// Reads the last entry into memory, unless it is there.
-    pub(crate) fn load_last(&mut self) -> io::Result<()> {
-        if self.recent.is_empty() {
-            self.recent = Vec::from_iter(self.last()?);
-            self.recent_written = self.recent.len();
-        }
-        Ok(())
-    }
-
     /// Where the index ends; `None` unless all entries are in the file and the last one is in memory.
     pub(crate) fn end(&self) -> Option<IndexEnd<E>> {
         let (count, last) = (self.written, self.recent.last().copied());

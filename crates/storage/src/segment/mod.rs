@@ -24,6 +24,7 @@ mod open_file;
 mod read;
 pub(crate) mod region;
 pub(crate) mod scan;
+pub(crate) mod survey;
 pub(crate) mod timestamps;
 mod verify;
 
@@ -40,6 +41,7 @@ use types::{Offset, TimestampMs};
 use crate::Error;
 use crate::disk::{Disk, DiskFile, WritebackPhase, write_all_at, writes_are_lost};
 use crate::files::names::{self, LogFileKind};
+use crate::manifest::SegmentEntry;
 use abort_index::AbortIndex;
 use cold_reads::ColdReadHint;
 use cursors::ReadCursors;
@@ -60,6 +62,8 @@ pub(crate) struct LogSegment {
     disk: Arc<dyn Disk>,
     dir: Arc<Path>,
     base_offset: Offset,
+    /// What the file must contain. An append changes it before it publishes the size. Locked for a few instructions only.
+    entry: Mutex<SegmentEntry>,
     /// The log file.
     file: Arc<OpenFile>,
     /// Stored after the bytes were written, loaded before they are read.
@@ -151,11 +155,11 @@ impl SegmentIndexes {
 }
 
 impl LogSegment {
-    /// A segment over a file of `size_bytes`. Reads verify all of its checksums.
+    /// A segment over a file of `size_bytes`, which should match `entry`. Reads verify all of its checksums.
     pub(crate) fn new(
         disk: &Arc<dyn Disk>,
         dir: &Arc<Path>,
-        base_offset: Offset,
+        entry: SegmentEntry,
         size_bytes: u64,
         modified_ms: TimestampMs,
         indexes: SegmentIndexes,
@@ -163,7 +167,8 @@ impl LogSegment {
         Self {
             disk: Arc::clone(disk),
             dir: Arc::clone(dir),
-            base_offset,
+            base_offset: entry.base_offset,
+            entry: Mutex::new(entry),
             file: Arc::default(),
             size_bytes: AtomicU64::new(size_bytes),
             written_back_bytes: AtomicU64::new(size_bytes),
@@ -178,7 +183,7 @@ impl LogSegment {
             indexes: RwLock::new(indexes),
             aborts: RwLock::new(None),
             cursors: ReadCursors::default(),
-            damage: SegmentDamage::default(),
+            damage: SegmentDamage::of(&entry, size_bytes),
         }
     }
 
@@ -202,7 +207,14 @@ impl LogSegment {
         now_ms: TimestampMs,
     ) -> Self {
         let indexes = SegmentIndexes::of_files(disk, dir, base_offset, 0, 0);
-        Self::new(disk, dir, base_offset, 0, now_ms, indexes)
+        Self::new(
+            disk,
+            dir,
+            SegmentEntry::empty(base_offset),
+            0,
+            now_ms,
+            indexes,
+        )
     }
 
     /// Creates the file, or empties an existing one.
@@ -226,15 +238,27 @@ impl LogSegment {
         let indexes =
             SegmentIndexes::of_files(&self.disk, &self.dir, self.base_offset, offsets, times);
         let (size, modified) = (self.size_bytes(), self.modified_ms());
-        let base = self.base_offset;
         Self {
             aborts: RwLock::new(self.aborts.read().clone()),
-            ..Self::new(&self.disk, &self.dir, base, size, modified, indexes)
+            ..Self::new(&self.disk, &self.dir, self.entry(), size, modified, indexes)
         }
     }
 
     pub(crate) fn base_offset(&self) -> Offset {
         self.base_offset
+    }
+
+    /// What the file must contain, for the manifest.
+    pub(crate) fn entry(&self) -> SegmentEntry {
+        SegmentEntry {
+            is_damaged: self.damage.is_found(),
+            ..*self.entry.lock()
+        }
+    }
+
+    /// Call it only while the log is being opened, because there are no readers then.
+    pub(crate) fn set_entry(&self, entry: SegmentEntry) {
+        *self.entry.lock() = entry;
     }
 
     pub(crate) fn disk(&self) -> &Arc<dyn Disk> {
@@ -362,10 +386,16 @@ impl LogSegment {
         file.set_modified_ms(self.modified_ms())
     }
 
-    /// Adds bytes that were written to the segment.
-    pub(crate) fn publish(&self, written_bytes: u64, now_ms: TimestampMs) {
+    /// Adds batches that were written to the segment.
+    pub(crate) fn publish<'a>(
+        &self,
+        headers: impl Iterator<Item = &'a BatchHeader>,
+        now_ms: TimestampMs,
+    ) {
+        let mut entry = self.entry.lock();
+        headers.for_each(|header| entry.push(header));
         self.modified_ms.store(now_ms, Ordering::Relaxed);
-        self.size_bytes.fetch_add(written_bytes, Ordering::Release);
+        self.size_bytes.store(entry.size_bytes, Ordering::Release);
     }
 
     /// Marks the segment as changed. Readers discard what they have read after this.
@@ -389,10 +419,16 @@ impl LogSegment {
 
     /// Scans the batch headers from `position`, which must be a batch boundary, to the end.
     pub(crate) fn scan(&self, position: u64, next_offset: Offset) -> io::Result<SegmentScan> {
-        Ok(self.scan_of(self.file()?, position, next_offset))
+        let scan = self.scan_of(self.file()?, position, next_offset);
+        // Read after the size, so it covers all batches of the scan.
+        Ok(if self.entry.lock().is_contiguous() {
+            scan.without_gaps()
+        } else {
+            scan
+        })
     }
 
-    /// The same for a file that may have another name.
+    /// The same for a file that may have another name, and gaps anywhere.
     pub(crate) fn scan_of(
         &self,
         file: Arc<dyn DiskFile>,
@@ -433,8 +469,10 @@ impl LogSegment {
     /// A scan that finds every batch with offsets from `offset` on, and begins close to it. An index entry that does
     /// not point to a batch is ignored.
     pub(crate) fn scan_near(&self, offset: Offset) -> Result<SegmentScan, Error> {
+        self.check_headers()?;
         let entry = self.indexes.read().offsets.floor(self.relative(offset));
-        let entry = entry.map_err(|e| Error::io(&self.path(LogFileKind::OffsetIndex), e))?;
+        let entry =
+            or_no_entry(entry).map_err(|e| Error::io(&self.path(LogFileKind::OffsetIndex), e))?;
         let position = match entry {
             Some(entry) if self.points_to_batch(&entry)? => entry.position,
             _ => 0,
@@ -525,5 +563,20 @@ impl LogSegment {
         };
         let result = self.open_file().and_then(sync);
         result.map_err(|e| Error::io(&self.path(LogFileKind::Log), e))
+    }
+}
+
+/// An index whose file was removed or shortened only lacks entries.
+pub(crate) fn or_no_entry<T: Default>(read: io::Result<T>) -> io::Result<T> {
+    match read {
+        Err(error)
+            if matches!(
+                error.kind(),
+                io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof
+            ) =>
+        {
+            Ok(T::default())
+        }
+        read => read,
     }
 }

@@ -57,6 +57,8 @@ pub(crate) struct FoundBatches {
     pub(crate) first_offset: Offset,
     /// Exclusive.
     pub(crate) next_offset: Offset,
+    /// Whether the bytes may have come from the disk, so that their checksums were verified.
+    pub(crate) is_from_disk: bool,
 }
 
 impl FoundBatches {
@@ -66,6 +68,7 @@ impl FoundBatches {
             bytes: Bytes::new(),
             first_offset: wanted.offset,
             next_offset: wanted.offset,
+            is_from_disk: false,
         }
     }
 }
@@ -141,6 +144,16 @@ impl LogSegment {
     }
 
     fn search(&self, wanted: &ReadRequest) -> Result<Option<FoundBatches>, ReadError> {
+        if wanted.mode == SegmentReadMode::Cached && self.damage.are_headers_unchecked() {
+            return Err(ReadError::WouldBlock);
+        }
+        self.check_headers().map_err(|error| {
+            if error.is_not_found() {
+                ReadError::Changed
+            } else {
+                error.into()
+            }
+        })?;
         let start = self.locate(wanted)?;
         let mut result = self.read_from(&start, wanted);
         let is_blocking = wanted.mode == SegmentReadMode::Blocking;
@@ -427,7 +440,8 @@ impl LogSegment {
         let mut bytes = part.of(&content.bytes);
         let mut next_offset = part.next_offset;
         let start = content.position + part.start as u64;
-        if let Some(intact) = self.verify(&bytes, start, content.disk_reads, wanted)? {
+        let verified = self.verify(&bytes, start, content.disk_reads, wanted)?;
+        if let Some(intact) = &verified {
             bytes.truncate(intact.len);
             next_offset = intact.next_offset;
         }
@@ -437,6 +451,7 @@ impl LogSegment {
             bytes,
             first_offset: part.first_offset,
             next_offset,
+            is_from_disk: verified.is_some(),
         })
     }
 

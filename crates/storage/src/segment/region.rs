@@ -54,6 +54,9 @@ struct SegmentRegion {
 impl LogSegment {
     /// The batches that [`LogSegment::read`] would return, if they are many, large, verified and in the page cache.
     pub(crate) fn find_region(self: &Arc<Self>, wanted: &ReadRequest) -> Option<RegionRead> {
+        if self.damage.is_found() || self.damage.are_headers_unchecked() {
+            return None;
+        }
         let start = self.locate(wanted).ok()?;
         let max_bytes = wanted.max_bytes as u64;
         // An index entry may point to the batch before the requested one, which can be as large as the read.

@@ -72,6 +72,10 @@ pub(crate) struct SegmentScan {
     end: u64,
     /// The lowest offset that the next batch may have.
     next_offset: Offset,
+    /// Whether each batch must begin where the one before it ends.
+    is_contiguous: bool,
+    /// Whether `next_offset` is such an end, or the beginning of the file.
+    has_predecessor: bool,
     verify: ChecksumPolicy,
     window: Vec<u8>,
     window_position: u64,
@@ -95,11 +99,25 @@ impl SegmentScan {
             position,
             end,
             next_offset,
+            is_contiguous: false,
+            has_predecessor: position == 0,
             verify: ChecksumPolicy::Nothing,
             window: Vec::new(),
             window_position: 0,
             window_bytes: WINDOW_BYTES,
         }
+    }
+
+    /// Treats a gap as damage.
+    pub(crate) fn without_gaps(mut self) -> Self {
+        self.is_contiguous = true;
+        self
+    }
+
+    /// Ends at this position at the latest.
+    pub(crate) fn up_to(mut self, position: u64) -> Self {
+        self.end = self.end.min(position).max(self.position);
+        self
     }
 
     /// Reads only one header at first.
@@ -152,16 +170,17 @@ impl SegmentScan {
         }
         self.position = scanned.end();
         self.next_offset = header.next_offset();
+        self.has_predecessor = true;
         Ok(Some(scanned))
     }
 
     /// As [`Self::next`], but stops before a batch whose base offset, which no checksum covers, has been raised. It
     /// differs from a batch after a gap in that it would fit exactly between its neighbours, or reaches beyond
-    /// `next_base`, the base offset of the next segment, or in the active segment beyond the log's `gap_limit`.
+    /// `gaps_end`. `next_base` is the base offset of the next segment.
     pub(crate) fn next_in_place(
         &mut self,
         next_base: Option<Offset>,
-        gap_limit: Offset,
+        gaps_end: Offset,
     ) -> Result<Option<ScannedBatch>, ScanStopReason> {
         let expected = self.next_offset;
         let scanned = self.next()?;
@@ -177,7 +196,7 @@ impl SegmentScan {
             next_base
         };
         let would_fit = following == Some(header.next_offset() - (header.base_offset - expected));
-        if !would_fit && header.next_offset() <= next_base.unwrap_or(gap_limit) {
+        if !would_fit && header.next_offset() <= gaps_end.min(next_base.unwrap_or(Offset::MAX)) {
             return Ok(scanned);
         }
         (self.position, self.next_offset) = (position, expected);
@@ -185,6 +204,35 @@ impl SegmentScan {
             "the batch at offset {expected} claims offset {}",
             header.base_offset
         )))
+    }
+
+    /// Whether the rest of the file is a prefix of one batch, as an interrupted write leaves it. A batch with a raised length looks
+    /// the same, but its checksum matches at its true end.
+    pub(crate) fn is_at_incomplete_batch(&self) -> io::Result<bool> {
+        let mut rest = vec![
+            0;
+            usize::try_from(self.end - self.position)
+                .unwrap_or(0)
+                .min(HEADER_LEN)
+        ];
+        self.file.read_at(&mut rest, self.position)?;
+        let header = match BatchHeader::parse(&rest) {
+            Ok(header) if header.size_in_bytes() as u64 > self.end - self.position => header,
+            _ => return Ok(rest.len() < HEADER_LEN),
+        };
+        rest.resize(usize::try_from(self.end - self.position).unwrap_or(0), 0);
+        self.file.read_at(&mut rest, self.position)?;
+        let following = header.next_offset().to_be_bytes();
+        let ends = (HEADER_LEN..=rest.len())
+            .filter(|end| *end == rest.len() || rest[*end..].starts_with(&following));
+        let (mut digest, mut from) = (Digest::new(CrcAlgorithm::Crc32Iscsi), CRC_START);
+        for end in ends {
+            digest.update(&rest[std::mem::replace(&mut from, end)..end]);
+            if digest.finalize() == u64::from(header.crc) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Reads a complete batch that was scanned.
@@ -219,7 +267,9 @@ impl SegmentScan {
                 "the batch needs {size} bytes, but the file has {rest} left"
             )));
         }
-        if header.base_offset < self.next_offset || header.last_offset_delta < 0 {
+        let is_gap =
+            self.is_contiguous && self.has_predecessor && header.base_offset > self.next_offset;
+        if header.base_offset < self.next_offset || header.last_offset_delta < 0 || is_gap {
             let (base, last) = (header.base_offset, header.last_offset());
             return Err(self.bad(format!("offsets {base} to {last} do not continue the log")));
         }

@@ -1,11 +1,14 @@
 //! Finds records by timestamp within one segment, also inside batches.
 
+use protocol::records::NO_TIMESTAMP;
 use protocol::records::{Batch, BatchError, TimestampType};
 use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::LogSegment;
 use super::index::TimeEntry;
+use super::or_no_entry;
 use super::scan::{ScanStopReason, ScannedBatch, SegmentScan};
+use crate::files::names::LogFileKind;
 use crate::{Error, ReadError};
 
 /// Compressed records are read in constant memory; this limits the time it takes.
@@ -45,21 +48,52 @@ pub(crate) struct MaxBatch {
 }
 
 impl LogSegment {
-    /// The largest timestamp of a sealed segment, from its time index.
-    pub(crate) fn max_of_time_index(&self) -> Result<Option<TimeEntry>, Error> {
-        let indexes = self.indexes.read();
-        let last = indexes.times.last();
-        last.map_err(|e| Error::io(indexes.times.path(), e))
+    /// The largest timestamp of the records; `None` if none has one. Only the first call for an imported segment reads its files.
+    pub(crate) fn max_timestamp(&self) -> Result<Option<TimestampMs>, Error> {
+        let entry = self.entry();
+        let max = match entry.max_timestamp {
+            Some(max) => max,
+            None => self.find_max_timestamp()?,
+        };
+        let mut current = self.entry.lock();
+        if current.size_bytes == entry.size_bytes {
+            current.max_timestamp = Some(max);
+        }
+        Ok((max >= 0).then_some(max))
     }
 
-    /// The same timestamp, for regular calls: only the first one reads the file.
-    pub(crate) fn sealed_max_timestamp(&self) -> Result<Option<TimestampMs>, Error> {
-        // A search that is reading the index must not delay the caller, who holds the log's lock.
-        if let Some(mut indexes) = self.indexes.try_write() {
-            let loaded = indexes.times.load_last();
-            loaded.map_err(|e| Error::io(indexes.times.path(), e))?;
+    /// The time index has no checksum, so the batches from its last entry on are read too.
+    fn find_max_timestamp(&self) -> Result<TimestampMs, Error> {
+        let last = or_no_entry(self.indexes.read().times.last());
+        let last =
+            self.confirm(last.map_err(|e| Error::io(&self.path(LogFileKind::TimeIndex), e))?)?;
+        let mut scan = self.scan_near(last.map_or(0, |entry| self.absolute(&entry)))?;
+        let mut max = NO_TIMESTAMP;
+        while let Some(scanned) = scan
+            .next()
+            .map_err(|stop| self.corrupt(stop))
+            .inspect_err(|error| self.damage.mark_if_corrupt(error))?
+        {
+            if scanned.header.record_count > 0 {
+                max = max.max(scanned.header.max_timestamp);
+            }
         }
-        Ok(self.max_of_time_index()?.map(|max| max.timestamp))
+        Ok(max)
+    }
+
+    /// The entry of the time index, if the batch at its offset has its timestamp.
+    fn confirm(&self, entry: Option<TimeEntry>) -> Result<Option<TimeEntry>, Error> {
+        let Some(entry) = entry else { return Ok(None) };
+        let offset = self.absolute(&entry);
+        let mut scan = self.scan_near(offset)?;
+        while let Some(ScannedBatch { header, .. }) =
+            scan.next().map_err(|stop| self.corrupt(stop))?
+        {
+            if header.last_offset() >= offset {
+                return Ok((header.max_timestamp == entry.timestamp).then_some(entry));
+            }
+        }
+        Ok(None)
     }
 
     /// The first record in `range` with a timestamp of `target` or later.
@@ -70,10 +104,12 @@ impl LogSegment {
     ) -> Result<Option<TimestampOffset>, ReadError> {
         let below = {
             let indexes = self.indexes.read();
-            let entry = indexes.times.floor(target);
+            let entry = or_no_entry(indexes.times.floor(target));
             entry.map_err(|e| Error::io(indexes.times.path(), e))?
         };
-        let from = below.map_or(self.base_offset(), |entry| self.absolute(&entry));
+        let from = self
+            .confirm(below)?
+            .map_or(self.base_offset(), |entry| self.absolute(&entry));
         let mut scan = self.scan_near(from.max(range.from))?;
         while let Some(scanned) = scan.next().map_err(|stop| self.corrupt(stop))? {
             let header = &scanned.header;
@@ -106,7 +142,7 @@ impl LogSegment {
         range: TimestampSearchRange,
         is_covered: bool,
     ) -> Result<Option<MaxBatch>, ReadError> {
-        let usable = self.last_entry_in(range)?;
+        let usable = self.confirm(self.last_entry_in(range)?)?;
         let from = usable.map_or(range.from, |entry| self.absolute(&entry));
         let mut scan = self.scan_near(from)?;
         let mut best: Option<MaxBatch> = None;
@@ -134,7 +170,7 @@ impl LogSegment {
             return Ok(None);
         }
         let indexes = self.indexes.read();
-        let entries = indexes.times.load();
+        let entries = or_no_entry(indexes.times.load());
         let entries = entries.map_err(|e| Error::io(indexes.times.path(), e))?;
         let mut newest_first = entries.into_iter().rev();
         Ok(newest_first.find(|entry| self.absolute(entry) < range.up_to))

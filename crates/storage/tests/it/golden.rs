@@ -42,6 +42,8 @@ fn copy(dir: &Path, wanted: impl Fn(&str) -> bool) {
 
 fn open(dir: &Path, recovery_point: Offset, shutdown: LastShutdown) -> (Log, RecoveryReport) {
     let options = LogOpenOptions {
+        high_watermark: 0,
+        clean_offset: None,
         dir: dir.to_owned(),
         topic_partition: TopicPartition::new("golden", 0),
         topic_id: None,

@@ -31,6 +31,8 @@ const CODECS: [Compression; 5] = [
 
 fn open(dir: &Path, recovery_point: i64, shutdown: LastShutdown) -> Log {
     let options = LogOpenOptions {
+        high_watermark: 0,
+        clean_offset: None,
         dir: dir.to_owned(),
         topic_partition: TopicPartition::new("t", 0),
         topic_id: Some(

@@ -4,7 +4,7 @@
 
 use proptest::prelude::*;
 use protocol::records::split_batches;
-use storage::{AppendError, LastShutdown, Log, LogConfig, ReadError};
+use storage::{AppendError, IntegrityState, LastShutdown, Log, LogConfig, ReadError};
 use types::{LeaderEpoch, Offset};
 
 use crate::support::{Bench, NOW_MS, after_failure, batch, producer_batch};
@@ -221,7 +221,9 @@ impl Pair {
 
     fn delete_with(&mut self, config: LogConfig, now_ms: i64) {
         self.log.set_config(config);
-        if let Ok(retired) = self.log.delete_old_segments(self.log_end, now_ms) {
+        if let Ok(retired) = self.log.delete_old_segments(self.log_end, now_ms)
+            && (retired.is_empty() || self.log.flush().is_ok())
+        {
             // Files that are not removed now are removed when the log is opened, because it starts after them.
             drop(self.log.remove_retired(retired, now_ms));
         }
@@ -238,7 +240,11 @@ impl Pair {
             .open(recovery_point, self.log_start, shutdown)
             .unwrap();
         self.log = opened.0;
-        assert_eq!(self.log.missing(), [], "{shutdown:?}");
+        assert_eq!(
+            self.log.integrity().state,
+            IntegrityState::Complete,
+            "{shutdown:?}"
+        );
         let end = self.log.log_end_offset();
         let lost = self.log_end - end;
         assert!(

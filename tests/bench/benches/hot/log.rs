@@ -27,6 +27,8 @@ fn open(dir: &TempDir) -> Log {
         topic_id: None,
         config: LogConfig::default(),
         recovery_point: 0,
+        high_watermark: 0,
+        clean_offset: None,
         log_start_offset: 0,
         shutdown: LastShutdown::Clean,
     };

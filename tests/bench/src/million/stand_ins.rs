@@ -159,6 +159,7 @@ fn registration(shared: &Shared, number: u8) -> RegistrationParams {
         has_offline_log_dir: false,
         previous_broker_epoch: BrokerEpoch::NONE,
         restart: v1::Restart::ProcessCrash,
+        manifest_counts: metadata::ManifestCounts::default(),
     }
 }
 

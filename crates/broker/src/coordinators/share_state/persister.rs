@@ -12,6 +12,7 @@ use std::time::Duration;
 use coordinator::share_state::{
     LeaderEpochHistory, ShareStateRequest, ShareStateResponse, ShareStateTruncation, may_be_kafkas,
 };
+use metadata::feature::RaudalVersion;
 use protocol::messages::{
     read_share_group_state, read_share_group_state_summary, write_share_group_state,
 };
@@ -55,7 +56,10 @@ pub(crate) async fn read(
             covered_epoch = covered_epoch.max(elected.ok_or(ErrorCode::NotLeaderOrFollower)?.0 - 1);
         }
         // `epoch_end` then fails if this broker has not led all the while.
-        let history = LeaderEpochHistory::new(partition.log().lock().epochs());
+        let history = match RaudalVersion::of(&state.core.image()).protects_replicas() {
+            true => LeaderEpochHistory::new(partition.log().lock().epochs()),
+            false => LeaderEpochHistory::default(),
+        };
         let end_offset = epoch_end(&partition, leader_epoch, covered_epoch)?;
         let truncation = ShareStateTruncation {
             state_epoch: summary.state_epoch,
@@ -64,7 +68,7 @@ pub(crate) async fn read(
             end_offset: end_offset.min(restored_end(state, key, summary.leader_epoch)),
             history,
         };
-        truncate(state, key, truncation).await?;
+        call(state, key, ShareStateRequest::Truncate(truncation)).await?;
         truncated = Some(partition);
     }
     let stored = call(state, key, ShareStateRequest::Read { leader_epoch }).await?;
@@ -75,21 +79,6 @@ pub(crate) async fn read(
         state.core.events.record(event);
     }
     Ok(service::read_result(key.partition, &stored))
-}
-
-async fn truncate(
-    state: &Arc<BrokerCoordinators>,
-    key: &SharePartitionKey,
-    mut truncation: ShareStateTruncation,
-) -> ShareStateResponse {
-    match call(state, key, ShareStateRequest::Truncate(truncation.clone())).await {
-        // Version 0.5.0 rejects a truncation with a history as an invalid write, and changes nothing.
-        Err(ErrorCode::InvalidRequest | ErrorCode::FencedStateEpoch) => {
-            truncation.history = LeaderEpochHistory::default();
-            call(state, key, ShareStateRequest::Truncate(truncation)).await
-        }
-        response => response,
-    }
 }
 
 /// Where the records end that a leader of `stored_epoch` can have delivered, in this leader's log.

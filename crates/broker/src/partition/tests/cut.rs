@@ -80,7 +80,7 @@ fn whoever_asks_for_a_partition_that_is_being_cut_does_not_wait_for_the_disk() {
     assert!(matches!(appended, Err(PartitionAppendError::NotLeader)));
     assert_eq!(read, Err(PartitionAccessError::NotLeader));
     assert!(matches!(opened, Err(FollowPartitionError::Busy)));
-    let followed = partition.follow(SessionId(1), 1, CARRIED);
+    let followed = partition.follow(SessionId(1), 1, CARRIED, None);
     let acked = followed.expect("in turn").expect("the first one");
     assert_eq!(acked.log_end_offset, 1);
     assert!(partition.readable_anywhere(LeaderEpoch::NONE).is_ok());
@@ -114,21 +114,32 @@ fn a_cut_that_fails_leaves_the_partition_to_others() {
     disk.plan(Some(DiskOperation::Names), 0, 1, DiskFault::Errno(24));
     assert!(partition.truncate(SessionId(1), LeaderEpoch(0), 1).is_err());
     assert_eq!(partition.log().lock().log_end_offset(), 3);
-    assert!(open(&partition, 2, 1).is_ok());
-    assert!(partition.truncate(SessionId(2), LeaderEpoch(0), 1).is_ok());
+    // The manifest has the cut already, so only reopening the log can finish it.
+    assert!(matches!(
+        open(&partition, 2, 1),
+        Err(FollowPartitionError::OutOfService)
+    ));
 }
 
 #[test]
 fn a_cut_that_fails_half_way_leaves_no_high_watermark_beyond_the_log() {
     let disk = empty_disk();
     let partition = deposed(&disk);
-    partition.follow(SessionId(1), 3, CARRIED).expect("in turn");
+    partition
+        .follow(SessionId(1), 3, CARRIED, None)
+        .expect("in turn");
     assert_eq!(partition.high_watermark(), 1);
     open(&partition, 2, 1).expect("its leader");
     let failing = DiskFault::Error(std::io::ErrorKind::StorageFull);
-    // The word about the cut is written, and the first file removed.
     disk.plan(Some(DiskOperation::Names), 4, 1, failing);
-    let failure = partition.start_at(SessionId(2), 10, None);
+    let failure = partition.cut_as_follower(
+        SessionId(2),
+        (replication::LogCut::StartAt { offset: 10 }, None),
+        None,
+    );
     assert!(failure.is_err() && partition.log().lock().is_offline());
-    assert_eq!(partition.high_watermark(), 0);
+    assert!(
+        partition.high_watermark() <= 1,
+        "the new start offset does not count yet"
+    );
 }

@@ -257,7 +257,9 @@ fn follow(
     let route = AckRoute::new(&late, 0);
     let opened = partition.open_as_follower(session, NodeId(2), epoch, route);
     let end = opened.expect("its leader").log_end_offset;
-    let at_once = partition.follow(session, end, CARRIED).expect("in turn");
+    let at_once = partition
+        .follow(session, end, CARRIED, None)
+        .expect("in turn");
     (at_once.map(|acked| acked.log_end_offset), late)
 }
 
@@ -332,7 +334,9 @@ fn a_sync_acknowledges_nothing_that_was_cut_meanwhile() {
         opened.expect("its leader");
         let cut = partition.truncate(session, LeaderEpoch(0), 1);
         assert_eq!(cut.expect("in turn").log_end_offset, 1);
-        let at_once = partition.follow(session, 1, CARRIED).expect("in turn");
+        let at_once = partition
+            .follow(session, 1, CARRIED, None)
+            .expect("in turn");
         let at_once = at_once.map(|acked| acked.log_end_offset);
         assert_eq!(at_once, Some(1), "a cut is synced");
         push(&partition, session, 1);

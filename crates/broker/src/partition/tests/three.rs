@@ -172,7 +172,7 @@ impl Cluster {
                     topic_id: partition.topic_id(),
                     partition: 0,
                     leader_epoch,
-                    leader_ranges: None,
+                    lost_end: 0,
                 });
             }
             return;
@@ -242,6 +242,7 @@ impl Cluster {
                     .open_as_follower(new, NODES[from], leader_epoch, route)
                     .map(|position| Some(report(&position)))
             }
+            WireMessageToFollower::LeaderLog { .. } => unreachable!("not sent here"),
             WireMessageToFollower::Reconcile { reconcile, .. } => match reconcile {
                 ReconcileAction::Truncate {
                     leader_epoch,
@@ -250,10 +251,15 @@ impl Cluster {
                     .truncate(session, leader_epoch, end_offset)
                     .map(|position| Some(report(&position))),
                 ReconcileAction::StartAt { offset } => partition
-                    .start_at(session, offset, None)
+                    .cut_as_follower(
+                        session,
+                        (replication::LogCut::StartAt { offset }, None),
+                        None,
+                    )
                     .map(|position| Some(report(&position))),
+                ReconcileAction::Skip { .. } => unreachable!("no log is damaged"),
                 ReconcileAction::Follow { offset, offsets } => {
-                    partition.follow(session, offset, offsets).map(ack)
+                    partition.follow(session, offset, offsets, None).map(ack)
                 }
             },
             WireMessageToFollower::Append {
@@ -289,7 +295,7 @@ impl Cluster {
         };
         let heard = match message {
             MessageToLeader::Position { position, .. } => partition
-                .on_position(NODES[to], session, &position)
+                .on_position(NODES[to], session, &position, true)
                 .map(|heard| wire.forth.push_back(say(heard))),
             MessageToLeader::Ack { acked, .. } => {
                 partition.on_ack(NODES[to], session, acked).map(drop)

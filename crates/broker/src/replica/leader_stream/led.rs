@@ -10,6 +10,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use config::ConfigValue;
 use metadata::TieringMode;
+use metadata::feature::RaudalVersion;
+use replication::LeaderLog;
 use replication::{
     AckError, FollowerAck, FollowerRejection, LeaderOffsets, LedPartitions, LogExtent,
     OpenDecision, OpenedPartition, OutboundData, OutboundRecords, PartitionKey, ReadBackoff,
@@ -22,7 +24,7 @@ use tracing::{debug, warn};
 use types::Offset;
 
 use super::LIMITS;
-use crate::partition::{FollowerConnection, Partition, RepairableGaps, ReplicationPayload};
+use crate::partition::{FollowerConnection, LostRanges, Partition, ReplicationPayload};
 use crate::replica::ReplicationState;
 use crate::replica::bucket::{live_lane, zone_of};
 use crate::zones::ZoneRelation;
@@ -106,7 +108,7 @@ impl StreamLeaderPartitions {
         &mut self,
         partition: &Partition,
         session: SessionId,
-        (reader, gaps): (&LogReader, &RepairableGaps),
+        (reader, gaps): (&LogReader, &LostRanges),
         (from, horizon): (Offset, Offset),
     ) -> OutboundData<Vec<Bytes>> {
         self.read_count += 1;
@@ -126,7 +128,7 @@ impl StreamLeaderPartitions {
         &mut self,
         partition: &Arc<Partition>,
         session: SessionId,
-        (reader, gaps): (LogReader, RepairableGaps),
+        (reader, gaps): (LogReader, LostRanges),
         from: Offset,
         bytes_max: usize,
     ) -> OutboundData<Vec<Bytes>> {
@@ -267,7 +269,6 @@ impl LedPartitions for StreamLeaderPartitions {
         Some(OpenedPartition {
             session,
             leader_epoch,
-            leader_ranges: partition.leader_ranges(),
         })
     }
 
@@ -277,6 +278,16 @@ impl LedPartitions for StreamLeaderPartitions {
 
     fn close(&mut self, partition: &Arc<Partition>, session: SessionId) {
         partition.close_stream(session);
+    }
+
+    fn leader_log(
+        &mut self,
+        partition: &Arc<Partition>,
+        position: &LogExtent,
+    ) -> Option<LeaderLog> {
+        RaudalVersion::of(&self.state.core.image())
+            .protects_replicas()
+            .then(|| partition.leader_log(position))?
     }
 
     fn restart_offset(
@@ -320,7 +331,13 @@ impl LedPartitions for StreamLeaderPartitions {
         position: &LogExtent,
     ) -> Result<ReconcileAction, AckError> {
         let follower = self.connection.follower;
-        let answer = partition.on_position(follower, session, position);
+        let (image, (topic_id, index)) = (self.state.core.image(), partition.key());
+        // A replica that a reassignment adds would replace one that may have the records.
+        let may_skip = RaudalVersion::of(&image).protects_replicas()
+            && image
+                .partition(topic_id, index)
+                .is_some_and(|known| !known.adding_replicas.contains(&follower));
+        let answer = partition.on_position(follower, session, position, may_skip);
         let partition = partition.topic_partition();
         match &answer {
             Ok(answer) => {
@@ -371,6 +388,14 @@ impl LedPartitions for StreamLeaderPartitions {
                 if partition.on_write_failure(follower, session) {
                     self.state.isr.add(partition);
                 }
+            }
+            FollowerRejection::HasCommittedRecords if partition.on_committed_elsewhere(session) => {
+                self.state.core.report_integrity(partition);
+                self.state.isr.give_up(partition.key());
+            }
+            FollowerRejection::HasLongerLog if partition.on_longer_log(follower, session) => {
+                warn!(partition = %name, %follower, "handing the leadership over to a follower with a longer log");
+                self.state.isr.add(partition);
             }
             _ => debug!(partition = %name, %follower, %reason, "follower refuses"),
         }

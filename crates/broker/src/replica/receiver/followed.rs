@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use replication::{
-    FollowedPartitions, FollowerAck, FollowerRejection, KnownPartition, LeaderOffsets,
-    LeaderRanges, LogExtent, OpenFailure, PartitionLookup, SessionId,
+    FollowedPartitions, FollowerAck, FollowerRejection, KnownPartition, LeaderLog, LeaderOffsets,
+    LogExtent, OpenFailure, PartitionLookup, SessionId,
 };
 use tracing::{debug, error};
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
@@ -115,11 +115,9 @@ impl FollowedPartitions for StreamFollowerPartitions {
         partition: &Arc<Partition>,
         session: SessionId,
         (offset, offsets): (Offset, LeaderOffsets),
-        leader: Option<&LeaderRanges>,
+        leader: Option<LeaderLog>,
     ) -> Result<Option<FollowerAck>, FollowerRejection> {
-        let missing = leader.map(|leader_ranges| &leader_ranges.missing[..]);
-        partition.on_missing_at_leader(missing.unwrap_or_default());
-        let followed = partition.follow(session, offset, offsets);
+        let followed = partition.follow(session, offset, offsets, leader);
         followed.map_err(|failure| self.reason_of(partition, &failure))
     }
 

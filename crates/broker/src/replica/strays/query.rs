@@ -8,6 +8,7 @@ use metadata::MetadataImage;
 use rpc::proto::requests::v1::stray_logs_response::log::Finding;
 use rpc::proto::requests::v1::stray_logs_response::{self, CommittedEpoch, TopicDeleted};
 use rpc::proto::requests::v1::{StrayLogsRequest, StrayLogsResponse, stray_logs_request};
+use storage::ReplicaDuty;
 use storage::{StrayContents, StrayLog};
 use types::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
 
@@ -170,7 +171,7 @@ fn describe_epoch(state: &ReplicationState, (topic_id, index, epoch): Subject) -
             .lease
             .is_valid(&*state.core.clock, &state.core.metadata_cache)
         && !state.core.is_on_failed_disk(&partition)
-        && partition.has_all_records();
+        && partition.integrity().allows(ReplicaDuty::CountAsComplete);
     if !is_replicated {
         return None;
     }

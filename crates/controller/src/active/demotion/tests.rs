@@ -1,5 +1,6 @@
 //! The engine with brokers whose reports a test scripts.
 
+mod manifest_counts;
 mod racks;
 
 use std::sync::Arc;

@@ -182,7 +182,7 @@ fn a_level_of_our_own_never_goes_down_and_keeps_former_brokers_out() {
         refused(
             &cluster,
             (RAUDAL_VERSION, 13, kind),
-            "The cluster is at version 14 of this feature, which cannot be downgraded.",
+            "The cluster is at version 15 of this feature, which cannot be downgraded.",
         );
     }
     let mut former = registration(4);
@@ -191,7 +191,7 @@ fn a_level_of_our_own_never_goes_down_and_keeps_former_brokers_out() {
     let error = register_broker(&cluster.image, &former, false).expect_err("too old");
     assert_eq!(
         error.to_string(),
-        "Unable to register because the broker does not support finalized version 14 of raudal.version. \
+        "Unable to register because the broker does not support finalized version 15 of raudal.version. \
          The broker wants a version between 1 and 1, inclusive."
     );
 }

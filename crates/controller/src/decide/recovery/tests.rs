@@ -5,7 +5,9 @@ use protocol::messages::create_partitions::{CreatePartitionsRequest, CreateParti
 
 use super::*;
 use crate::decide::testing::{CONTROLLER, Cluster, restarted};
-use crate::decide::{CreatePartitionsError, LeaderElectionType, create_partitions, elect_leaders};
+use crate::decide::{
+    CreatePartitionsError, DamagedReplicas, LeaderElectionType, create_partitions, elect_leaders,
+};
 
 impl Cluster {
     /// Restores the current metadata, and starts these brokers again.
@@ -58,7 +60,7 @@ impl Cluster {
     fn elect_unclean(&mut self) -> Option<NodeId> {
         let elected = elect_leaders(
             &self.image,
-            &self.reports,
+            (&self.reports, &DamagedReplicas::default()),
             LeaderElectionType::Unclean,
             None,
         );
@@ -235,4 +237,16 @@ fn a_broker_remembers_its_loss_while_an_eligible_replica_is_on_a_missing_disk() 
         state.remove_outdated(&cluster.image, NodeId(1));
         assert_eq!(state.loss, loss);
     }
+}
+
+#[test]
+fn a_recovery_that_may_lose_records_accepts_their_loss() {
+    let mut cluster = cluster(&[1, 2]);
+    cluster.settings.elections.auto_recovery_enable = true;
+    cluster.cut_power(1);
+    cluster.report(1, 5, Some(ReplicaLoss::Unflushed));
+    cluster.report(2, 5, Some(ReplicaLoss::Unflushed));
+    assert_eq!(cluster.recover(), Ok(1));
+    let partition = cluster.partition("t", 0);
+    assert_eq!(partition.accepted_loss_epoch, Some(partition.leader_epoch));
 }

@@ -35,7 +35,7 @@ fn the_first_controller_names_the_cluster_and_sets_its_levels() {
             ("group.version", 1),
             ("kraft.version", 1),
             ("metadata.version", 33),
-            ("raudal.version", 14),
+            ("raudal.version", 15),
             ("share.version", 2),
             ("streams.version", 1),
             ("transaction.version", 2)

@@ -80,10 +80,10 @@ fn check_whole(log: &ExportedLog) -> Result {
         && let Some(offset) = log.folder.first_missing(*first, *last)
     {
         let reason =
-            format!("known-segments shows that records from offset {offset} on are missing");
+            format!("the broker has noted that records from offset {offset} on are missing");
         return Err(
             failed(file.path.parent().unwrap_or(&file.path), reason).hint(
-                "use another replica, or export a copy of the directory without known-segments",
+                "use another replica, or copy only the segment files to another directory and export those",
             ),
         );
     }

@@ -4,8 +4,8 @@ use types::{LeaderEpoch, PartitionIndex, TopicId};
 
 use super::*;
 use crate::{
-    AckError, DeferredAppends, FollowedPartitions, FollowerAck, FollowerRejection, LeaderOffsets,
-    LeaderRanges, LeaderStatus, LogExtent, OpenFailure, OpenedPartition, OutboundData,
+    AckError, DeferredAppends, FollowedPartitions, FollowerAck, FollowerRejection, LeaderLog,
+    LeaderOffsets, LeaderStatus, LogExtent, OpenFailure, OpenedPartition, OutboundData,
     OutboundRecords, PartitionKey, PartitionLookup, ReconcileAction, ReplicationLane,
     ReplicationReceiver, SenderLimits, SessionId,
 };
@@ -87,7 +87,6 @@ impl LedPartitions for Logs {
         (!self.get(*index).is_cancelled).then_some(OpenedPartition {
             session: SessionId(handle.into()),
             leader_epoch: LeaderEpoch::ZERO,
-            leader_ranges: None,
         })
     }
 
@@ -209,7 +208,7 @@ impl FollowedPartitions for Logs {
         _: &PartitionIndex,
         _: SessionId,
         _: (Offset, LeaderOffsets),
-        _: Option<&LeaderRanges>,
+        _: Option<LeaderLog>,
     ) -> Result<Option<FollowerAck>, FollowerRejection> {
         Ok(None)
     }

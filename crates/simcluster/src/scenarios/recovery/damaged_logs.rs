@@ -167,9 +167,7 @@ fn raise_last_offset(node: &SimulatedNode, bits: u64) -> Result<()> {
         *byte |= bits;
     }
     disk.files.overwrite(&segment, &contents);
-    // A summary of the log would still have the true end offset.
-    let summaries = segment.ancestors().nth(2).context("no log directory")?;
-    Ok(disk.files.remove(&summaries.join("log-summaries"))?)
+    Ok(())
 }
 
 /// All machines lose power, and no follower can join the ISR of this `leader` afterwards.

@@ -164,7 +164,7 @@ fn compaction_makes_room_where_records_find_none_but_leaves_half_of_that() {
 }
 
 #[test]
-fn a_damaged_batch_makes_the_log_uncleanable_until_it_is_opened_again() {
+fn a_damaged_batch_makes_the_log_uncleanable_until_it_is_repaired() {
     let mut bench = dirty();
     let path = Path::new(DIR).join("00000000000000000005.log");
     let sound = bench.disk.contents(&path).unwrap();
@@ -180,7 +180,8 @@ fn a_damaged_batch_makes_the_log_uncleanable_until_it_is_opened_again() {
     assert!(bench.try_clean().unwrap().is_none());
     no_leftovers(&bench);
     bench.disk.overwrite(&path, &sound);
-    bench.reopen(LastShutdown::Clean);
+    bench.reopen_damaged();
+    bench.repair_alone();
     bench.try_clean().unwrap().unwrap();
 }
 
@@ -194,6 +195,7 @@ fn changes_to_the_log_during_compaction_take_precedence() {
             |log| {
                 log.increment_log_start(5).unwrap();
                 let retired = log.delete_old_segments(9, NOW_MS).unwrap();
+                log.flush().unwrap();
                 log.remove_retired(retired, NOW_MS).unwrap();
             },
             "c2@5 d1@6 b-@7 e1@8",
@@ -280,9 +282,7 @@ fn truncation_lowers_the_clean_offset() {
     bench.log.lock().truncate_to(6).unwrap();
     assert_eq!(bench.log.lock().clean_offset(), Some(5));
     bench.produce("x1 x2 x3");
-    // The checkpoint may be older than the truncation.
     bench.reopen(LastShutdown::Unclean);
-    bench.log.lock().restore_clean_offset(8);
     assert_eq!(bench.log.lock().clean_offset(), Some(5));
 }
 
@@ -321,19 +321,6 @@ fn a_truncation_into_a_gap_ends_where_the_last_batch_does() {
 }
 
 #[test]
-fn a_compacted_log_is_verified_with_an_outdated_segment_list() {
-    let mut bench = dirty();
-    let path = Path::new(DIR).join("known-segments");
-    let outdated = bench.disk.contents(&path).unwrap();
-    bench.try_clean().unwrap().unwrap();
-    bench.disk.overwrite(&path, &outdated);
-    bench.reopen(LastShutdown::Clean);
-    crate::find_lost_files(&bench.log);
-    assert_eq!(short(&bench.rows()), AFTER);
-    assert_eq!(bench.log.lock().missing(), []);
-}
-
-#[test]
 fn compaction_does_not_hide_a_truncated_segment_and_resumes_after_its_repair() {
     let mut bench = dirty();
     bench.try_clean().unwrap().unwrap();
@@ -341,8 +328,8 @@ fn compaction_does_not_hide_a_truncated_segment_and_resumes_after_its_repair() {
     let path = Path::new(DIR).join("00000000000000000000.log");
     let bytes = bench.disk.contents(&path).unwrap();
     bench.disk.overwrite(&path, &bytes[..first_bytes]);
-    bench.reopen(LastShutdown::Clean);
-    bench.try_clean().unwrap_err();
+    bench.reopen_damaged();
+    assert!(!matches!(bench.try_clean(), Ok(Some(_))));
     let mut log = bench.log.lock();
     assert!(log.is_damaged());
     log.truncate_to(0).unwrap();
@@ -360,6 +347,7 @@ fn gaps_survive_if_a_compacted_segment_becomes_the_active_one() {
     let active = Path::new(DIR).join("00000000000000000004.log");
     assert!(bench.disk.exists(&active).unwrap());
     bench.disk.remove(&active).unwrap();
+    bench.remove_manifest();
     let log = open(
         &bench.disk,
         &bench.clock,

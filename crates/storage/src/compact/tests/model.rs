@@ -79,7 +79,6 @@ struct Pair {
     produced: Vec<Row>,
     sequences: BTreeMap<i64, i32>,
     recovery_point: Offset,
-    clean_offset: Option<Offset>,
     high_watermark: Offset,
 }
 
@@ -90,7 +89,6 @@ impl Pair {
             produced: Vec::new(),
             sequences: BTreeMap::new(),
             recovery_point: 0,
-            clean_offset: None,
             high_watermark: 0,
         }
     }
@@ -192,7 +190,6 @@ impl Pair {
         // Half of the new records are not committed.
         self.high_watermark = self.high_watermark.midpoint(end);
         if let Ok(Some(report)) = self.bench.clean_up_to(self.high_watermark, &options) {
-            self.clean_offset = Some(report.clean_offset);
             let mut seen = BTreeMap::new();
             for (offset, key, _) in self.bench.rows_now() {
                 if offset < report.clean_offset {
@@ -204,12 +201,8 @@ impl Pair {
     }
 
     fn checkpoint(&mut self) {
-        let mut log = self.bench.log.lock();
+        let log = self.bench.log.lock();
         self.recovery_point = log.recovery_point();
-        self.clean_offset = log.clean_offset();
-        if let Some(cut) = log.unrecorded_cut() {
-            log.on_cut_recorded(cut);
-        }
     }
 
     fn open(&mut self, shutdown: LastShutdown) {
@@ -223,10 +216,7 @@ impl Pair {
         let bench = &self.bench;
         let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
         let log = open(disk, clock, config, self.recovery_point, shutdown);
-        let mut log = log.unwrap_or_else(|error| panic!("{shutdown:?}: {error}"));
-        if let Some(offset) = self.clean_offset {
-            log.restore_clean_offset(offset);
-        }
+        let log = log.unwrap_or_else(|error| panic!("{shutdown:?}: {error}"));
         self.bench.log = Arc::new(Mutex::new(log));
     }
 

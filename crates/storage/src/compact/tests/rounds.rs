@@ -85,12 +85,7 @@ fn compaction_does_not_rewrite_segments_without_removable_records() {
     let calls = bench.disk.calls();
     let report = bench.try_clean().unwrap().unwrap();
     assert_eq!(report.before_bytes, report.after_bytes);
-    assert!(
-        bench
-            .names()
-            .iter()
-            .all(|name| !name.ends_with(".deleted") || name.starts_with("gap-limit-"))
-    );
+    assert!(bench.names().iter().all(|name| !name.ends_with(".deleted")));
     // The segment is only read.
     assert!(bench.disk.calls() - calls < 20);
     // Segments that are clean already are read, but only later ones are written.

@@ -262,7 +262,7 @@ fn a_log_that_was_set_aside_just_before_a_crash_has_not_lost_its_folder() {
     drop(dirs);
     bench.open().load(&|_, _| LoadDecision::Stray);
     bench.disk.crash(None);
-    assert!(!bench.open_and_load().has_lost_folder(&tp(0)));
+    assert!(!create(&bench.open_and_load(), 0).lock().wants_repair());
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn a_log_that_was_deleted_just_before_a_crash_has_not_lost_its_folder() {
     drop(dirs);
     bench.open_and_load().delete_log(&tp(0)).unwrap();
     bench.disk.kill();
-    assert!(!bench.open_and_load().has_lost_folder(&tp(0)));
+    assert!(!create(&bench.open_and_load(), 0).lock().wants_repair());
 }
 
 #[test]
@@ -412,7 +412,8 @@ fn idle_logs_are_not_written_to() {
     for minutes in 3..8 {
         dirs.housekeep(NOW_MS + minutes * 60_000, &|_| Some(3));
     }
-    assert_eq!(bench.disk.calls(), calls);
+    // Each directory opens its manifest once a minute, to see that it is still there.
+    assert_eq!(bench.disk.calls(), calls + 2 * 5);
 }
 
 #[test]
@@ -509,21 +510,24 @@ fn log_starts_do_not_count_as_durable_on_a_failed_disk() {
     dirs.checkpoint_log_starts(&[tp(1)]).unwrap();
 }
 
-/// During housekeeping, when the high watermark of one log is requested, deletes the other log and creates it again in
+/// During housekeeping, at request number `at` for a high watermark, deletes the log of the request before it, and creates it again in
 /// the same directory, with one record. Returns the partition of that log.
-fn housekeep_while_a_topic_is_recreated(dirs: &LogDirs, now_ms: i64) -> TopicPartition {
+fn housekeep_while_a_topic_is_recreated(dirs: &LogDirs, now_ms: i64, at: usize) -> TopicPartition {
     let asked = std::cell::RefCell::new(Vec::new());
     dirs.housekeep(now_ms, &|tp| {
         asked.borrow_mut().push(tp.clone());
-        if let [first, _] = &asked.borrow()[..] {
+        if let [.., first, _] = &asked.borrow()[..]
+            && asked.borrow().len() == at
+        {
             let directory = dirs.directory_of(first);
             dirs.delete_log(first).unwrap();
             let again = dirs.create_log(first, topic_id(8), config(), directory);
             append(&again.unwrap(), 1);
         }
-        Some(30)
+        let is_new = asked.borrow().len() > at && asked.borrow()[at - 2] == *tp;
+        Some(if is_new { 0 } else { 30 })
     });
-    asked.into_inner().swap_remove(0)
+    asked.into_inner().swap_remove(at - 2)
 }
 
 /// Two logs of 30 records each, flushed, in one directory.
@@ -539,7 +543,7 @@ fn two_in_one_directory(bench: &Bench) -> LogDirs {
 fn a_topic_recreated_during_retention_keeps_its_records() {
     let bench = Bench::new();
     let dirs = two_in_one_directory(&bench);
-    let recreated = housekeep_while_a_topic_is_recreated(&dirs, NOW_MS + 300_000);
+    let recreated = housekeep_while_a_topic_is_recreated(&dirs, NOW_MS + 300_000, 4);
     drop(dirs);
     bench.disk.kill();
     let dirs = bench.try_open(options(&["/d/a"])).unwrap();
@@ -551,13 +555,17 @@ fn a_topic_recreated_during_retention_keeps_its_records() {
 
 #[test]
 fn a_topic_recreated_before_a_checkpoint_inherits_no_offsets() {
-    let bench = Bench::new();
-    let dirs = two_in_one_directory(&bench);
-    let recreated = housekeep_while_a_topic_is_recreated(&dirs, NOW_MS + 60_001);
-    for name in ["recovery-point", "log-start", "replication"] {
-        let text = bench.text(&format!("/d/a/{name}-offset-checkpoint"));
-        let line = format!("t {} 30", recreated.partition);
-        assert!(!text.contains(&line), "{name}: {text}");
+    // Both logs are asked twice for the manifest, and then for the checkpoint.
+    for at in [2, 4, 6] {
+        let bench = Bench::new();
+        let dirs = two_in_one_directory(&bench);
+        let recreated = housekeep_while_a_topic_is_recreated(&dirs, NOW_MS + 60_001, at);
+        for name in ["recovery-point", "log-start", "replication"] {
+            let text = bench.text(&format!("/d/a/{name}-offset-checkpoint"));
+            let line = format!("t {} 30", recreated.partition);
+            assert!(!text.contains(&line), "{name}: {text}");
+        }
+        assert_eq!(dirs.recorded_high_watermark(&recreated), 0);
     }
 }
 
@@ -586,7 +594,7 @@ fn the_high_watermark_is_that_of_the_directory_the_log_is_in() {
     let path = Path::new("/d/a/replication-offset-checkpoint");
     bench.disk.overwrite(path, b"0\n2\nt 0 5\nt 1 7\n");
     let dirs = bench.open_and_load();
-    assert_eq!(dirs.checkpointed_high_watermark(&tp(1)), 5);
+    assert_eq!(create(&dirs, 1).lock().recorded_high_watermark(), 5);
 }
 
 #[test]
@@ -613,32 +621,35 @@ fn a_file_that_cannot_be_removed_is_retried_and_does_not_block_others() {
 }
 
 #[test]
-fn a_log_whose_folder_is_gone_refuses_records_and_is_empty_after_a_restart() {
-    for has_unsynced in [false, true] {
+fn a_log_whose_folder_is_gone_keeps_its_end_and_reports_its_records_as_missing() {
+    for end in [9, 10] {
         let bench = Bench::new();
         let dirs = one(&bench);
         let log = create(&dirs, 0);
         append(&log, 9);
         create(&dirs, 1);
         dirs.housekeep(NOW_MS + 60_000, &no_high_watermark);
-        assert!(!log.lock().is_offline());
-        append(&log, i64::from(has_unsynced));
+        append(&log, end - 9);
         bench.disk.remove_dir(Path::new("/d/a/t-0")).unwrap();
-        for news in [vec![tp(0)], Vec::new()] {
-            let report = dirs.housekeep(NOW_MS + 120_000, &no_high_watermark);
-            assert_eq!(report.offline_logs, news);
-            assert!(log.lock().is_offline());
+        for _ in 0..2 {
+            dirs.housekeep(NOW_MS + 120_000, &no_high_watermark);
         }
-        let empty = dirs.log(&tp(1)).unwrap();
-        assert!(!empty.lock().is_offline(), "it never had a folder");
-        assert!(dirs.status()[0].offline.is_none());
-        drop((log, empty, dirs));
+        let check = |dirs: &LogDirs| {
+            assert!(
+                !create(dirs, 1).lock().wants_repair(),
+                "it never had a folder"
+            );
+            let log = create(dirs, 0);
+            let log = log.lock();
+            assert_eq!(
+                (log.missing_ranges().pop(), log.log_end_offset()),
+                (Some(0..end), end)
+            );
+            assert!(!log.is_offline());
+        };
+        check(&dirs);
+        drop((log, dirs));
         bench.disk.kill();
-        let dirs = one(&bench);
-        assert!(dirs.has_lost_folder(&tp(0)) && !dirs.has_lost_folder(&tp(1)));
-        let log = create(&dirs, 0);
-        assert!(!dirs.has_lost_folder(&tp(0)), "it began anew");
-        append(&log, 1);
-        assert_eq!(log.lock().log_end_offset(), 1);
+        check(&one(&bench));
     }
 }

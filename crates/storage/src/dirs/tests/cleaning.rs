@@ -65,11 +65,11 @@ fn the_clean_offset_survives_a_restart() {
     let log = fill(&dirs);
     assert_eq!(clean(&dirs), 1);
     let clean_offset = log.lock().clean_offset().unwrap();
+    close(&dirs, 1);
     assert_eq!(
         bench.text(CHECKPOINT),
         format!("0\n1\nt 0 {clean_offset}\n")
     );
-    close(&dirs, 1);
     drop((dirs, log));
     let dirs = open(&bench);
     let log = dirs.log(&tp(0)).unwrap();
@@ -78,7 +78,7 @@ fn the_clean_offset_survives_a_restart() {
 }
 
 #[test]
-fn without_the_checkpoint_or_with_garbage_everything_is_compacted_once_more() {
+fn after_an_import_without_a_usable_checkpoint_everything_is_compacted_once_more() {
     for garbage in [
         &b""[..],
         b"0\n1\n",
@@ -92,6 +92,7 @@ fn without_the_checkpoint_or_with_garbage_everything_is_compacted_once_more() {
         assert_eq!(clean(&dirs), 1);
         close(&dirs, 1);
         drop(dirs);
+        bench.disk.remove(Path::new("/d/a/manifest")).unwrap();
         bench.disk.overwrite(Path::new(CHECKPOINT), garbage);
         let dirs = open(&bench);
         assert_eq!(dirs.log(&tp(0)).unwrap().lock().clean_offset(), None);

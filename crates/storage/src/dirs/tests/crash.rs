@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_damaged_high_watermark_checkpoint_is_treated_as_missing() {
+fn a_damaged_high_watermark_checkpoint_is_ignored() {
     for damaged in [&b"0\n3\nt 0 5\n"[..], &[0; 300], b"0\n1\nt 0"] {
         let bench = Bench::new();
         let dirs = one(&bench);
@@ -14,7 +14,7 @@ fn a_damaged_high_watermark_checkpoint_is_treated_as_missing() {
         bench.disk.overwrite(path, damaged);
         let dirs = one(&bench);
         assert_eq!(dirs.status()[0].offline, None);
-        assert_eq!(dirs.checkpointed_high_watermark(&tp(0)), 0);
+        assert_eq!(dirs.recorded_high_watermark(&tp(0)), 3);
         assert_eq!(dirs.log(&tp(0)).unwrap().lock().log_end_offset(), 3);
     }
 }

@@ -85,6 +85,7 @@ fn an_older_duplicate_does_not_replace_a_log_on_a_failed_disk() {
     let bench = Bench::new();
     let ids = begin_anew_elsewhere(&bench);
     let path = Path::new("/d/b/recovery-point-offset-checkpoint");
+    bench.disk.remove(Path::new("/d/b/manifest")).unwrap();
     bench.disk.overwrite(path, b"garbage");
     let dirs = bench.open();
     assert!(dirs.status()[1].offline.is_some());

@@ -65,7 +65,7 @@ fn a_failed_sync_during_truncation_takes_the_directory_offline() {
     let dirs = one(&bench);
     let log = create(&dirs, 0);
     append(&log, 3);
-    // The first sync is that of `recovery-point-lowered`. If that fails, no records are lost.
+    // The first sync is that of the manifest.
     let full = DiskFault::Error(ErrorKind::StorageFull);
     bench.disk.plan(Some(DiskOperation::Sync), 1, 1, full);
     assert!(log.lock().truncate_to(2).unwrap_err().is_offline());

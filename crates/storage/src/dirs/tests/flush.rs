@@ -1,7 +1,6 @@
 //! When housekeeping syncs logs, and which ones.
 
 use super::*;
-use crate::dirs::dir::CheckpointKind;
 
 fn recovery_point(log: &SharedLog) -> Offset {
     log.lock().recovery_point()
@@ -23,25 +22,6 @@ fn the_next_round_repeats_a_failed_flush() {
     let report = dirs.housekeep(NOW_MS + 1, &no_high_watermark);
     assert_eq!(report.flushed_logs, 1);
     assert_eq!(recovery_point(&log), 1);
-}
-
-#[test]
-fn a_busy_directory_writes_its_recovery_points_early() {
-    let bench = Bench::new();
-    let dirs = one(&bench);
-    let log = create(&dirs, 0);
-    append(&log, 3);
-    dirs.housekeep(NOW_MS, &no_high_watermark);
-    let recorded =
-        |offset| dirs.dirs[0].offset(CheckpointKind::RecoveryPoint, &tp(0)) == Some(offset);
-    assert!(!recorded(3), "little to read, and no minute has passed");
-    // Sets the counter as if the records had been large.
-    dirs.dirs[0].state().note_synced(64 << 20);
-    dirs.housekeep(NOW_MS + 1, &no_high_watermark);
-    assert!(recorded(3));
-    append(&log, 1);
-    dirs.housekeep(NOW_MS + 2, &no_high_watermark);
-    assert!(recorded(3), "it counts from there");
 }
 
 #[test]
@@ -96,14 +76,14 @@ fn many_logs_with_their_first_records_are_durable_with_one_sync() {
         let dirs = one(&bench);
         let failing = DiskFault::Error(ErrorKind::Other);
         (0..100).for_each(|i| append(&create(&dirs, i), 2));
-        bench.disk.plan(Some(DiskOperation::Sync), 0, 1, failing);
+        bench.disk.plan(Some(DiskOperation::Sync), 1, 1, failing);
         bench.disk.plan(Some(DiskOperation::SyncDir), 1, 1, failing);
         let report = dirs.housekeep(NOW_MS, &no_high_watermark);
         assert_eq!(report.flushed_logs, 100);
         assert_eq!(
             bench.disk.planned_count(),
             2,
-            "one sync of a directory, none of a file"
+            "one sync of a directory, and one of the manifest"
         );
         assert_eq!(recovery_point(&dirs.log(&tp(99)).unwrap()), 2);
         drop(dirs);
@@ -187,7 +167,8 @@ fn a_log_that_was_created_again_elsewhere_is_not_synced_by_its_former_directory(
     let log = log.unwrap();
     append(&log, 1);
     let fault = DiskFault::Error(ErrorKind::Other);
-    bench.disk.plan(Some(DiskOperation::Sync), 0, 1, fault);
+    // The first sync is that of the manifest.
+    bench.disk.plan(Some(DiskOperation::Sync), 1, 1, fault);
     dirs.housekeep_directory(0, HousekeepingRound::at(NOW_MS), &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 1);
     assert_eq!(log.lock().recovery_point(), 0, "its own disk was not asked");

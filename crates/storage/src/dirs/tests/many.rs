@@ -27,9 +27,13 @@ fn further_records_of_many_logs_are_durable_with_one_sync() {
     let bench = Bench::new();
     let dirs = many(&bench);
     (0..COUNT).for_each(|i| append(&create(&dirs, i), 1));
-    bench.disk.plan(Some(DiskOperation::Sync), 0, 1, BROKEN);
+    bench.disk.plan(Some(DiskOperation::Sync), 1, 1, BROKEN);
     dirs.housekeep(NOW_MS + 60_001, &no_high_watermark);
-    assert_eq!(bench.disk.planned_count(), 1, "no file was synced");
+    assert_eq!(
+        bench.disk.planned_count(),
+        1,
+        "only the manifest was synced"
+    );
     drop(dirs);
     bench.disk.heal();
     bench.disk.crash(None);
@@ -84,7 +88,8 @@ fn many_logs_are_deleted_without_the_disk_and_renamed_with_one_sync() {
     (0..COUNT).for_each(|i| dirs.begin_deletion(&tp(i)).unwrap());
     dirs.finish_few_deletions();
     assert_eq!(bench.disk.calls(), calls);
-    bench.disk.plan(Some(DiskOperation::SyncDir), 1, 1, BROKEN);
+    // The second sync is for the rewritten manifest.
+    bench.disk.plan(Some(DiskOperation::SyncDir), 2, 1, BROKEN);
     dirs.housekeep(NOW_MS + 60_001, &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 1);
     bench.disk.heal();
@@ -98,7 +103,6 @@ fn a_log_that_is_created_before_its_namesake_is_renamed_begins_empty() {
     let bench = Bench::new();
     let dirs = many(&bench);
     (0..COUNT).for_each(|i| dirs.begin_deletion(&tp(i)).unwrap());
-    assert!(!dirs.has_lost_folder(&tp(7)));
     let log = dirs
         .create_log(&tp(7), topic_id(8), config(), None)
         .unwrap();
@@ -110,7 +114,7 @@ fn a_log_that_is_created_before_its_namesake_is_renamed_begins_empty() {
     let dirs = one(&bench);
     assert_eq!(dirs.logs().len(), 1);
     assert_eq!(dirs.log(&tp(7)).unwrap().lock().log_end_offset(), 1);
-    assert_eq!(dirs.checkpointed_high_watermark(&tp(7)), 0);
+    assert_eq!(dirs.recorded_high_watermark(&tp(7)), 0);
 }
 
 #[test]
@@ -118,7 +122,8 @@ fn a_new_log_writes_no_checkpoint_because_another_one_was_deleted() {
     let bench = Bench::new();
     let dirs = many(&bench);
     dirs.delete_log(&tp(0)).unwrap();
-    bench.disk.plan(Some(DiskOperation::Write), 0, 1, BROKEN);
+    // The first write is that of the manifest.
+    bench.disk.plan(Some(DiskOperation::Write), 1, 1, BROKEN);
     create(&dirs, COUNT);
     assert_eq!(bench.disk.planned_count(), 1);
 }
@@ -133,14 +138,15 @@ fn high_watermarks_are_asked_for_only_until_they_have_reached_the_end() {
             asked.borrow_mut().push(tp.partition);
             Some(offset)
         });
+        asked.borrow_mut().dedup();
         asked.into_inner()
     };
     assert_eq!(round(1, 2), []);
     append(&create(&dirs, 7), 1);
     assert_eq!([round(2, 2), round(3, 3)], [[7], [7]]);
     assert_eq!(round(4, 3), []);
-    assert_eq!(dirs.checkpointed_high_watermark(&tp(7)), 3);
-    assert_eq!(dirs.checkpointed_high_watermark(&tp(8)), 2);
+    assert_eq!(dirs.recorded_high_watermark(&tp(7)), 3);
+    assert_eq!(dirs.recorded_high_watermark(&tp(8)), 2);
 }
 
 #[test]

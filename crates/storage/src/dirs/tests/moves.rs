@@ -39,7 +39,7 @@ fn contents(dirs: &LogDirs) -> Contents {
         offset = read.next_offset;
     }
     let log = shared.lock();
-    assert_eq!(log.missing(), []);
+    assert_eq!(log.missing_ranges(), []);
     Contents {
         offsets: (start, end),
         batches,
@@ -175,12 +175,7 @@ fn a_moved_log_keeps_its_contents_and_frees_its_source_once_confirmed() {
     assert_eq!(contents(&dirs), expected);
     assert_eq!(log.lock().segment_summaries().unwrap(), segments);
     assert_eq!(log.lock().dir(), Path::new("/d/b/t-0"));
-    assert_eq!(dirs.checkpointed_high_watermark(&tp(0)), 11);
-    assert!(
-        bench
-            .names("/d/b/t-0")
-            .contains(&"gap-limit-0.deleted".to_owned())
-    );
+    assert_eq!(dirs.recorded_high_watermark(&tp(0)), 11);
     assert!(matches!(
         reader.read(2, 100, 12, true),
         Err(ReadError::Changed)
@@ -471,7 +466,11 @@ fn a_committed_move_leaves_a_stray_if_its_replica_was_recreated_without_one_disk
     for present in ["/d/a", "/d/b"] {
         let (bench, segment) = committed();
         let dirs = restart(&bench, &[present]);
-        append(&create(&dirs, 0), 1);
+        // The target knows that it lacks the records, until a leader has it start again.
+        let log = create(&dirs, 0);
+        log.lock().truncate_to(0).unwrap();
+        log.lock().confirm_end();
+        append(&log, 1);
         confirm(&dirs);
         let expected = contents(&dirs);
         drop(dirs);

@@ -184,7 +184,7 @@ fn a_follower_whose_truncation_failed_is_reopened_without_a_restart() {
 }
 
 #[test]
-fn a_log_is_not_reopened_if_it_lost_records_without_a_truncation() {
+fn a_reopened_log_reports_the_records_that_it_lost_without_a_truncation() {
     let bench = Bench::new();
     let dirs = one(&bench);
     let log = create(&dirs, 0);
@@ -194,5 +194,9 @@ fn a_log_is_not_reopened_if_it_lost_records_without_a_truncation() {
     let bytes = bench.disk.contents(segment).unwrap();
     bench.disk.overwrite(segment, &bytes[..bytes.len() - 1]);
     dirs.housekeep(NOW_MS, &no_high_watermark);
-    assert!(log.lock().is_offline());
+    let log = log.lock();
+    assert_eq!(
+        (log.missing_ranges().pop(), log.log_end_offset()),
+        (Some(2..3), 3)
+    );
 }

@@ -81,7 +81,8 @@ fn a_fast_disk_is_measured_with_the_first_logs_and_synced_at_once() {
         1,
         beyond_the_probe,
     );
-    (bench.disk).plan(Some(DiskOperation::Sync), 0, 1, DiskFault::Errno(EIO));
+    // The first sync is that of the manifest.
+    (bench.disk).plan(Some(DiskOperation::Sync), 1, 1, DiskFault::Errno(EIO));
     assert_eq!(
         dirs.housekeep(NOW_MS, &no_high_watermark).flushed_logs,
         1100

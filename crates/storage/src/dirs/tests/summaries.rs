@@ -5,7 +5,6 @@ use types::{Clock as _, ProducerEpoch, ProducerId};
 use super::*;
 use crate::dirs::summaries::{LOGS_MIN, QUIET_MS};
 
-const FILE: &str = "/d/a/log-summaries";
 /// Logs below this number have segments, index entries, epochs and producers; the others one record.
 const VARIED_COUNT: i32 = 24;
 
@@ -47,7 +46,10 @@ fn round(bench: &Bench, dirs: &LogDirs, ms: i64) {
     bench
         .clock
         .advance(std::time::Duration::from_millis(ms.unsigned_abs()));
-    dirs.housekeep(bench.clock.wall_ms(), &no_high_watermark);
+    // The second round writes the summaries that the first has made.
+    for _ in 0..2 {
+        dirs.housekeep(bench.clock.wall_ms(), &no_high_watermark);
+    }
 }
 
 fn written(bench: &Bench) -> LogDirs {
@@ -63,15 +65,15 @@ fn written(bench: &Bench) -> LogDirs {
 fn at_rest(bench: &Bench) -> LogDirs {
     let dirs = written(bench);
     round(bench, &dirs, 60_000);
-    assert!(bench.disk.contents(Path::new(FILE)).is_some());
+    assert_eq!(summary_count(&dirs), dirs.logs().len());
     dirs
 }
 
-fn copy_of(bench: &Bench) -> Bench {
-    Bench {
-        disk: bench.disk.copy(),
-        clock: Arc::clone(&bench.clock),
-    }
+fn summary_count(dirs: &LogDirs) -> usize {
+    dirs.dirs[0]
+        .state()
+        .manifest()
+        .read(|contents| contents.summaries.len())
 }
 
 /// All that a caller can learn of a log.
@@ -88,21 +90,34 @@ fn describe(log: &SharedLog) -> String {
     let epoch = log.latest_epoch();
     let retry = log.append_as_leader(&[batch_at((end - 3).max(0))], epoch);
     let retry = retry.map(|it| it.duplicate).ok();
-    let known = (log.topic_id(), log.producers(), log.missing());
+    let known = (log.topic_id(), log.producers(), log.missing_ranges());
     format!("{start} {end} {epoch:?} {records:?} {times:?} {retry:?} {known:?}")
 }
 
 /// Starts with the summaries and, on a copy of the disk, without. The logs must be alike, also after more records, a
 /// truncation and another start.
 fn compare_starts(bench: &Bench) {
-    let plain = copy_of(bench);
-    plain.disk.remove(Path::new(FILE)).unwrap();
+    let plain = bench.fork();
+    let dirs = plain.try_open(options(&["/d/a"])).unwrap();
+    let state = dirs.dirs[0].state().clone();
+    for name in state
+        .manifest()
+        .read(|contents| contents.summaries.clone())
+        .keys()
+    {
+        state.manifest().record_summary(name, Bytes::new());
+    }
+    state.sync_manifest().unwrap();
+    drop(dirs);
     for _start in 0..2 {
         let seen = [bench, &plain].map(|bench| {
             let (dirs, _) = load(bench);
             let logs = (0..VARIED_COUNT).map(|i| dirs.log(&tp(i)));
             let go_on = |log: SharedLog| {
                 let before = describe(&log);
+                if !log.lock().integrity().allows(crate::ReplicaDuty::Lead) {
+                    return (before, String::new(), String::new());
+                }
                 write(&log, 3);
                 let grown = describe(&log);
                 let end = log.lock().log_end_offset();
@@ -120,15 +135,14 @@ fn compare_starts(bench: &Bench) {
 
 /// How many logs a start opens while no file of a log can be read.
 fn count_opened_unread(bench: &Bench) -> usize {
-    count_opened_unread_on(&copy_of(bench))
+    count_opened_unread_on(&bench.fork())
 }
 
 fn count_opened_unread_on(copy: &Bench) -> usize {
     let dirs = copy.try_open(options(&["/d/a"])).unwrap();
-    // The first read is that of the summaries.
     (copy.disk).plan(
         Some(DiskOperation::Read),
-        1,
+        0,
         u64::MAX,
         DiskFault::Error(ErrorKind::Other),
     );
@@ -204,7 +218,7 @@ fn a_segment_that_was_removed_before_the_summary_is_missed_at_the_start() {
     round(&bench, &dirs, 60_000);
     drop(dirs);
     let log = load(&bench).0.log(&tp(22)).unwrap();
-    assert_eq!(log.lock().missing().first(), Some(&(5..10)));
+    assert_eq!(log.lock().missing_ranges().first(), Some(&(5..10)));
 }
 
 #[test]
@@ -224,16 +238,10 @@ fn an_epoch_without_records_does_not_outlive_a_start_from_a_summary() {
 }
 
 #[test]
-fn no_summary_counts_after_a_power_failure_or_from_a_damaged_file() {
+fn no_summary_counts_after_a_power_failure() {
     let bench = Bench::new();
     drop(at_rest(&bench));
-    let mut bytes = bench.disk.contents(Path::new(FILE)).unwrap();
-    let intact = bytes.clone();
-    *bytes.last_mut().unwrap() ^= 1;
-    bench.disk.overwrite(Path::new(FILE), &bytes);
-    assert_eq!(count_opened_unread(&bench), 0);
     bench.disk.crash(None);
-    bench.disk.replace(Path::new(FILE), &intact, true).unwrap();
     assert_eq!(count_opened_unread_on(&bench), 0);
 }
 
@@ -247,9 +255,8 @@ fn a_log_with_a_young_file_waits_for_its_summary_and_few_logs_get_none() {
     young.lock().assign_epoch_start(LeaderEpoch(9), 2).unwrap();
     round(&bench, &dirs, QUIET_MS - 1);
     assert_eq!(count_opened_unread(&bench), count - 1);
-    let before = bench.disk.contents(Path::new(FILE));
     round(&bench, &dirs, 60_000);
-    assert_eq!(bench.disk.contents(Path::new(FILE)), before);
+    assert_eq!(summary_count(&dirs), count - 1);
 }
 
 #[test]
@@ -266,18 +273,6 @@ fn logs_that_were_closed_as_by_kafka_get_summaries_too() {
     drop(dirs);
     assert_eq!(count_opened_unread(&bench), logs.len());
     compare_starts(&bench);
-}
-
-#[test]
-fn a_summary_does_not_count_against_the_checkpoints() {
-    for name in ["recovery-point", "log-start"] {
-        let bench = Bench::new();
-        let count = at_rest(&bench).logs().len();
-        let path = format!("/d/a/{name}-offset-checkpoint");
-        bench.disk.overwrite(Path::new(&path), b"0\n1\nt 1 3\n");
-        assert_eq!(count_opened_unread(&bench), count - 1, "{name}");
-        assert_eq!(load(&bench).1.failed.len(), 1, "it has only two records");
-    }
 }
 
 #[test]
@@ -320,7 +315,7 @@ fn summaries_that_found_no_room_are_written_when_there_is() {
         .disk
         .plan(Some(DiskOperation::Write), 0, u64::MAX, full);
     round(&bench, &dirs, 60_000);
-    assert_eq!(bench.disk.contents(Path::new(FILE)), None);
+    assert_eq!(count_opened_unread(&bench), 0);
     bench.disk.heal();
     round(&bench, &dirs, 60_000);
     assert_eq!(count_opened_unread(&bench), dirs.logs().len());

@@ -1,6 +1,6 @@
 //! Puts a rebuilt segment into its log. What a start needs in order to use it is durable before the swap.
 
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use types::{LeaderEpoch, Offset};
@@ -16,7 +16,7 @@ use crate::segment::abort_index::AbortIndexDigest;
 use crate::{AbortedTransaction, Log, decode_aborts};
 
 impl RebuiltSegment<'_> {
-    /// Syncs the files and swaps them in. Holds the log's lock for up to two syncs of its folder.
+    /// Syncs the files and swaps them in. Holds the log's lock for a sync of the manifest, and one of its folder.
     pub(super) fn install(mut self) -> Result<(), CleaningAborted> {
         self.close_gap()?;
         let mut writer = self.writer.take().ok_or(CleaningAborted::Changed)?;
@@ -36,9 +36,9 @@ impl RebuiltSegment<'_> {
         let create_aborts = || log.create_cleaned_file(base, LogFileKind::TransactionIndex);
         let aborts_file = log.aborts.is_kept.then(create_aborts).transpose()?;
         log.add_epochs(&self.epochs)?;
-        log.note_unreplayed(&self.covered);
-        log.missing.restoring = target.segments.is_empty().then_some(base..self.batches_end);
-        log.split_missing(&self.covered);
+        self.abandoned
+            .iter()
+            .for_each(|offsets| log.damage.lost.insert(offsets.clone()));
         // Recovery must never scan a segment that was swapped in.
         let flush = log.begin_flush()?;
         drop(log);
@@ -58,28 +58,31 @@ impl RebuiltSegment<'_> {
                 .fail(format!("fsync of a repaired segment failed: {error}"))
         })?;
         log.check_repair_target(target)?;
-        if log.missing.is_list_due {
-            return Err(CleaningAborted::Changed);
-        }
+
         if log.may_be_compacted() {
             // The source may have removed markers.
             log.remove_snapshots_up_to(target.end_offset - 1)?;
         }
         if !keeps_aborts {
             let end = log.log_end_offset;
-            log.doubt_aborts_below(end)?;
+            log.doubt_aborts_below(end);
         }
+        log.announce_swap(target, writer.entry)?.sync_manifest()?;
         log.swap_repaired(
             target,
             writer.into_segment(target, &like),
             aborts_file.is_some(),
         )?;
         for offsets in &self.covered {
-            log.forget_missing(offsets.clone());
+            log.damage.lost.remove(offsets.clone());
+            log.damage.accepted.remove(offsets.clone());
         }
-        log.add_missing_files(self.abandoned.iter().cloned().collect());
+        log.record();
         tracing::info!(partition = %log.topic_partition, offsets = ?self.covered, "repaired a segment");
-        Ok(())
+        // Otherwise a start would take the offsets for missing again, when their source may be gone.
+        let dir_state = log.dir_state.clone();
+        drop(log);
+        Ok(dir_state.sync_manifest()?)
     }
 
     /// The old segment's aborted transactions, if its index is intact and the new segment has the same batches. Otherwise
@@ -89,8 +92,7 @@ impl RebuiltSegment<'_> {
         let log = self.log.lock();
         let has_gap = log
             .lost()
-            .iter()
-            .any(|gap| gap.start < self.target.end_offset && gap.end > old.base_offset());
+            .overlaps(&(old.base_offset()..self.target.end_offset));
         // A scan that is due may complete the old index before the swap.
         let is_doubted = log.aborts.doubted_below > old.base_offset();
         if has_gap || is_doubted || log.may_be_compacted() || self.abandoned.is_some() {
@@ -131,19 +133,6 @@ impl Log {
             self.set_epochs(epochs)?;
         }
         Ok(())
-    }
-
-    /// Lists the covered parts of gaps separately. A start forgets a listed gap in which it finds any record.
-    fn split_missing(&mut self, covered: &[Range<Offset>]) {
-        for edge in covered.iter().flat_map(|range| [range.start, range.end]) {
-            for gaps in [&mut self.missing.files, &mut self.missing.at_leader] {
-                let parts = gaps
-                    .iter()
-                    .flat_map(|gap| [gap.start..gap.end.min(edge), gap.start.max(edge)..gap.end]);
-                *gaps = parts.filter(|part| !part.is_empty()).collect();
-            }
-        }
-        self.note_segments();
     }
 
     fn swap_repaired(

@@ -24,6 +24,7 @@ use self::source::read_own;
 pub use self::source::{RepairPiece, RepairRequest, read_for_repair};
 use super::{CleaningReservation, Log, SegmentGroup};
 use crate::cleaner_throttler::CleaningAborted;
+use crate::segment::LogSegment;
 use crate::{Error, free_space};
 
 /// What a repair needs from the broker.
@@ -33,15 +34,9 @@ pub trait RepairContext {
 
     /// Whether the repair has to end early.
     fn is_stopped(&self) -> bool;
-
-    /// Makes the log's clean offset durable.
-    ///
-    /// # Errors
-    /// If the disk returns an error.
-    fn checkpoint_clean_offset(&self) -> Result<(), Error>;
 }
 
-/// Repairs as much of [`Log::missing`] as the replicas can supply. Blocks for the disk and for them. A repeated call
+/// Repairs as many of the [missing](Log::integrity) offsets as the replicas can supply, and closes those whose loss is accepted. Blocks for the disk and for them. A repeated call
 /// costs little while they cannot supply the rest.
 ///
 /// # Errors
@@ -82,8 +77,15 @@ impl Repair<'_> {
             let blocked_at = old.damage.blocked_at();
             blocked_at.filter(|offset| !self.log.lock().is_dispensable(*offset))
         });
-        if let Some(offset) = decisive
-            && let (RepairPiece::Unavailable { until }, _) = self.read(offset..target.end_offset)?
+        if let Some(offset) = decisive.filter(|offset| {
+            self.log
+                .lock()
+                .damage
+                .accepted
+                .containing(*offset)
+                .is_none()
+        }) && let (RepairPiece::Unavailable { until }, _) =
+            self.read(offset..target.end_offset)?
         {
             return Ok(damaged.map_or(until, |_| target.end_offset));
         }
@@ -105,11 +107,18 @@ impl Repair<'_> {
                 }
                 (RepairPiece::Unavailable { until }, _) => until,
             };
+            let accepted = self.log.lock().damage.accepted.containing(offset);
+            if let Some(accepted) = accepted {
+                let until = until.min(accepted.end);
+                rebuilt.give_up(offset..until)?;
+                offset = until;
+                continue;
+            }
             let Some(old) = &old else {
                 break;
             };
             let log = self.log.lock();
-            if log.lost().iter().any(|gap| gap.contains(&offset)) {
+            if log.lost().containing(offset).is_some() {
                 offset = until;
             } else if !log.is_dispensable(offset) {
                 old.damage.set_blocked_at(offset);
@@ -121,9 +130,7 @@ impl Repair<'_> {
                 offset = end;
             }
         }
-        if self.log.lock().clean_offset().is_some() {
-            self.context.checkpoint_clean_offset()?;
-        }
+
         rebuilt.install()?;
         Ok(offset)
     }
@@ -138,11 +145,15 @@ impl Repair<'_> {
             .lock()
             .repair_request(offsets.clone())
             .ok_or(CleaningAborted::Changed)?;
-        let own_until = match read_own(self.log, request) {
+        let own_until = match read_own(self.log, request).ok_or(CleaningAborted::Changed)? {
             RepairPiece::Unavailable { until } => until,
             batches @ RepairPiece::Batches { .. } => return Ok((batches, false)),
         };
         let piece = match self.fetch(request, offsets.end) {
+            // Some replicas may not have been asked.
+            RepairPiece::Unavailable { .. } if self.context.is_stopped() => {
+                return Err(CleaningAborted::Asked);
+            }
             RepairPiece::Unavailable { until } => RepairPiece::Unavailable {
                 until: until
                     .min(own_until)
@@ -181,41 +192,31 @@ impl Repair<'_> {
 }
 
 impl Log {
-    /// Whether [`repair`] has work, or will have once the log has passed a gap of its leader. Does not access the disk.
+    /// Whether [`repair`] has work. Does not access the disk.
     #[must_use]
     pub fn wants_repair(&self) -> bool {
-        !self.missing().is_empty()
-            || self.missing.unreplayed_from.is_some()
-            || self
-                .missing
-                .at_leader
-                .iter()
-                .any(|gap| gap.end > self.log_end_offset)
+        !self.missing().is_empty() || self.damage.unreplayed_from.is_some()
     }
 
     /// The first missing offset from `from` on, and the segment that contains it. The group has no segment if the offset
     /// lies between two files.
     fn next_repair_target(&self, from: Offset) -> Option<(Offset, SegmentGroup)> {
-        let missing = self.missing().into_iter().find(|range| range.end > from)?;
+        let missing = self.missing().first_from(from)?;
         let start = missing.start.max(from);
-        let files = &self.missing.files;
         let next_index = self
             .segments
             .partition_point(|segment| segment.base_offset() <= start);
-        let next_base = self
-            .segments
-            .get(next_index)
-            .map_or(self.log_end_offset, |next| next.base_offset());
-        let later_files = files
-            .iter()
-            .map(|gap| gap.start)
-            .filter(|base| *base > start);
-        let end_offset = later_files.fold(next_base, Offset::min);
-        let old = self.segments[..next_index].last().filter(|old| {
-            let is_behind = files.iter().any(|gap| gap.contains(&start))
-                || old.known_end().is_some_and(|end| end <= start);
-            !is_behind || old.base_offset() == start
-        });
+        let next_base =
+            (self.segments.get(next_index)).map_or(self.log_end_offset, |next| next.base_offset());
+        // Lost offsets behind a segment's last batch get a segment of their own.
+        let is_lost = |offset| self.damage.lost.containing(offset).is_some();
+        let end_before_lost = |old: &LogSegment| old.known_end().filter(|end| is_lost(*end));
+        let old = self.segments[..next_index]
+            .last()
+            .filter(|old| end_before_lost(old).is_none_or(|end| end > start));
+        let end_offset = old
+            .and_then(|old| end_before_lost(old))
+            .unwrap_or(next_base);
         let target = SegmentGroup {
             segments: old.map(Arc::clone).into_iter().collect(),
             base_offset: old.map_or(start, |old| old.base_offset()),
@@ -238,6 +239,7 @@ impl Log {
         if !self.reserve_cleaning() {
             return Err(CleaningAborted::Changed);
         }
+        self.dir_state.request_checkpoint();
         // The source may still have values that this log has compacted away. Their tombstones must outlive them.
         self.lower_clean_offset(target.base_offset);
         Ok(target)

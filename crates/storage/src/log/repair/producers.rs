@@ -1,8 +1,6 @@
 //! Corrects producer state that was built across a gap, once the gap is filled. Without the gap's batches, a retry could
 //! be written twice, and a transaction could stay open for good.
 
-use std::ops::Range;
-
 use parking_lot::Mutex;
 use types::Offset;
 
@@ -12,30 +10,20 @@ use crate::producers::{ProducerExpiryFilter, snapshot};
 use crate::{Error, Log, ReadError};
 
 impl Log {
-    /// Called before the segment list is synced for the swap. The snapshot at the end of a lost file has seen its batches.
-    pub(super) fn note_unreplayed(&mut self, covered: &[Range<Offset>]) {
-        let mut unseen = self.lost();
-        unseen.retain(|gap| !self.snapshots.contains(&gap.end));
-        let gaps = unseen.iter().chain(&self.missing.at_leader);
-        let filled = gaps.filter(|gap| {
-            covered
-                .iter()
-                .any(|range| range.start < gap.end && gap.start < range.end)
-        });
-        self.missing.unreplayed_from = filled
-            .map(|gap| gap.start)
-            .chain(self.missing.unreplayed_from)
-            .min();
-    }
-
     /// The lowest offset that a replay would miss. It also reads the segments below the log start offset.
     fn first_unreadable_offset(&self) -> Option<Offset> {
-        let files = self.missing.files.iter().map(|gap| gap.start);
-        let files = files.filter(|start| *start >= self.first_base_offset());
-        let damaged = self.segments.iter().filter(|it| it.damage.is_found());
-        let lost = self.lost().into_iter().map(|gap| gap.start);
-        let offsets = files.chain(damaged.map(|it| it.base_offset())).chain(lost);
-        offsets.min()
+        let lost = self
+            .damage
+            .lost
+            .first_from(self.first_base_offset().min(self.log_start_offset));
+        let damaged = self
+            .segments
+            .iter()
+            .find(|segment| segment.damage.is_found());
+        lost.map(|lost| lost.start)
+            .into_iter()
+            .chain(damaged.map(|segment| segment.base_offset()))
+            .min()
     }
 
     /// Removes the open transactions from the first segment's snapshot, because their markers may have been restored and
@@ -52,17 +40,20 @@ impl Log {
 
     fn reload_producers(&mut self) -> Result<(), Error> {
         let (former, high_watermark) = (self.producers.clone(), self.markers_known_from);
+        let unreplayed_from = self.damage.unreplayed_from.take();
         if let Err(error) = self.load_producers() {
+            self.damage.unreplayed_from = unreplayed_from;
             self.producers = former;
             self.count_producers();
             return Err(error);
         }
+        // The index was built without the restored batches, so it may lack aborts, or have wrong first offsets.
+        self.doubt_aborts_below(self.log_end_offset);
         if self.producers.has_transactions() {
             self.on_aborts_changed();
         }
         self.recall_markers(high_watermark);
-        self.missing.unreplayed_from = None;
-        self.note_segments();
+        self.note_chores();
         Ok(())
     }
 }
@@ -75,7 +66,7 @@ pub(super) fn replay_restored(
 ) -> Result<(), CleaningAborted> {
     while !context.is_stopped() {
         let mut log = shared.lock();
-        let Some(from) = log.missing.unreplayed_from.filter(|_| !log.is_offline()) else {
+        let Some(from) = log.damage.unreplayed_from.filter(|_| !log.is_offline()) else {
             return Ok(());
         };
         let first = log.first_base_offset();
@@ -89,7 +80,7 @@ pub(super) fn replay_restored(
         };
         if offset == first {
             log.forget_deleted_transactions()?;
-            log.missing.unreplayed_from = Some(first);
+            log.damage.unreplayed_from = Some(first);
             continue;
         }
         let (job, truncation_count) = (
@@ -108,7 +99,7 @@ pub(super) fn replay_restored(
         if log.snapshots.contains(&offset) {
             log.write_snapshot_file(offset, &snapshot, true)?;
         }
-        log.missing.unreplayed_from = Some(offset);
+        log.damage.unreplayed_from = Some(offset);
     }
     Err(CleaningAborted::Asked)
 }

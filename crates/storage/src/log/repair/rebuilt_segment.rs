@@ -90,6 +90,13 @@ impl<'a> RebuiltSegment<'a> {
         Ok(())
     }
 
+    /// Covers offsets whose loss was accepted.
+    pub(super) fn give_up(&mut self, offsets: Range<Offset>) -> Result<(), CleaningAborted> {
+        let partition = self.log.lock().topic_partition.clone();
+        tracing::warn!(%partition, ?offsets, "giving up records that no live replica has, because their loss was accepted");
+        self.append(offsets, Bytes::new(), true)
+    }
+
     /// Ends the segment with an empty batch if the source has compacted its last one away, as the cleaner would.
     pub(super) fn close_gap(&mut self) -> Result<(), CleaningAborted> {
         let end = self.fetched_end;
@@ -162,7 +169,7 @@ impl Drop for RebuiltSegment<'_> {
     fn drop(&mut self) {
         if self.has_files {
             let mut log = self.log.lock();
-            log.missing.restoring = None;
+
             log.discard_cleaned(self.target.base_offset);
         }
     }

@@ -7,7 +7,8 @@ use parking_lot::Mutex;
 use protocol::records::split_batches;
 use types::{LeaderEpoch, Offset};
 
-use crate::{Error, Log, ReadError};
+use crate::segment::survey::SurveyedPiece;
+use crate::{Error, Log};
 
 /// The batches that a repair needs next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +48,7 @@ impl Log {
     /// The request for the first of these offsets, which crosses no edge of a gap. `None` if the log was truncated.
     pub(super) fn repair_request(&self, offsets: Range<Offset>) -> Option<RepairRequest> {
         let offset = offsets.start;
-        let (anchor, end) = match self.lost().into_iter().find(|gap| gap.end > offset) {
+        let (anchor, end) = match self.lost().first_from(offset) {
             // The log may not know the epochs that began in a gap.
             Some(gap) if gap.start <= offset => (gap.end.min(self.log_end_offset - 1), gap.end),
             later => (offset, later.map_or(offsets.end, |gap| gap.start)),
@@ -70,22 +71,22 @@ impl Log {
     }
 
     /// Whether the log is compacted, or was under an earlier `cleanup.policy`.
-    pub(super) fn may_be_compacted(&self) -> bool {
+    pub(in crate::log) fn may_be_compacted(&self) -> bool {
         self.config.compact || self.clean_offset().is_some()
     }
 }
 
 /// Reads for the repair of another replica, whatever the role of this one. Damage that it finds counts as
-/// [missing](Log::missing). Blocks for the disk, without the log's lock.
+/// [missing](Log::integrity). Blocks for the disk, without the log's lock.
 ///
 /// `None` if the log may have the records, but cannot be read now.
 pub fn read_for_repair(log: &Mutex<Log>, request: RepairRequest) -> Option<RepairPiece> {
     read(log, request, false).filter(|_| !log.lock().is_offline())
 }
 
-/// Reads what the log under repair still has. Unlike another replica, it may pass on a gap that it cannot explain.
-pub(super) fn read_own(log: &Mutex<Log>, request: RepairRequest) -> RepairPiece {
-    read(log, request, true).unwrap_or(RepairPiece::NOTHING)
+/// Reads what the log under repair still has, including the deleted records in its first segment.
+pub(super) fn read_own(log: &Mutex<Log>, request: RepairRequest) -> Option<RepairPiece> {
+    read(log, request, true)
 }
 
 fn read(log: &Mutex<Log>, request: RepairRequest, is_own: bool) -> Option<RepairPiece> {
@@ -97,113 +98,76 @@ fn read(log: &Mutex<Log>, request: RepairRequest, is_own: bool) -> Option<Repair
     let start = log
         .first_base_offset()
         .max(if is_own { 0 } else { log.log_start_offset });
-    if offset < start {
-        return Some(RepairPiece::Unavailable { until: start });
+    let next_lost = log
+        .damage
+        .lost
+        .first_from(offset)
+        .unwrap_or(Offset::MAX..Offset::MAX);
+    if offset < start || next_lost.start <= offset {
+        return Some(RepairPiece::Unavailable {
+            until: if offset < start { start } else { next_lost.end },
+        });
     }
     let index = log.segment_of(offset);
     let (segment, segment_end) = (log.segments.get(index).cloned()?, log.end_of(index));
     let (reader, epochs) = (log.reader().for_repair(), log.epochs.clone());
-    let (lost, is_compacted) = (log.lost(), log.may_be_compacted());
+    let accepts_doubt = is_own && log.damage.accepted.containing(offset).is_some();
     drop(log);
-
-    let was_damaged = segment.damage.is_found();
-    let bytes = match reader.read_verified(offset, &epochs) {
-        Ok((_, bytes)) => bytes,
-        Err(_) if is_own => return Some(RepairPiece::Unavailable { until: segment_end }),
-        Err(ReadError::Storage(Error::Corrupt { .. } | Error::Invalid(_))) => {
-            // Each read beyond the end of a truncated file would scan all of it.
-            let file_end = match segment.check_end(segment_end) {
-                Err(ReadError::Storage(Error::Corrupt { offset, .. })) => offset,
-                _ => segment_end,
-            };
-            let is_readable = |offset| reader.read_verified(offset, &epochs).is_ok();
-            let until = end_of_damage(offset..file_end, is_readable).unwrap_or(segment_end);
-            return Some(RepairPiece::Unavailable { until });
-        }
-        Err(error) => {
-            // A disk may fail only once.
-            let is_damaged =
-                was_damaged && matches!(error, ReadError::Storage(cause) if cause.is_media_error());
-            return (is_damaged || lost.iter().any(|gap| gap.contains(&offset)))
-                .then_some(RepairPiece::Unavailable { until: segment_end });
-        }
-    };
-    // A damaged length makes a search skip batches. So a gap counts only if the batch before it is intact.
-    let follows_intact_batch = || {
-        !segment.damage.is_found()
-            || offset == segment.base_offset()
-            || reader
-                .read(offset - 1, 1, offset, true)
-                .is_ok_and(|before| !before.bytes.is_empty())
-    };
-    let is_empty = |gap: Range<Offset>| {
-        lost.iter()
-            .all(|lost| lost.end <= gap.start || gap.end <= lost.start)
-            && (gap.start > offset || follows_intact_batch())
-    };
-    let (mut length, mut next_offset, mut until) = (0, offset, segment_end);
-    // Nothing distinguishes a gap between two segments from a file that was lost unnoticed.
-    if bytes.is_empty() && is_own && is_empty(offset..segment_end.min(end)) {
-        next_offset = segment_end.min(end);
-    }
-    for batch in split_batches(bytes.clone()).map_while(Result::ok) {
-        let gap = next_offset..batch.header.base_offset.min(end);
-        if !gap.is_empty() {
-            let is_explained = is_own || is_compacted || batch.header.record_count == 0;
-            if !is_explained || !is_empty(gap.clone()) {
-                until = gap.end;
-                break;
+    let end = end.min(segment_end).min(next_lost.start);
+    if !segment.damage.is_found() {
+        match reader.read_verified(offset) {
+            Ok((_, bytes)) if bytes.is_empty() => {
+                return Some(RepairPiece::Batches {
+                    bytes,
+                    next_offset: end,
+                });
             }
-            next_offset = gap.end;
+            Ok((_, bytes)) => return Some(batches_within(bytes, offset, end)),
+            Err(_) if segment.damage.is_found() => {}
+            Err(_) => return None,
         }
+    }
+    match segment.check_headers() {
+        Err(Error::Corrupt { .. }) if accepts_doubt => {}
+        Err(Error::Corrupt { .. }) => return Some(RepairPiece::Unavailable { until: segment_end }),
+        checked => checked.ok()?,
+    }
+    if segment
+        .known_end()
+        .is_some_and(|known_end| known_end <= offset)
+    {
+        return Some(RepairPiece::Batches {
+            bytes: Bytes::new(),
+            next_offset: end,
+        });
+    }
+    let piece = segment
+        .read_intact(offset, segment_end, &epochs)
+        .ok()
+        .filter(|_| !segment.is_changed())?;
+    Some(match piece {
+        SurveyedPiece::Batches(bytes) => batches_within(bytes, offset, end),
+        SurveyedPiece::Unreadable { until } => RepairPiece::Unavailable { until },
+    })
+}
+
+/// The piece from `offset` up to `end` at most, from batches that cover all offsets from `offset` to their end.
+fn batches_within(bytes: Bytes, offset: Offset, end: Offset) -> RepairPiece {
+    let (mut length, mut next_offset) = (0, offset);
+    for batch in split_batches(bytes.clone()).map_while(Result::ok) {
+        next_offset = next_offset.max(batch.header.base_offset.min(end));
         if batch.header.next_offset() > end {
             break;
         }
         length += batch.bytes.len();
         next_offset = batch.header.next_offset();
     }
-    Some(if next_offset > offset {
+    if next_offset > offset {
         RepairPiece::Batches {
             bytes: bytes.slice(..length),
             next_offset,
         }
     } else {
-        RepairPiece::Unavailable { until }
-    })
-}
-
-/// The offset at which reads succeed again after failing at the first of `offsets`. The search takes
-/// growing steps, because the rest of the segment may be unreadable. So it can miss batches between two damaged ones.
-fn end_of_damage(offsets: Range<Offset>, is_readable: impl Fn(Offset) -> bool) -> Option<Offset> {
-    let (mut damaged, mut readable) = (offsets.start, offsets.end);
-    while damaged + 1 < readable {
-        let probe = damaged + (damaged - offsets.start + 1).min((readable - damaged) / 2);
-        if is_readable(probe) {
-            readable = probe;
-        } else {
-            damaged = probe;
-        }
-    }
-    (readable < offsets.end).then_some(readable)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::cell::Cell;
-
-    use super::*;
-
-    #[test]
-    fn the_end_of_damage_is_found_with_few_reads() {
-        for end in [11, 12, 13, 500, 999_999, 1_000_000] {
-            let read_count = Cell::new(0);
-            let found = end_of_damage(10..1_000_000, |offset| {
-                read_count.set(read_count.get() + 1);
-                offset >= end
-            });
-            assert_eq!(found, (end < 1_000_000).then_some(end));
-            assert!(read_count.get() <= 40);
-        }
-        assert_eq!(end_of_damage(10..10, |_| true), None);
+        RepairPiece::Unavailable { until: end }
     }
 }

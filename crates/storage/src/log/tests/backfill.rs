@@ -10,7 +10,7 @@ use crate::{AppendOrigin, TxnVerification};
 const END: Offset = 21;
 
 /// Each offset is a batch. Producer 7 aborts offset 2 at 3, and 8 at 12. The epoch rises at every fifth offset.
-fn original() -> Log {
+pub(super) fn original() -> Log {
     let mut log = Bench::new().create();
     for offset in 0..END {
         let batch = match offset {
@@ -40,7 +40,7 @@ fn original() -> Log {
     log
 }
 
-fn batches(log: &Log, offsets: std::ops::Range<Offset>) -> Bytes {
+pub(super) fn batches(log: &Log, offsets: std::ops::Range<Offset>) -> Bytes {
     let read = |offset| log.reader().read(offset, 0, END, true).unwrap().bytes;
     offsets.map(read).collect::<Vec<_>>().concat().into()
 }
@@ -63,7 +63,8 @@ fn backfill(log: &mut Log, original: &Log, from: Offset, to: Offset) -> Result<(
     segment.write(&batches(original, from..to))?;
     segment.finish()?;
     assert!(log.prepend(&segment)?);
-    log.lower_log_start(0, original.epochs()).map(drop)
+    log.lower_log_start(0, original.epochs())?;
+    log.flush()
 }
 
 fn aborted(log: Log) -> Vec<Offset> {
@@ -88,7 +89,10 @@ fn a_backfilled_log_has_the_records_epochs_and_aborts_of_the_original() {
             log = bench.reopen(log);
         }
         assert_eq!(batches(&log, 0..END), batches(&original, 0..END));
-        assert_eq!((log.epochs(), log.missing()), (original.epochs(), vec![]));
+        assert_eq!(
+            (log.epochs(), log.missing_ranges()),
+            (original.epochs(), vec![])
+        );
         assert_eq!(aborted(log), [2, 8]);
     }
 }
@@ -99,26 +103,23 @@ fn no_crash_during_a_backfill_loses_a_record_or_an_abort() {
     for step in 0.. {
         let mut is_done = false;
         for crash in [None, Some(None), Some(Some(1)), Some(Some(step))] {
-            for checkpointed_start in [0, 10] {
-                let (bench, mut log) = replica(&original);
-                let mut options = bench.options(log.recovery_point(), LastShutdown::Killed);
-                options.log_start_offset = checkpointed_start;
-                bench.disk.plan(None, step, u64::MAX, DiskFault::Killed);
-                is_done = backfill(&mut log, &original, 0, 10).is_ok();
-                bench.disk.heal();
-                if let Some(seed) = crash {
-                    bench.disk.crash(seed);
-                    options.shutdown = LastShutdown::PowerLoss;
-                }
-                let (log, _) = Log::open(options, log.deps.clone()).unwrap();
-                let (start, case) = (log.log_start_offset(), format!("{step}, {crash:?}"));
-                assert!(!is_done || start <= checkpointed_start, "{case}");
-                assert_eq!(batches(&log, start..END), batches(&original, start..END));
-                assert_eq!(log.epoch_at(start), original.epoch_at(start), "{case}");
-                assert_eq!(log.missing(), [], "{case}");
-                if start == 0 {
-                    assert_eq!(aborted(log), [2, 8], "{case}");
-                }
+            let (bench, mut log) = replica(&original);
+            let mut options = bench.options(log.recovery_point(), LastShutdown::Killed);
+            bench.disk.plan(None, step, u64::MAX, DiskFault::Killed);
+            is_done = backfill(&mut log, &original, 0, 10).is_ok();
+            bench.disk.heal();
+            if let Some(seed) = crash {
+                bench.disk.crash(seed);
+                options.shutdown = LastShutdown::PowerLoss;
+            }
+            let (log, _) = Log::open(options, log.deps.clone()).unwrap();
+            let (start, case) = (log.log_start_offset(), format!("{step}, {crash:?}"));
+            assert!(!is_done || start == 0, "{case}");
+            assert_eq!(batches(&log, start..END), batches(&original, start..END));
+            assert_eq!(log.epoch_at(start), original.epoch_at(start), "{case}");
+            assert_eq!(log.missing_ranges(), [], "{case}");
+            if start == 0 {
+                assert_eq!(aborted(log), [2, 8], "{case}");
             }
         }
         if is_done {
@@ -183,7 +184,7 @@ fn a_lost_first_segment_that_the_bucket_lacks_stays_missing_after_a_backfill() {
     let lost = bench.path(&format!("{:020}.log", 10));
     bench.disk.remove(&lost).unwrap();
     let mut log = bench.open(END, LastShutdown::Clean);
-    let missing = log.missing();
+    let missing = log.missing_ranges();
     assert_eq!(missing.first(), Some(&(10..END)));
     let mut segment = log.begin_backfill(0..10, NOW_MS, 0).unwrap();
     segment.write(&batches(&original, 0..10)).unwrap();
@@ -191,8 +192,8 @@ fn a_lost_first_segment_that_the_bucket_lacks_stays_missing_after_a_backfill() {
     assert!(log.prepend(&segment).unwrap());
     log.lower_log_start(0, original.epochs()).unwrap();
     assert_eq!(batches(&log, 0..10), batches(&original, 0..10));
-    assert_eq!(log.missing(), missing);
-    assert_eq!(bench.reopen(log).missing(), missing);
+    assert_eq!(log.missing_ranges(), missing);
+    assert_eq!(bench.reopen(log).missing_ranges(), missing);
 }
 
 #[test]

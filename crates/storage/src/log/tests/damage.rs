@@ -39,11 +39,11 @@ fn assert_found(mut log: Log, from: Offset, bad_offset: Offset, max_bytes: usize
         }
         assert!(offset <= bad_offset);
     }
-    assert_eq!(log.missing(), std::slice::from_ref(&(5..10)));
+    assert_eq!(log.missing_ranges(), std::slice::from_ref(&(5..10)));
     assert!(log.take_unreported_damage());
     assert!(!log.take_unreported_damage());
     log.truncate_to(5).unwrap();
-    assert_eq!((log.missing(), log.log_end_offset()), (vec![], 5));
+    assert_eq!((log.missing_ranges(), log.log_end_offset()), (vec![], 5));
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_timestamp_lookup_marks_the_damage_that_it_finds() {
                 log.offset_for_timestamp(NOW_MS + 10, END)
             };
             found.unwrap_err();
-            assert_eq!(log.missing(), std::slice::from_ref(&(5..10)));
+            assert_eq!(log.missing_ranges(), std::slice::from_ref(&(5..10)));
         }
     }
 }
@@ -102,7 +102,7 @@ fn scrub_step_finds_unread_damage_and_continues_with_the_next_segment() {
     let read_bytes = scrub(&log);
     let log = log.lock();
     assert_eq!(read_bytes, 2 * log.segments[0].size_bytes());
-    assert_eq!(log.missing(), std::slice::from_ref(&(5..10)));
+    assert_eq!(log.missing_ranges(), std::slice::from_ref(&(5..10)));
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn gaps_within_and_between_segments_are_not_damage() {
     }
     let log = Mutex::new(log);
     scrub(&log);
-    assert_eq!(log.lock().missing(), []);
+    assert_eq!(log.lock().missing_ranges(), []);
 }
 
 /// A closed segment with one batch in each of these leader epochs. All have the same timestamp.

@@ -55,7 +55,7 @@ fn gaps_of_any_width_survive_replication_and_recovery() {
             let log = bench.reopen(bench.kill(log));
             assert_eq!(log.log_end_offset(), third + 2, "{width}");
             assert_eq!(all_bytes(&log), expected, "{width}");
-            assert_eq!(log.missing(), []);
+            assert_eq!(log.missing_ranges(), []);
             let found = |timestamp| log.offset_for_timestamp(timestamp, Offset::MAX).unwrap();
             assert_eq!(found(0).unwrap().offset, width);
             assert_eq!(found(NOW_MS + 5).unwrap().offset, third);
@@ -121,5 +121,6 @@ fn a_segment_before_a_wide_gap_is_downloaded() {
     assert!(log.prepend(&segment).unwrap());
     log.lower_log_start(0, &[(EPOCH, 0)]).unwrap();
     assert_eq!(offsets(&log), [(0, 1), (FAR, FAR + 1)]);
+    log.flush().unwrap();
     assert_eq!(offsets(&bench.kill(log)), [(0, 1), (FAR, FAR + 1)]);
 }

@@ -5,7 +5,6 @@
     reason = "one range of offsets is meant"
 )]
 
-use super::super::known_segments::NAME;
 use super::*;
 use crate::disk::fault::{DiskFault, DiskOperation};
 
@@ -62,17 +61,17 @@ fn a_missing_segment_in_the_middle_is_reported_until_it_is_back() {
     let expected = bases[2]..bases[3];
     // Also at later starts, and after more appends.
     both_ways(&bench, &mut bench.create_again(&log), |log| {
-        assert_eq!(log.missing(), std::slice::from_ref(&expected));
+        assert_eq!(log.missing_ranges(), std::slice::from_ref(&expected));
     });
     let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     for _ in 0..8 {
         append(&mut log, 20);
     }
-    assert_eq!(log.missing(), [expected]);
+    assert_eq!(log.missing_ranges(), [expected]);
     log.close().unwrap();
     put_back(&bench, files);
     both_ways(&bench, &mut bench.create_again(&log), |log| {
-        assert_eq!(log.missing(), []);
+        assert_eq!(log.missing_ranges(), []);
     });
 }
 
@@ -101,7 +100,7 @@ fn missing_first_segments_are_reported_and_do_not_move_the_log_start() {
     let mut files = lose(&bench, bases[0]);
     files.extend(lose(&bench, bases[1]));
     both_ways(&bench, &mut bench.create_again(&log), |log| {
-        assert_eq!(log.missing(), [0..bases[2]]);
+        assert_eq!(log.missing_ranges(), [0..bases[2]]);
         // Followers delete what their leader has deleted, so this must not look like a deletion.
         assert_eq!(log.log_start_offset(), 0);
         let read = log.reader().read(5, 1, Offset::MAX, true).unwrap();
@@ -110,10 +109,10 @@ fn missing_first_segments_are_reported_and_do_not_move_the_log_start() {
     // Only half of the files are back.
     put_back(&bench, files.split_off(files.len() / 2));
     let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
-    assert_eq!(log.missing(), [0..bases[1]]);
+    assert_eq!(log.missing_ranges(), [0..bases[1]]);
     // By now retention would have deleted the records.
     log.increment_log_start(bases[1]).unwrap();
-    assert_eq!(log.missing(), []);
+    assert_eq!(log.missing_ranges(), []);
 }
 
 #[test]
@@ -134,15 +133,15 @@ fn truncation_below_lost_segments_ends_the_loss_whenever_the_process_is_killed()
         drop(log);
         bench.disk.heal();
         let log = bench.open(recovery_point, LastShutdown::Killed);
-        if log.missing().is_empty() {
+        if log.missing_ranges().is_empty() {
             assert_eq!(log.log_end_offset(), bases[2], "{kept_ops}");
         } else {
             assert!(result.is_err(), "{kept_ops}");
-            assert_eq!(log.missing()[0].start, bases[2], "{kept_ops}");
+            assert_eq!(log.missing_ranges()[0].start, bases[2], "{kept_ops}");
             assert!(log.log_end_offset() <= end);
         }
         if result.is_ok() {
-            assert!(log.missing().is_empty());
+            assert!(log.missing_ranges().is_empty());
             return;
         }
     }
@@ -165,39 +164,40 @@ fn truncation_never_turns_missing_records_into_deleted_ones() {
             log.truncate_to(offset).unwrap();
             assert_eq!(log.log_start_offset(), start, "{lost:?}, offset {offset}");
             let gap = bases[lost.start].max(start)..bases[lost.end];
-            let is_reported = log.missing() == std::slice::from_ref(&gap);
+            let is_reported = log.missing_ranges() == std::slice::from_ref(&gap);
             assert_eq!(is_reported, log.log_end_offset() > gap.start);
         }
     }
 }
 
 #[test]
-fn retention_deletes_missing_segments_only_with_the_segment_after_them() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    let bases = bases(&log);
-    log.close().unwrap();
-    lose(&bench, bases[1]);
-    let mut log = bench.create_again(&log);
-    for (expired_end, retired_count, start) in [(bases[2], 0, bases[0]), (bases[3], 2, bases[3])] {
+fn only_retention_by_size_passes_missing_segments() {
+    for (retention_bytes, start_index) in [(None, 0), (Some(0), 3)] {
+        let mut bench = Bench::new();
+        bench.config.retention_bytes = retention_bytes;
+        let mut log = filled(&bench);
+        let bases = bases(&log);
+        log.close().unwrap();
+        lose(&bench, bases[1]);
+        let mut log = bench.create_again(&log);
         let later = NOW_MS + bench.config.retention_ms.unwrap() + 1000;
-        let retired = log.delete_old_segments(expired_end, later).unwrap();
-        assert_eq!(retired.len(), retired_count);
+        let retired = log.delete_old_segments(bases[3], later).unwrap();
         log.remove_retired(retired, later).unwrap();
-        assert_eq!(log.log_start_offset(), start);
-        log = bench.reopen(log);
-        assert_eq!(log.log_start_offset(), start);
-        assert_eq!(log.missing().is_empty(), start > bases[1]);
+        let log = bench.reopen(log);
+        assert_eq!(log.log_start_offset(), bases[start_index]);
+        assert_eq!(log.missing_ranges().is_empty(), start_index > 1);
     }
 }
 
 #[test]
-fn a_deleted_gap_is_not_listed_for_its_cancelled_repair() {
+fn a_deleted_gap_is_forgotten() {
     for restarts in [false, true] {
         let bench = Bench::new();
         let mut log = filled(&bench);
         let bases = bases(&log);
-        log.missing.restoring = Some(bases[0]..bases[1]);
+        log.close().unwrap();
+        lose(&bench, bases[0]);
+        let mut log = bench.create_again(&log);
         if restarts {
             log.truncate_fully_and_start_at(bases[2]).unwrap();
         } else {
@@ -205,28 +205,12 @@ fn a_deleted_gap_is_not_listed_for_its_cancelled_repair() {
             let retired = log.delete_old_segments(0, NOW_MS).unwrap();
             log.remove_retired(retired, NOW_MS).unwrap();
         }
-        log.note_segments();
         log.close().unwrap();
         let log = bench.create_again(&log);
-        assert_eq!((log.log_start_offset(), log.lost()), (bases[2], vec![]));
-    }
-}
-
-#[test]
-fn a_log_gets_no_summary_until_its_producers_are_corrected() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    log.close().unwrap();
-    let mut log = bench.create_again(&log);
-    log.topic_id = Some(TopicId::default());
-    let mut files = log.disk().list(&log.dir).unwrap();
-    files.push(crate::disk::DirEntry {
-        name: "partition.metadata".to_owned(),
-        ..files[0].clone()
-    });
-    for (unreplayed_from, has_summary) in [(Some(0), false), (None, true)] {
-        (log.missing.unreplayed_from, log.is_summarized) = (unreplayed_from, false);
-        assert_eq!(log.summarize(&files).is_some(), has_summary);
+        assert_eq!(
+            (log.log_start_offset(), log.lost().as_slice().to_vec()),
+            (bases[2], vec![])
+        );
     }
 }
 
@@ -256,8 +240,9 @@ fn records_missing_at_the_leader_are_reported_once_passed_and_after_a_restart() 
     let bench = Bench::new();
     let mut log = bench.create();
     append(&mut log, 10);
-    log.note_missing_at_leader(&[2..5, 10..30]);
-    assert_eq!(log.missing(), []);
+    log.skip_damaged(5).unwrap();
+    assert_eq!(log.missing_ranges(), []);
+    log.skip_damaged(30).unwrap();
     let behind = {
         let other = Bench::new();
         let mut leader = other.create();
@@ -270,9 +255,9 @@ fn records_missing_at_the_leader_are_reported_once_passed_and_after_a_restart() 
             .bytes
     };
     log.append_as_follower(behind).unwrap();
-    assert_eq!(log.missing(), [10..30]);
+    assert_eq!(log.missing_ranges(), [10..30]);
     both_ways(&bench, &mut log, |log| {
-        assert_eq!(log.missing(), [10..30]);
+        assert_eq!(log.missing_ranges(), [10..30]);
     });
 }
 
@@ -287,26 +272,13 @@ fn records_missing_at_the_leader_stay_known_if_the_first_batch_begins_before_the
     let behind = leader.reader().read(30, 1, Offset::MAX, true).unwrap();
     let mut log = bench.create();
     log.truncate_fully_and_start_at(5).unwrap();
-    log.note_missing_at_leader(&[10..30]);
     log.append_as_follower(first.bytes).unwrap();
+    log.skip_damaged(30).unwrap();
     log.append_as_follower(behind.bytes).unwrap();
-    assert_eq!((log.log_start_offset(), log.missing()), (5, vec![10..30]));
-}
-
-#[test]
-fn files_that_return_after_a_truncation_do_not_take_the_log_offline() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    let bases = bases(&log);
-    log.close().unwrap();
-    let files = lose(&bench, bases[2]);
-    let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
-    let missing = log.missing_files().unwrap();
-    put_back(&bench, files);
-    assert!(missing.are_back());
-    log.truncate_to(bases[1]).unwrap();
-    log.on_returned_files(&missing);
-    assert!(!log.is_offline());
+    assert_eq!(
+        (log.log_start_offset(), log.missing_ranges()),
+        (5, vec![10..30])
+    );
 }
 
 #[test]
@@ -322,13 +294,15 @@ fn files_removed_while_the_log_is_in_use_are_noticed_by_find_lost_files() {
         find_lost_files(&log);
     }
     let missing = [0..bases[1], bases[2]..bases[3]];
-    assert_eq!(log.lock().missing(), missing);
+    assert_eq!(log.lock().missing_ranges(), missing);
     find_lost_files(&log);
     let mut log = log.into_inner();
     let read = log.reader().read(0, 1, Offset::MAX, true).unwrap();
     assert_eq!(read.first_offset, bases[1]);
     append(&mut log, 20);
-    both_ways(&bench, &mut log, |log| assert_eq!(log.missing(), missing));
+    both_ways(&bench, &mut log, |log| {
+        assert_eq!(log.missing_ranges(), missing);
+    });
 }
 
 #[test]
@@ -344,33 +318,12 @@ fn a_log_without_its_last_file_does_not_change_while_it_is_in_use() {
 }
 
 #[test]
-fn read_for_repair_passes_on_no_unexplained_gap() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    let bases = bases(&log);
-    log.close().unwrap();
-    // A former version lists no segments.
-    bench.disk.remove(&bench.path(NAME)).unwrap();
-    lose(&bench, bases[2]);
-    let log = bench.open(log.recovery_point(), LastShutdown::Clean);
-    assert_eq!(log.missing(), []);
-    let request = RepairRequest {
-        offset: bases[2],
-        end_offset: bases[3],
-        epoch: EPOCH,
-    };
-    let piece = read_for_repair(&parking_lot::Mutex::new(log), request);
-    assert_eq!(piece, Some(RepairPiece::Unavailable { until: bases[3] }));
-}
-
-#[test]
 fn a_segment_before_a_missing_one_keeps_its_known_end() {
     let bench = Bench::new();
     let mut log = filled(&bench);
     let bases = bases(&log);
     log.close().unwrap();
     lose(&bench, bases[2]);
-    // The first opening rewrites the list.
     for _ in 0..2 {
         log = bench.create_again(&log);
         assert_eq!(log.segments[1].known_end(), Some(bases[2]));
@@ -403,4 +356,36 @@ impl Bench {
     pub(super) fn create_again(&self, closed: &Log) -> Log {
         self.open(closed.recovery_point(), LastShutdown::Clean)
     }
+}
+
+#[test]
+fn a_transaction_whose_marker_may_be_lost_is_not_read_as_committed() {
+    let (bench, original) = (Bench::new(), backfill::original());
+    let mut log = bench.create();
+    for offsets in [0..10, 10..15, 15..20] {
+        log.append_as_follower(backfill::batches(&original, offsets))
+            .unwrap();
+        log.roll_active().unwrap();
+    }
+    log.flush().unwrap();
+    log.close_files();
+    lose(&bench, 10);
+    let log = parking_lot::Mutex::new(log);
+    find_lost_files(&log);
+    let aborted_count = |from, end| {
+        let reader = log.lock().reader();
+        let read = reader.read(from, 1 << 20, end, true).unwrap();
+        reader
+            .aborted_in(&read, &log)
+            .map(|aborted| aborted.len())
+            .ok()
+    };
+    assert_eq!(
+        [
+            aborted_count(0, 4),
+            aborted_count(4, 8),
+            aborted_count(8, 10)
+        ],
+        [Some(1), Some(0), None]
+    );
 }

@@ -18,7 +18,7 @@ fn records_are_found_by_time_after_a_power_cut() {
         drop(log);
         bench.disk.crash(Some(seed));
         let log = bench.open(end, LastShutdown::PowerLoss);
-        assert_eq!(log.missing(), [], "seed {seed}");
+        assert_eq!(log.missing_ranges(), [], "seed {seed}");
         for i in 0..count {
             let found = log.offset_for_timestamp(NOW_MS + i * 1000, end).unwrap();
             assert_eq!(found.unwrap().offset, i * 6, "seed {seed}");
@@ -90,7 +90,21 @@ fn a_copied_log_with_gaps_from_compaction_survives_a_crash() {
             bench.config.compact = is_compacted;
             let log = bench.open(0, shutdown);
             assert_eq!(offsets(&log), expected, "{bases:?} {shutdown:?}");
-            assert_eq!(log.missing(), [], "{bases:?} {shutdown:?}");
+            assert_eq!(log.missing_ranges(), [], "{bases:?} {shutdown:?}");
         }
+    }
+}
+
+#[test]
+fn the_first_records_have_their_epoch_if_they_survive_a_power_cut() {
+    for seed in 0..128 {
+        let bench = Bench::new();
+        append(&mut bench.create(), 1);
+        bench.disk.crash(Some(seed));
+        let log = bench.open(0, LastShutdown::PowerLoss);
+        assert!(
+            log.log_end_offset() == 0 || log.epoch_at(0) == EPOCH,
+            "seed {seed}"
+        );
     }
 }

@@ -76,7 +76,9 @@ fn open_at(bench: &Bench, now_ms: i64, shutdown: LastShutdown) -> Log {
         disk: Arc::new(bench.disk.clone()),
         clock: Arc::clone(&bench.clock) as _,
     };
-    let dir_state = DirState::new(Path::new("/data"), None, Arc::default());
+    let (manifest, _) =
+        crate::manifest::Manifest::open(&deps.disk, "/data/t-0.manifest".into()).unwrap();
+    let dir_state = DirState::new(Path::new("/data"), None, manifest, Arc::default());
     dir_state.producer_limit().set_expiry_ms(now_ms);
     let opened = Log::open_in(bench.options(0, shutdown), deps, dir_state);
     opened.unwrap().0

@@ -54,6 +54,7 @@ fn recovery_truncates_an_incomplete_batch_at_the_end() {
     let whole = bench.disk.contents(&bench.path(SEGMENT)).unwrap();
     let size = batch(2).bytes().len();
     for length in 0..=whole.len() {
+        let bench = bench.fork();
         bench.disk.overwrite(&bench.path(SEGMENT), &whole[..length]);
         let (log, report) = bench
             .try_open(recovery_point, LastShutdown::Unclean)
@@ -83,6 +84,7 @@ fn a_kill_may_damage_only_the_last_batch_and_a_power_cut_any_batch() {
     ] {
         let mut bytes = whole.clone();
         bytes[size * (damaged + 1) - 1] ^= 1;
+        let bench = bench.fork();
         bench.disk.overwrite(&bench.path(SEGMENT), &bytes);
         let (log, _) = bench.try_open(recovery_point, shutdown).unwrap();
         assert_eq!(log.log_end_offset(), end, "{shutdown:?}, batch {damaged}");
@@ -111,35 +113,37 @@ fn recovery_truncates_zeros_or_garbage_at_the_end() {
 }
 
 #[test]
-fn damage_below_the_recovery_point_is_refused_and_nothing_is_changed() {
-    let bench = Bench::new();
-    let mut log = filled(&bench, 5);
-    log.flush().unwrap();
-    let whole = bench.disk.contents(&bench.path(SEGMENT)).unwrap();
-    let path = bench.path(SEGMENT);
-    bench.disk.overwrite(&path, &whole[..whole.len() - 1]);
-    for shutdown in [
-        LastShutdown::Clean,
-        LastShutdown::Unclean,
-        LastShutdown::PowerLoss,
-    ] {
-        let error = bench.try_open(log.recovery_point(), shutdown).unwrap_err();
-        assert!(matches!(error, Error::Corrupt { offset: 8, .. }), "{error}");
-        assert_eq!(bench.disk.contents(&path).unwrap().len(), whole.len() - 1);
+fn damage_below_the_synced_end_is_reported_and_the_file_is_kept() {
+    let original = Bench::new();
+    filled(&original, 5).flush().unwrap();
+    let path = original.path(SEGMENT);
+    let whole = original.disk.contents(&path).unwrap();
+    // At a batch boundary, every batch is sound, but durable ones are missing.
+    for length in [whole.len() - 1, whole.len() / 5 * 4] {
+        for shutdown in [
+            LastShutdown::Clean,
+            LastShutdown::Unclean,
+            LastShutdown::PowerLoss,
+        ] {
+            for is_import in [false, true] {
+                let bench = original.fork();
+                bench.disk.overwrite(&path, &whole[..length]);
+                if is_import {
+                    bench.remove_manifest();
+                }
+                let log = bench.open(10, shutdown);
+                assert_eq!(
+                    (log.missing_ranges().pop(), log.log_end_offset()),
+                    (Some(0..10), 10)
+                );
+                assert_eq!(bench.disk.contents(&path).unwrap(), whole[..length]);
+            }
+        }
     }
-    // Truncated at a batch boundary: every batch is sound, but durable ones are missing.
-    bench.disk.overwrite(&path, &whole[..whole.len() / 5 * 4]);
-    let error = bench
-        .try_open(log.recovery_point(), LastShutdown::Unclean)
-        .unwrap_err();
-    assert!(
-        error.to_string().contains("durable up to offset 10"),
-        "{error}"
-    );
 }
 
 #[test]
-fn damage_in_a_sealed_segment_is_refused_unless_the_machine_lost_power() {
+fn damage_in_a_sealed_segment_is_reported_unless_the_machine_lost_power() {
     let bench = Bench::new();
     let log = filled(&bench, 20);
     let path = bench.path(SEGMENT);
@@ -147,8 +151,7 @@ fn damage_in_a_sealed_segment_is_refused_unless_the_machine_lost_power() {
     let last = bytes.len() - 1;
     bytes[last] ^= 0x10;
     bench.disk.overwrite(&path, &bytes);
-    let error = bench.try_open(0, LastShutdown::Unclean).unwrap_err();
-    assert!(matches!(error, Error::Corrupt { .. }), "{error}");
+    assert!(bench.fork().open(0, LastShutdown::Unclean).is_damaged());
     let before = log.log_end_offset();
     let (log, report) = bench.try_open(0, LastShutdown::PowerLoss).unwrap();
     assert_eq!(report.cut_at_offset, Some(log.log_end_offset()));
@@ -184,7 +187,9 @@ fn recovery_keeps_no_raised_offset_before_a_cut() {
         }
         bench.disk.overwrite(&path, &bytes[..kept_count * size]);
         if raises[0] > 1 {
-            bench.try_open(6, LastShutdown::PowerLoss).unwrap_err();
+            let imported = bench.fork();
+            imported.remove_manifest();
+            assert!(imported.open(6, LastShutdown::PowerLoss).is_damaged());
         }
         let (log, report) = bench.try_open(0, LastShutdown::PowerLoss).unwrap();
         let ends = (log.log_end_offset(), report.cut_at_offset);
@@ -201,10 +206,9 @@ fn a_shortened_sealed_segment_is_noticed() {
     bench
         .disk
         .overwrite(&path, &bytes[..bytes.len() - batch(2).bytes().len()]);
-    let error = bench.try_open(0, LastShutdown::Unclean).unwrap_err();
-    assert!(
-        error.to_string().contains("the next one begins at"),
-        "{error}"
+    assert_ne!(
+        bench.fork().open(0, LastShutdown::Unclean).missing_ranges(),
+        []
     );
     drop(log);
     let (_, report) = bench.try_open(0, LastShutdown::PowerLoss).unwrap();
@@ -441,6 +445,7 @@ fn a_log_start_beyond_the_log_end_deletes_nothing() {
     let bench = Bench::new();
     let mut log = filled(&bench, 20);
     log.close().unwrap();
+    bench.remove_manifest();
     let before = bench.names();
     for shutdown in [LastShutdown::Clean, LastShutdown::Unclean] {
         let options = LogOpenOptions {
@@ -471,12 +476,15 @@ fn the_loss_of_all_segments_is_noticed() {
         let mut log = filled(&bench, 5);
         log.close().unwrap();
         bench.disk.remove(&bench.path(SEGMENT)).unwrap();
-        let error = bench.try_open(log.recovery_point(), shutdown).unwrap_err();
-        assert!(matches!(error, Error::Corrupt { .. }), "{error}");
-        for part in [DIR, "durable up to offset 10", "remove the directory"] {
-            assert!(error.to_string().contains(part), "{error}");
+        let imported = bench.fork();
+        imported.remove_manifest();
+        for bench in [bench, imported] {
+            let log = bench.open(10, shutdown);
+            assert_eq!(
+                (log.missing_ranges().pop(), log.log_end_offset()),
+                (Some(0..10), 10)
+            );
         }
-        assert!(!bench.names().iter().any(|name| name == SEGMENT));
     }
 }
 

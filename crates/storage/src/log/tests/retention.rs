@@ -185,10 +185,10 @@ fn segments_below_the_persisted_log_start_do_not_come_back() {
     let bench = Bench::new();
     let log = filled(&bench);
     let all = bases(&bench);
-    drop(log);
+    bench.remove_manifest();
     let options = LogOpenOptions {
         log_start_offset: all[2] + 1,
-        ..bench.options(0, LastShutdown::Unclean)
+        ..bench.options(log.log_end_offset(), LastShutdown::Unclean)
     };
     let clock = Arc::clone(&bench.clock) as _;
     let deps = LogDeps {

@@ -102,7 +102,7 @@ fn no_crash_leaves_a_log_at_its_new_start_without_the_producers() {
                 }
                 let (mut log, _) = Log::open(options, log.deps.clone()).unwrap();
                 let case = format!("start {start}, step {step}, crash {crash:?}");
-                assert_eq!(log.missing(), [], "{case}");
+                assert_eq!(log.missing_ranges(), [], "{case}");
                 if is_done || log.log_end_offset() == 40 {
                     assert_eq!(
                         (log.log_start_offset(), log.log_end_offset()),

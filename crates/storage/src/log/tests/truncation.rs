@@ -76,16 +76,8 @@ fn truncation_is_durable_and_an_old_recovery_point_does_not_make_it_damage() {
     log.truncate_to(13).unwrap();
     drop(log);
     bench.disk.crash(None);
-    let (mut log, report) = bench.try_open(stale, LastShutdown::PowerLoss).unwrap();
+    let (log, report) = bench.try_open(stale, LastShutdown::PowerLoss).unwrap();
     assert_eq!((log.log_end_offset(), report.cut_bytes), (13, 0));
-    log.flush().unwrap();
-    log.on_cut_recorded(log.unrecorded_cut().unwrap());
-    assert!(
-        !bench
-            .names()
-            .iter()
-            .any(|name| name == lowered_offsets::NAME)
-    );
 }
 
 #[test]

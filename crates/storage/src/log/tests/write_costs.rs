@@ -1,9 +1,7 @@
 //! What a log writes besides its records does not grow with its producers or its segments.
 
 use super::*;
-use crate::files::checkpoint;
 use crate::files::names::{self, LogFileKind};
-use crate::log::known_segments::NAME as LIST;
 
 fn bytes_of(bench: &Bench, suffix: &str) -> u64 {
     let files = bench.disk.list(Path::new(DIR)).unwrap().into_iter();
@@ -76,46 +74,4 @@ fn a_raised_log_start_offset_keeps_the_sequences_in_skipped_snapshots_across_a_c
 fn roll(log: &mut Log) {
     append(log, 1);
     log.roll_active().unwrap();
-}
-
-#[test]
-fn a_roll_appends_to_the_list_of_segments_in_the_format_of_released_versions() {
-    let bench = Bench::new();
-    let mut log = bench.create();
-    let mut replacement_count = 0;
-    for count in 1..=60 {
-        roll(&mut log);
-        replacement_count += usize::from(bench.names().iter().any(|it| it.ends_with(".previous")));
-        let text = bench.disk.contents(&bench.path(LIST)).unwrap();
-        assert_eq!(
-            checkpoint::parse_segments(&text).unwrap().len(),
-            2 * count + 1
-        );
-        log.flush().unwrap();
-    }
-    assert_eq!(
-        replacement_count, 2,
-        "only when the number of entries gets another digit"
-    );
-}
-
-#[test]
-fn an_interrupted_append_to_the_list_of_segments_hides_no_missing_segment() {
-    for (count, tail) in [("7", "4\n4\n"), ("7", "4"), ("9", ""), ("9", "\0\0\0\0")] {
-        let bench = Bench::new();
-        let mut log = bench.create();
-        (0..4).for_each(|_| roll(&mut log));
-        log.close().unwrap();
-        let text = format!("0\n{count}\n0\n1\n1\n2\n2\n3\n3\n{tail}");
-        bench.disk.overwrite(&bench.path(LIST), text.as_bytes());
-        bench
-            .disk
-            .remove(&bench.path("00000000000000000001.log"))
-            .unwrap();
-        let log = bench.open(4, LastShutdown::PowerLoss);
-        assert_eq!(log.missing().pop(), Some(1..2), "{text:?}");
-        assert!(
-            checkpoint::parse_segments(&bench.disk.contents(&bench.path(LIST)).unwrap()).is_ok()
-        );
-    }
 }

@@ -236,7 +236,13 @@ impl Cluster {
                 } else {
                     LeaderElectionType::Preferred
                 };
-                elect_leaders(image, &LogReports::default(), election, None).records
+                elect_leaders(
+                    image,
+                    (&LogReports::default(), &DamagedReplicas::default()),
+                    election,
+                    None,
+                )
+                .records
             }
             AnyRequest::Reassign {
                 name,

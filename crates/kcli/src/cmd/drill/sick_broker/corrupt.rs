@@ -50,7 +50,7 @@ impl DrillDamage {
                 "the broker must find the damage, give up the leadership and repair the log"
             }
             Self::Files | Self::Folder => {
-                "the broker is stopped for the fault; after its restart, it must repair the log"
+                "the broker is stopped for the fault; after its restart, it must report the loss and repair the log"
             }
             Self::Index => {
                 "the broker is stopped for the fault; after its restart, it must serve and keep all records"

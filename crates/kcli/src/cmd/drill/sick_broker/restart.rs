@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
+use inspect::timeline::{self, EventCode, EventQuery};
 use lab::check::replicas::fetch_first_batch;
 use lab::drill::{DrillEventKind, damage_indexes, remove_log_files};
 use tokio::time::{Instant, sleep};
@@ -34,6 +35,10 @@ pub(super) async fn run(
         .remark(&damage.describe(partition, &format!("broker {node}")));
     start_if_stopped(progress, dev_dir).await?;
 
+    if damage != DrillDamage::Index {
+        wait_for_report(progress, partition).await?;
+        progress.record(DrillEventKind::DamageFound { node, partition });
+    }
     wait_for_first_batch(progress, partition, &original).await?;
     progress.wait_until_in_sync().await?;
     if damage != DrillDamage::Index {
@@ -73,6 +78,28 @@ fn inject(damage: DrillDamage, dir: &Path) -> io::Result<()> {
     } else {
         remove_log_files(dir, damage == DrillDamage::Files)
     }
+}
+
+/// Waits for the broker's event about the missing records. Health may never show them, because the repair is fast.
+async fn wait_for_report(progress: &FaultProgress<'_>, partition: i32) -> Result {
+    let (node, topic) = (progress.nodes[0].id, &progress.cluster_state.topic);
+    let query = EventQuery {
+        about: Some(format!("partition/{topic}-{partition}")),
+        codes: vec![EventCode::RecordsMissing.name().to_owned()],
+        limit: timeline::LIMIT_MAX,
+        ..EventQuery::default()
+    };
+    let deadline = Instant::now() + REACTION_TIMEOUT;
+    while Instant::now() < deadline {
+        let found = timeline::find(progress.admin, &query).await;
+        if found.is_ok_and(|found| found.events.iter().any(|event| event.node == node)) {
+            return Ok(());
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    let message =
+        format!("broker {node} did not report the missing records of partition {partition}");
+    Err(CommandFailure::failed(message))
 }
 
 /// Waits until the damaged replica serves the first batch as it was before the fault.

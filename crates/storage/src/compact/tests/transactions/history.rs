@@ -107,7 +107,7 @@ impl World {
             }
             Step::Lose(number) => {
                 let bench = &self.bench;
-                let paths = [bench.paths(".txnindex"), bench.paths("known-aborts")].concat();
+                let paths = bench.paths(".txnindex");
                 if let Some(path) = paths.get(number % paths.len().max(1)) {
                     bench.disk.remove(path).unwrap();
                 }
@@ -145,7 +145,7 @@ impl World {
         let start = self.high_watermark.min(log.log_start_offset() + count);
         log.increment_log_start(start).unwrap();
         let retired = log.delete_old_segments(start, NOW_MS).unwrap();
-        log.note_fewer_segments();
+        log.flush().unwrap();
         log.remove_retired(retired, NOW_MS).unwrap();
         log.flush().unwrap();
         self.deleted = self.deleted.max(start);

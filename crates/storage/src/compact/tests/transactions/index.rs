@@ -50,7 +50,7 @@ fn a_log_without_transactions_has_none_of_these_files_and_is_never_scanned() {
     let reader = bench.log.lock().reader();
     let read = reader.read(0, 1000, 1, true).unwrap();
     assert_eq!(reader.try_aborted_cached(&read).unwrap(), []);
-    assert!(bench.paths(".txnindex").is_empty() && bench.paths("known-aborts").is_empty());
+    assert!(bench.paths(".txnindex").is_empty());
 }
 
 #[test]
@@ -96,10 +96,10 @@ fn files_that_are_lost_short_or_damaged_are_made_anew() {
         Some(|bytes| bytes[9] ^= 1),
     ];
     for (i, harm) in harms.into_iter().enumerate() {
-        for file in 0..4 {
+        for file in 0..3 {
             let mut bench = with_aborts();
             bench.log.lock().close().unwrap();
-            let path = &[bench.paths(".txnindex"), bench.paths("known-aborts")].concat()[file];
+            let path = &bench.paths(".txnindex")[file];
             let mut bytes = bench.disk.contents(path).unwrap();
             match harm {
                 None => bench.disk.remove(path).unwrap(),
@@ -125,7 +125,8 @@ fn markers_that_were_copied_without_an_index_are_found_even_after_their_producer
         let mut bench = with_aborts();
         bench.expire_producers();
         bench.log.lock().close().unwrap();
-        for path in [bench.paths(".txnindex"), bench.paths("known-aborts")].concat() {
+        bench.remove_manifest();
+        for path in bench.paths(".txnindex") {
             bench.disk.remove(&path).unwrap();
         }
         bench.config.compact = true;
@@ -148,10 +149,10 @@ fn entries_wait_in_memory_while_the_disk_is_full() {
     bench
         .disk
         .plan(Some(DiskOperation::Write), 0, u64::MAX, full);
-    bench.log.lock().flush().unwrap();
+    bench.log.lock().flush().unwrap_err();
     assert_eq!(bench.indexed(), MARKERS[..4]);
     assert_eq!(bench.committed(), COMMITTED);
-    bench.reopen(LastShutdown::Clean);
+    bench.reopen(LastShutdown::Killed);
     assert_eq!(bench.committed(), COMMITTED);
     bench.disk.heal();
     bench.reopen(LastShutdown::Clean);
@@ -264,10 +265,10 @@ fn new_transactions_behind_old_plain_records_need_no_scan() {
 
 #[test]
 fn a_stop_on_a_full_disk_casts_no_doubt_on_what_was_vouched_for() {
-    for written_count in 0..6 {
+    for free_bytes in [0, 30, 60, 100, 200, 400] {
         let mut bench = with_aborts();
-        let full = DiskFault::Error(std::io::ErrorKind::StorageFull);
-        (bench.disk).plan(Some(DiskOperation::Write), written_count, u64::MAX, full);
+        bench.disk.set_capacity(Some(1 << 40));
+        bench.disk.leave_free(free_bytes);
         bench.reopen(LastShutdown::Clean);
         let reader = bench.log.lock().reader();
         let read = reader.read(0, 1 << 20, 20, true).unwrap();
@@ -309,8 +310,11 @@ fn a_damaged_marker_is_reported_instead_of_replayed() {
     bench.disk.overwrite(path, &bytes);
     let end = bench.log.lock().recovery_point();
     let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
-    let opened = open(disk, clock, config, end, LastShutdown::Killed);
-    assert!(matches!(opened, Err(Error::Corrupt { offset: 1, .. })));
+    let log = open_with_gaps(disk, clock, config, end, LastShutdown::Killed).unwrap();
+    assert_eq!(
+        log.integrity().state,
+        crate::IntegrityState::ProducersUnknown
+    );
 }
 
 #[test]
@@ -342,9 +346,14 @@ fn a_segment_that_swallowed_another_without_its_index_is_doubted() {
     for path in [bench.paths("2.log"), bench.paths("2.txnindex")].concat() {
         bench.disk.remove(&path).unwrap();
     }
-    for path in bench.paths("known-segments") {
-        bench.disk.remove(&path).unwrap();
-    }
+    // As after a rollback to a version that has compacted the log.
+    let state = bench.log.lock().dir_state().clone();
+    let mut recorded = bench.log.lock().describe();
+    recorded.state.is_outdated = true;
+    state
+        .manifest()
+        .record(&TopicPartition::new("t", 0), &recorded);
+    state.sync_manifest().unwrap();
     bench.reopen(LastShutdown::Killed);
     assert_eq!(bench.committed(), "");
 }
@@ -353,7 +362,7 @@ fn a_segment_that_swallowed_another_without_its_index_is_doubted() {
 fn a_scan_that_has_failed_is_not_repeated_for_a_minute() {
     let mut bench = with_aborts();
     bench.log.lock().close().unwrap();
-    bench.disk.remove(&bench.paths("known-aborts")[0]).unwrap();
+    bench.remove_manifest();
     let path = &bench.paths(".log")[1];
     let sound = bench.disk.contents(path).unwrap();
     bench.reopen(LastShutdown::Killed);

@@ -1,5 +1,7 @@
 //! Repairs from replicas with other segment boundaries, other compaction progress, gaps and other histories.
 
+mod accepted;
+
 use super::*;
 use crate::{RepairContext, RepairPiece, RepairRequest};
 
@@ -12,10 +14,6 @@ impl<F: FnMut(RepairRequest) -> RepairPiece> RepairContext for Source<F> {
 
     fn is_stopped(&self) -> bool {
         false
-    }
-
-    fn checkpoint_clean_offset(&self) -> Result<(), Error> {
-        Ok(())
     }
 }
 
@@ -73,7 +71,7 @@ impl Bench {
     }
 
     fn gaps(&self) -> String {
-        format!("{:?}", self.log.lock().missing())
+        format!("{:?}", self.log.lock().missing_ranges())
     }
 }
 
@@ -121,7 +119,7 @@ fn repair_undoes_a_raised_offset_before_other_damage() {
                 bytes[index * size + 7] += raise;
                 bytes[next..].fill(0xff);
                 bench.disk.overwrite(path, &bytes);
-                bench.reopen(LastShutdown::Clean);
+                bench.reopen_damaged();
                 bench.scrub();
                 bench.repair_from(&source).unwrap();
                 let contents = bench.disk.contents(path).unwrap();
@@ -139,7 +137,7 @@ fn truncation_keeps_no_raised_offset_at_the_end_of_a_truncated_file() {
     let size = bytes.len() / 5;
     bytes[size + 7] += 1;
     bench.disk.overwrite(path, &bytes[..2 * size]);
-    bench.reopen(LastShutdown::Clean);
+    bench.reopen_damaged();
     bench.log.lock().truncate_to(4).unwrap_err();
     bench.repair_from(&source).unwrap();
     bench.log.lock().truncate_to(4).unwrap();
@@ -168,7 +166,7 @@ fn repair_undoes_an_offset_that_was_raised_into_a_lost_segment() {
 }
 
 #[test]
-fn repair_restores_the_epochs_that_a_rebuilt_checkpoint_lacks() {
+fn repair_restores_the_epochs_that_an_import_could_not_find() {
     for index in 0..2 {
         let [mut bench, source] = [(); 2].map(|()| replica(false, "a1 | ^ b1 ^ c1 | d1 | e1"));
         bench.disk.overwrite(&bench.paths(".log")[index], &[]);
@@ -176,7 +174,8 @@ fn repair_restores_the_epochs_that_a_rebuilt_checkpoint_lacks() {
             .disk
             .remove(&bench.paths("epoch-checkpoint")[0])
             .unwrap();
-        bench.reopen(LastShutdown::Clean);
+        bench.remove_manifest();
+        bench.reopen_damaged();
         bench.scrub();
         assert_ne!(bench.gaps(), "[]");
         bench.repair_from(&source).unwrap();
@@ -209,7 +208,10 @@ fn repair_with_a_later_epoch_continues_after_damage_in_the_source() {
         bytes[end_of_first_batch - 1] ^= 1;
     });
     bench.repair_from(&source).unwrap();
-    assert_eq!(format!("{:?}", bench.log.lock().lost()), "[0..1]");
+    assert_eq!(
+        format!("{:?}", bench.log.lock().lost().as_slice()),
+        "[0..1]"
+    );
 }
 
 #[test]
@@ -221,7 +223,7 @@ fn repair_of_a_lost_segment_needs_no_epoch_from_the_truncated_segment_after_it()
         if is_scrubbed {
             bench.scrub();
         }
-        assert_ne!(bench.log.lock().lost(), []);
+        assert_ne!(bench.log.lock().lost().as_slice(), []);
         bench.repair_from(&source).unwrap();
         assert_eq!(bench.gaps(), "[]", "segment {index}, {is_scrubbed}");
         bench.scrub();
@@ -246,11 +248,7 @@ fn repair_keeps_the_segment_if_the_source_is_short_diverged_or_lacks_the_batch()
     for source in sources {
         let bench = replica(true, SCRIPT);
         bench.damage(1, |bytes| *bytes.last_mut().unwrap() ^= 1);
-        let files = || {
-            let mut names = bench.names();
-            names.retain(|name| !name.starts_with("gap-limit-"));
-            (names, bench.disk.contents(&bench.paths(".log")[1]))
-        };
+        let files = || (bench.names(), bench.disk.contents(&bench.paths(".log")[1]));
         let before = files();
         bench.repair_from(&source).unwrap();
         assert_eq!((&*bench.gaps(), files()), ("[2..5]", before));
@@ -284,12 +282,13 @@ fn repair_from_a_more_compacted_source_ends_the_segment_with_an_empty_batch() {
 /// A replica of [`SCRIPT`] whose leader lacked the segment with the marker.
 fn copy_with_gap(source: &Bench) -> Bench {
     let bench = Bench::new();
-    bench
-        .log
-        .lock()
-        .note_missing_at_leader(std::slice::from_ref(&(2..5)));
     let all = batches(&source.log.lock());
     for offset in [0, 1, 5] {
+        bench
+            .log
+            .lock()
+            .skip_damaged(all[offset].header.base_offset)
+            .unwrap();
         bench
             .log
             .lock()
@@ -355,7 +354,7 @@ fn repair_after_retention_ends_the_transactions_whose_markers_were_missing() {
     };
     let log = open_with_gaps(&bench.disk, &bench.clock, &config, 6, LastShutdown::Clean);
     let mut log = log.unwrap();
-    let retired = log.delete_old_segments(4, NOW_MS).unwrap();
+    let retired = log.delete_old_segments(3, NOW_MS).unwrap();
     log.remove_retired(retired, NOW_MS).unwrap();
     assert!(log.log_start_offset() > 0);
     *bench.log.lock() = log;
@@ -366,15 +365,19 @@ fn repair_after_retention_ends_the_transactions_whose_markers_were_missing() {
 /// A replica that has copied and repaired a gap at offset 1, and has lost the segment at offset 4, as has its source.
 fn replica_between_two_repairs(script: &str) -> (Bench, Bench) {
     let (bench, source) = (Bench::new(), replica(false, script));
-    let gap = std::slice::from_ref(&(1..2));
-    bench.log.lock().note_missing_at_leader(gap);
     let copies = batches(&source.log.lock());
     for offset in [0, 2, 3, 4, 5, 6] {
         let copy = copies[offset].bytes.clone();
+        bench
+            .log
+            .lock()
+            .skip_damaged(copies[offset].header.base_offset)
+            .unwrap();
         bench.log.lock().append_as_follower(copy).unwrap();
         bench.seal();
     }
-    bench.lose_segment(3);
+    // The gap has an empty segment.
+    bench.lose_segment(4);
     source.lose_segment(4);
     bench.repair_from(&source).unwrap();
     assert_eq!(bench.gaps(), "[4..5]");
@@ -390,6 +393,7 @@ impl Bench {
     fn delete_segments_below(&self, offset: Offset) {
         let mut log = self.log.lock();
         let retired = log.delete_old_segments(offset, NOW_MS).unwrap();
+        log.flush().unwrap();
         log.remove_retired(retired, NOW_MS).unwrap();
         assert_eq!(log.log_start_offset(), offset);
     }
@@ -565,13 +569,13 @@ fn a_power_cut_or_a_full_disk_at_any_call_of_a_repair_hides_no_gap() {
 
 impl Bench {
     fn progress(&self) -> CompactionProgress {
-        self.log.lock().compaction_progress(&[]).unwrap()
+        self.log.lock().compaction_progress().unwrap()
     }
 
     /// Compacts again after the delete horizon.
     fn expire_tombstones(&self, common_clean_offset: Offset) {
         self.advance_ms(self.config.delete_retention_ms.cast_unsigned() + 1);
-        self.log.lock().restore_clean_offset(0);
+        self.log.lock().make_dirty();
         let options = CleanOptions {
             common_clean_offset,
             ..CleanOptions::default()
@@ -610,9 +614,16 @@ fn a_repair_between_two_reports_of_clean_offsets_revives_no_deleted_value() {
 fn a_tombstone_outlives_the_repair_of_a_replica_that_has_lost_it() {
     let [bench, source] = [(); 2].map(|()| replica(true, "a1 | a- | c1 |"));
     bench.lose_segment(1);
-    bench.clean();
+    assert!(bench.try_clean().unwrap().is_none());
+    assert!(bench.log.lock().compaction_progress().is_none());
     source.clean();
-    source.expire_tombstones(bench.progress().clean_offset);
+    source.expire_tombstones(0);
     bench.repair_from(&source).unwrap();
     assert_eq!(bench.committed(), "a1@0 a-@1 c1@2");
+}
+
+impl Bench {
+    pub(in crate::compact::tests) fn repair_alone(&self) {
+        crate::repair(&self.log, &mut Source(|_| RepairPiece::NOTHING)).unwrap();
+    }
 }

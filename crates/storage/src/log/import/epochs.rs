@@ -1,27 +1,29 @@
-//! Reads the leader epochs from their file, and checks them against the log.
+//! Takes the leader epochs of an imported log from their checkpoint, and checks them against the batches.
 
 use std::ops::Range;
 
 use protocol::records::BatchHeader;
 use types::{LeaderEpoch, Offset};
 
-use super::listing::LogFolderListing;
-use super::recovery::ScanResult;
-use super::{EPOCHS_FILE, LastShutdown, Log};
 use crate::Error;
 use crate::epochs::LeaderEpochCache;
 use crate::files::{SMALL_FILE_BYTES_MAX, checkpoint};
+use crate::log::listing::LogFolderListing;
+use crate::log::recovery::ScannedSegment;
+use crate::log::{EPOCHS_FILE, Log};
 use crate::segment::LogSegment;
 
 impl Log {
     /// Takes the epochs from the checkpoint, corrected by the batches that recovery has read.
-    pub(super) fn open_epochs(
+    pub(in crate::log) fn import_epochs(
         &mut self,
         listing: &LogFolderListing,
         seen: &EpochsSeen,
-        shutdown: LastShutdown,
     ) -> Result<(), Error> {
-        let on_disk = self.read_epochs(listing)?;
+        let mut on_disk = self.read_epochs(listing)?;
+        if on_disk.is_none() && !self.epochs.entries().is_empty() {
+            on_disk = Some(self.epochs.clone());
+        }
         let mut epochs = match &on_disk {
             Some(epochs) if seen.agrees_with(epochs) && self.is_covered(epochs, seen) => {
                 epochs.clone()
@@ -37,17 +39,8 @@ impl Log {
                 epochs.assign(epoch, start);
             }
         }
-        epochs.truncate_end(self.log_end_offset);
-        epochs.truncate_start(self.log_start_offset);
-        let is_right = match &on_disk {
-            Some(on_disk) => on_disk == &epochs,
-            None => !listing.has_epochs && epochs.entries().is_empty(),
-        };
-        if is_right && shutdown != LastShutdown::FailedSync {
-            self.epochs = epochs;
-            return Ok(());
-        }
-        self.set_epochs_or_wait(epochs)
+        self.epochs = epochs;
+        Ok(())
     }
 
     /// Whether the epochs cover the log from its start, or all of the log was read anyway. A crash may leave an empty
@@ -58,7 +51,7 @@ impl Log {
     }
 
     /// `None` if there is no usable checkpoint.
-    pub(super) fn read_epochs(
+    pub(in crate::log) fn read_epochs(
         &self,
         listing: &LogFolderListing,
     ) -> Result<Option<LeaderEpochCache>, Error> {
@@ -74,7 +67,7 @@ impl Log {
         if epochs.is_none() {
             tracing::warn!(
                 path = %path.display(),
-                "cannot read the leader epoch checkpoint; rebuilding it from the log"
+                "cannot read the leader epoch checkpoint; it will be written again"
             );
         }
         Ok(epochs)
@@ -91,7 +84,7 @@ impl Log {
         };
         let mut before: Option<(&LogSegment, BatchHeader)> = None;
         for segment in self.segments.iter() {
-            let Some(first) = segment.first_header()? else {
+            let Some(first) = unless_damaged(segment, segment.first_header())? else {
                 continue;
             };
             match before.replace((segment, first)) {
@@ -100,20 +93,29 @@ impl Log {
                 {
                     note(&header);
                 }
-                Some((segment, _)) => segment.for_each_header(&mut note)?,
+                Some((segment, _)) => unless_damaged(segment, segment.for_each_header(&mut note))?,
                 None => {}
             }
         }
         if let Some((segment, _)) = before {
-            segment.for_each_header(&mut note)?;
+            unless_damaged(segment, segment.for_each_header(&mut note))?;
         }
         Ok(epochs)
     }
 }
 
+/// The epochs in a damaged segment stay unknown until its repair.
+fn unless_damaged<T: Default>(segment: &LogSegment, result: Result<T, Error>) -> Result<T, Error> {
+    if let Err(Error::Corrupt { .. }) = result {
+        segment.damage.mark_found();
+        return Ok(T::default());
+    }
+    result
+}
+
 /// The epochs of the batches that recovery has read.
 #[derive(Debug, Default)]
-pub(super) struct EpochsSeen {
+pub(in crate::log) struct EpochsSeen {
     epochs: Vec<(LeaderEpoch, Offset)>,
     verified_from: Option<Offset>,
     /// The offsets between the segments that were read, such as those of a missing segment.
@@ -122,10 +124,10 @@ pub(super) struct EpochsSeen {
 }
 
 impl EpochsSeen {
-    pub(super) fn note(&mut self, walked: &ScanResult) {
+    pub(in crate::log) fn note(&mut self, walked: &ScannedSegment) {
         self.epochs.extend(&walked.epochs);
         self.verified_from = self.verified_from.or(walked.verified_from);
-        let former_end = self.end.replace(walked.next_offset);
+        let former_end = self.end.replace(walked.segment.entry().end_offset);
         let gap = former_end.map(|end| end..walked.segment.base_offset());
         self.gaps.extend(gap.filter(|gap| !gap.is_empty()));
     }

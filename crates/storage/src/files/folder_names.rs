@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   topic-0.<32 hex digits>-delete    removed after a delay, or by the next start
-//!   topic-0-stray                     the metadata does not know it: see the module `strays`
+//!   topic-0-stray                     the metadata does not know it: see the module `dirs::strays`
 //!   topic-0.<32 hex digits>-stray     the same, if the short name is taken or too long
 //!   topic-0.<source id>-future        the copy of a log that is moving here
 //!   topic-0.<target id>-moved         what a log has left behind, until the metadata name its new directory
@@ -17,48 +17,51 @@ use types::{DirectoryId, PartitionIndex, TimestampMs, TopicPartition, Uuid};
 use crate::disk::NAME_BYTES_MAX;
 
 /// The end of the name of a folder that waits for its removal.
-pub(super) const DELETE_SUFFIX: &str = "-delete";
+pub(crate) const DELETE_SUFFIX: &str = "-delete";
 /// The end of the name of a folder that the metadata does not know.
 const STRAY_SUFFIX: &str = "-stray";
-pub(super) const FUTURE_SUFFIX: &str = "-future";
-pub(super) const MOVED_SUFFIX: &str = "-moved";
+/// An empty file in a stray folder that may have the only copy of records.
+pub(crate) const KEEP_FILE: &str = "stray-keep";
+
+pub(crate) const FUTURE_SUFFIX: &str = "-future";
+pub(crate) const MOVED_SUFFIX: &str = "-moved";
 
 /// Makes names unique that are created within one millisecond.
 static RENAME_COUNT: AtomicU64 = AtomicU64::new(0);
 
 /// The name of a folder that is to be deleted.
-pub(super) fn deleted_name(topic_partition: &TopicPartition, now_ms: TimestampMs) -> String {
+pub(crate) fn deleted_name(topic_partition: &TopicPartition, now_ms: TimestampMs) -> String {
     unique_name(topic_partition, now_ms, DELETE_SUFFIX)
 }
 
 /// The partition in the name of a folder that is to be deleted.
-pub(super) fn parse_deleted_name(name: &str) -> Option<TopicPartition> {
+pub(crate) fn parse_deleted_name(name: &str) -> Option<TopicPartition> {
     let (partition, _unique) = name.strip_suffix(DELETE_SUFFIX)?.rsplit_once('.')?;
     TopicPartition::from_dir_name(partition)
 }
 
 /// The name of a folder that the metadata does not know; `None` if it would be too long. A folder with this name may
 /// already exist.
-pub(super) fn stray_name(topic_partition: &TopicPartition) -> Option<String> {
+pub(crate) fn stray_name(topic_partition: &TopicPartition) -> Option<String> {
     let name = format!("{topic_partition}{STRAY_SUFFIX}");
     (name.len() <= NAME_BYTES_MAX).then_some(name)
 }
 
 /// Like [`stray_name`], but unique.
-pub(super) fn unique_stray_name(topic_partition: &TopicPartition, now_ms: TimestampMs) -> String {
+pub(crate) fn unique_stray_name(topic_partition: &TopicPartition, now_ms: TimestampMs) -> String {
     unique_name(topic_partition, now_ms, STRAY_SUFFIX)
 }
 
 /// The partition index in the name of a stray folder, and the part that makes the name unique. That part is empty in
 /// the first name that a partition's strays get, and sorts by time in the others.
-pub(super) fn parse_stray_name(name: &str) -> Option<(PartitionIndex, &str)> {
+pub(crate) fn parse_stray_name(name: &str) -> Option<(PartitionIndex, &str)> {
     let (_topic, tail) = name.strip_suffix(STRAY_SUFFIX)?.rsplit_once('-')?;
     let (index, unique) = tail.split_once('.').unwrap_or((tail, ""));
     Some((index.parse().ok()?, unique))
 }
 
 /// The name of a folder of a move, with the ID of the move's other directory. The topic is never cut.
-pub(super) fn move_name(
+pub(crate) fn move_name(
     topic_partition: &TopicPartition,
     other: DirectoryId,
     suffix: &str,
@@ -68,7 +71,7 @@ pub(super) fn move_name(
 }
 
 /// The inverse of [`move_name`].
-pub(super) fn parse_move_name(name: &str, suffix: &str) -> Option<(TopicPartition, DirectoryId)> {
+pub(crate) fn parse_move_name(name: &str, suffix: &str) -> Option<(TopicPartition, DirectoryId)> {
     let (partition, id) = name.strip_suffix(suffix)?.rsplit_once('.')?;
     let id = u128::from_str_radix(id, 16)
         .ok()

@@ -2,23 +2,17 @@
 
 use std::ops::Range;
 
+use storage::OffsetRanges;
 use storage::{Log, ReadError, ReadResult};
 use types::Offset;
 
-/// The ranges that a log has lost, and in which another replica may still have records. Nearly always empty.
+/// The ranges that a log has lost. Nearly always empty.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct RepairableGaps(Vec<Range<Offset>>);
+pub(crate) struct LostRanges(OffsetRanges);
 
-impl RepairableGaps {
-    /// Leaves out the gaps that lie within an `accepted` range.
-    pub(super) fn of(log: &Log, accepted: &[Range<Offset>]) -> Self {
-        let mut gaps = log.lost();
-        gaps.retain(|gap| !is_within(gap, accepted));
-        Self(gaps)
-    }
-
-    pub(super) const fn is_empty(&self) -> bool {
-        self.0.is_empty()
+impl LostRanges {
+    pub(super) fn of(log: &Log) -> Self {
+        Self(log.lost())
     }
 
     /// Checks a read that began at `offset` and continues at `next_offset`. Both are equal if nothing has been read.
@@ -29,10 +23,14 @@ impl RepairableGaps {
         let is_skipped = |gap: &&Range<Offset>| {
             gap.contains(&offset) || (offset..next_offset).contains(&gap.start)
         };
-        self.0.iter().find(is_skipped).map_or(Ok(()), |gap| {
-            let reason = format!("this replica lacks the records at offsets {gap:?}");
-            Err(storage::Error::Invalid(reason).into())
-        })
+        self.0
+            .as_slice()
+            .iter()
+            .find(is_skipped)
+            .map_or(Ok(()), |gap| {
+                let reason = format!("this replica lacks the records at offsets {gap:?}");
+                Err(storage::Error::Invalid(reason).into())
+            })
     }
 
     /// Runs a read that begins at `offset`, with a [`check`](Self::check) before and after it.
@@ -50,18 +48,13 @@ impl RepairableGaps {
     }
 }
 
-pub(super) fn is_within(range: &Range<Offset>, others: &[Range<Offset>]) -> bool {
-    range.is_empty()
-        || (others.iter()).any(|other| other.start <= range.start && range.end <= other.end)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_read_must_neither_begin_in_a_gap_nor_cross_one() {
-        let gaps = RepairableGaps(vec![10..20, 40..50]);
+        let gaps = LostRanges([10..20, 40..50].into_iter().collect());
         for (offset, next_offset) in [(0, 10), (9, 9), (20, 20), (20, 40)] {
             gaps.check(offset, next_offset).expect("no gap");
         }

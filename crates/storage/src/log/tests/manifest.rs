@@ -1,15 +1,16 @@
-//! The list of segments after power failures, full disks and older versions.
+//! What the manifest knows of a log after power failures and full disks.
 
 #![expect(
     clippy::single_range_in_vec_init,
     reason = "one range of offsets is meant"
 )]
 
-use super::super::known_segments::{NAME, PREVIOUS_NAME};
+use std::ops::Range;
+
 use super::missing::{bases, both_ways, filled, lose};
 use super::*;
+use crate::IntegrityState;
 use crate::disk::fault::{DiskFault, DiskOperation};
-use crate::files::SMALL_FILE_BYTES_MAX;
 
 /// Removes a closed segment, and cuts the power when only the folder's names are synced.
 fn assert_loss_is_reported_after_power_failure(bench: &Bench, log: &Log, index: usize) {
@@ -20,9 +21,8 @@ fn assert_loss_is_reported_after_power_failure(bench: &Bench, log: &Log, index: 
         bench.disk.sync_dir(Path::new(DIR)).unwrap();
         bench.disk.crash(None);
         let mut recovered = bench.open(log.recovery_point(), LastShutdown::PowerLoss);
-        assert_eq!(recovered.missing(), [bases[index]..bases[index + 1]]);
+        assert_eq!(recovered.missing_ranges(), [bases[index]..bases[index + 1]]);
         recovered.flush().unwrap();
-        assert_eq!(bench.disk.contents(&bench.path(PREVIOUS_NAME)), None);
     }
 }
 
@@ -42,13 +42,14 @@ fn any_missing_segment_is_reported_after_a_power_failure_even_if_the_log_rolled_
                 append(&mut log, 20);
             }
             log.finish_flush(job, result).unwrap();
+            log.write_fence(&log.describe()).unwrap();
             assert_loss_is_reported_after_power_failure(&bench, &log, index);
         }
     }
 }
 
 #[test]
-fn a_missing_first_segment_is_reported_although_a_power_failure_has_hit_the_segment_list() {
+fn a_missing_first_segment_is_reported_after_a_power_failure() {
     let changes: [fn(&mut Log); 3] = [
         |_| {},
         |log| {
@@ -59,6 +60,7 @@ fn a_missing_first_segment_is_reported_although_a_power_failure_has_hit_the_segm
             log.flush().unwrap();
             log.increment_log_start(bases(log)[1]).unwrap();
             let retired = log.delete_old_segments(Offset::MAX, NOW_MS).unwrap();
+            log.flush().unwrap();
             log.remove_retired(retired, NOW_MS).unwrap();
         },
     ];
@@ -72,7 +74,7 @@ fn a_missing_first_segment_is_reported_although_a_power_failure_has_hit_the_segm
                 append(&mut log, 20);
             }
             change(&mut log);
-            let bases = bases(&log);
+            let (bases, synced_end) = (bases(&log), log.recovery_point());
             if seed % 2 == 0 {
                 bench.disk.sync_dir(Path::new(DIR)).unwrap();
             }
@@ -87,12 +89,12 @@ fn a_missing_first_segment_is_reported_although_a_power_failure_has_hit_the_segm
                 ..log.open_options()
             };
             let mut log = Log::open(options, log.deps.clone()).unwrap().0;
-            let expected = (vec![bases[0]..bases[1]], bases[0]);
-            let found = (log.missing(), log.log_start_offset());
+            let expected = (vec![bases[0]..bases[1].min(synced_end)], bases[0]);
+            let found = (log.missing_ranges(), log.log_start_offset());
             assert_eq!(found, expected, "change {index}, seed {seed}");
             log.close().unwrap();
             let log = Log::open(log.open_options(), log.deps.clone()).unwrap().0;
-            assert_eq!((log.missing(), log.log_start_offset()), expected);
+            assert_eq!((log.missing_ranges(), log.log_start_offset()), expected);
         }
     }
 }
@@ -103,39 +105,28 @@ fn a_log_that_starts_above_its_checkpoint_for_another_reason_lacks_nothing() {
         let bench = Bench::new();
         let mut log = bench.create();
         log.truncate_fully_and_start_at(100).unwrap();
-        if is_adopted {
-            // Kafka's checkpoint has no line for a log that starts with its first segment.
-            log.on_cut_recorded(log.unrecorded_cut().unwrap());
-        }
         if has_records {
             append(&mut log, 1);
             log.flush().unwrap();
         }
         bench.disk.sync_dir(Path::new(DIR)).unwrap();
         bench.disk.crash(None);
+        if is_adopted {
+            // Kafka's checkpoint has no line for a log that starts with its first segment.
+            bench.remove_manifest();
+        }
         let log = bench.open(0, LastShutdown::PowerLoss);
-        assert_eq!((log.missing(), log.log_start_offset()), (vec![], 100));
+        assert_eq!(
+            (log.missing_ranges(), log.log_start_offset()),
+            (vec![], 100)
+        );
     }
 }
 
 #[test]
-fn a_flush_syncs_the_segment_list_that_a_killed_process_has_written() {
+fn a_flush_records_the_segments_that_a_killed_process_has_written() {
     let bench = Bench::new();
     let mut log = bench.kill(filled(&bench));
-    log.flush().unwrap();
-    assert_loss_is_reported_after_power_failure(&bench, &log, 1);
-}
-
-#[test]
-fn a_flush_writes_the_segment_list_for_which_the_disk_had_no_space() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    let full = DiskFault::Error(std::io::ErrorKind::StorageFull);
-    bench.disk.plan(Some(DiskOperation::Write), 0, 1, full);
-    let former = bench.disk.contents(&bench.path(NAME));
-    log.note_segments();
-    // A move to another directory copies only the file with this name.
-    assert_eq!(bench.disk.contents(&bench.path(NAME)), former);
     log.flush().unwrap();
     assert_loss_is_reported_after_power_failure(&bench, &log, 1);
 }
@@ -148,13 +139,13 @@ fn fill_disk(bench: &Bench) {
 #[test]
 fn a_full_disk_does_not_make_a_log_forget_its_missing_segments() {
     let changes: [fn(&mut Log); 3] = [
-        Log::note_segments,
+        |log| drop(log.flush()),
         |log| drop(log.truncate_to(log.active_segment().base_offset() - 1)),
         |log| {
             let start = bases(log)[1];
             log.increment_log_start(start).unwrap();
             let retired = log.delete_old_segments(start, NOW_MS).unwrap();
-            log.note_fewer_segments();
+            drop(log.flush());
             log.remove_retired(retired, NOW_MS).unwrap();
         },
     ];
@@ -168,7 +159,7 @@ fn a_full_disk_does_not_make_a_log_forget_its_missing_segments() {
         fill_disk(&bench);
         change(&mut log);
         bench.disk.heal();
-        let missing = bench.kill(log).missing();
+        let missing = bench.kill(log).missing_ranges();
         assert!(missing.contains(&(bases[2]..bases[3])), "change {index}");
     }
 }
@@ -180,10 +171,10 @@ fn a_segment_that_is_lost_while_the_disk_is_full_is_reported() {
     let bases = bases(&log);
     log.flush().unwrap();
     fill_disk(&bench);
-    log.note_segments();
+    drop(log.flush());
     bench.disk.heal();
     lose(&bench, bases[0]);
-    assert_eq!(bench.kill(log).missing(), [bases[0]..bases[1]]);
+    assert_eq!(bench.kill(log).missing_ranges(), [bases[0]..bases[1]]);
 }
 
 #[test]
@@ -200,25 +191,9 @@ fn no_read_error_at_startup_makes_a_log_forget_its_missing_segments() {
             drop(log.close());
         }
         bench.disk.heal();
-        let missing = bench.kill(log).missing();
+        let missing = bench.kill(log).missing_ranges();
         assert_eq!(missing, [bases[0]..bases[1]], "read {read_count}");
     }
-}
-
-#[test]
-fn an_idle_log_writes_its_segment_list_once_the_disk_has_space() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    log.flush().unwrap();
-    fill_disk(&bench);
-    let start = delete_two_segments(&mut log);
-    log.flush().unwrap();
-    bench.disk.heal();
-    assert!(log.has_chores());
-    log.flush().unwrap();
-    lose(&bench, start);
-    let missing = bench.kill(log).missing();
-    assert_eq!(missing.first().map(|lost| lost.start), Some(start));
 }
 
 #[test]
@@ -232,28 +207,34 @@ fn deleted_or_truncated_segments_are_not_reported_missing() {
     // The checkpoint of log start offsets could not be written, because the disk was full.
     log.remove_retired(retired, NOW_MS).unwrap();
     both_ways(&bench, &mut log, |log| {
-        assert_eq!((log.missing(), log.log_start_offset()), (vec![], bases[2]));
+        assert_eq!(
+            (log.missing_ranges(), log.log_start_offset()),
+            (vec![], bases[2])
+        );
     });
     let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     log.truncate_to(bases[3] + 1).unwrap();
     for _ in 0..8 {
         append(&mut log, 17);
     }
-    both_ways(&bench, &mut log, |log| assert_eq!(log.missing(), []));
+    both_ways(&bench, &mut log, |log| assert_eq!(log.missing_ranges(), []));
     let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     log.truncate_fully_and_start_at(10_000).unwrap();
     both_ways(&bench, &mut log, |log| {
-        assert_eq!((log.missing(), log.log_start_offset()), (vec![], 10_000));
+        assert_eq!(
+            (log.missing_ranges(), log.log_start_offset()),
+            (vec![], 10_000)
+        );
     });
 }
 
-/// Deletes the first two segments of a flushed log without a checkpoint of its start offset, as on a full disk.
+/// Deletes the first two segments of a flushed log and stores its start offset.
 fn delete_two_segments(log: &mut Log) -> Offset {
     log.flush().unwrap();
     let start = bases(log)[2];
     log.increment_log_start(start).unwrap();
     let retired = log.delete_old_segments(start, NOW_MS).unwrap();
-    log.note_fewer_segments();
+    log.flush().unwrap();
     log.remove_retired(retired, NOW_MS).unwrap();
     start
 }
@@ -266,11 +247,14 @@ fn deleted_segments_are_not_reported_missing_after_a_power_failure_before_the_ne
     bench.disk.sync_dir(Path::new(DIR)).unwrap();
     bench.disk.crash(None);
     let log = bench.open(log.recovery_point(), LastShutdown::PowerLoss);
-    assert_eq!((log.missing(), log.log_start_offset()), (vec![], start));
+    assert_eq!(
+        (log.missing_ranges(), log.log_start_offset()),
+        (vec![], start)
+    );
 }
 
 #[test]
-fn deleted_segments_are_not_reported_missing_after_a_power_failure_tears_a_later_list() {
+fn deleted_segments_are_not_reported_missing_after_a_power_failure_during_later_appends() {
     for seed in 0..32 {
         let bench = Bench::new();
         let mut log = filled(&bench);
@@ -281,17 +265,9 @@ fn deleted_segments_are_not_reported_missing_after_a_power_failure_tears_a_later
         }
         bench.disk.crash(Some(seed));
         let log = bench.open(log.recovery_point(), LastShutdown::PowerLoss);
-        let found = (log.missing(), log.log_start_offset());
+        let found = (log.missing_ranges(), log.log_start_offset());
         assert_eq!(found, (vec![], start), "seed {seed}");
     }
-}
-
-#[test]
-fn a_truncation_keeps_no_list_of_the_segments_that_it_removed() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    log.truncate_to(bases(&log)[2] + 1).unwrap();
-    assert_eq!(bench.disk.contents(&bench.path(PREVIOUS_NAME)), None);
 }
 
 #[test]
@@ -309,37 +285,137 @@ fn a_reported_loss_stays_known_after_a_deletion_and_a_power_failure() {
     bench.disk.sync_dir(Path::new(DIR)).unwrap();
     bench.disk.crash(None);
     let log = bench.open(log.recovery_point(), LastShutdown::PowerLoss);
-    assert_eq!(log.missing(), [bases[3]..bases[4]]);
+    assert_eq!(log.missing_ranges(), [bases[3]..bases[4]]);
 }
 
 #[test]
-fn without_a_segment_list_no_segments_are_reported_missing() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    let bases = bases(&log);
-    log.close().unwrap();
-    // As an older version or Kafka leaves it, with a gap from compaction.
-    bench.disk.remove(&bench.path(NAME)).unwrap();
-    lose(&bench, bases[2]);
-    let log = bench.open(log.recovery_point(), LastShutdown::Clean);
-    assert_eq!(log.missing(), []);
+fn invalid_bytes_beyond_the_synced_end_get_their_verdict() {
+    use IntegrityState::{Complete, EndUnknown, ProducersUnknown};
+    use LastShutdown::{Clean, FailedSync, Killed, PowerLoss, Unclean};
+    let (closed, last) = ("00000000000000000000.log", "00000000000000000002.log");
+    let shorten: fn(&mut Vec<u8>) = |bytes| bytes.truncate(bytes.len() - 1);
+    let raise: fn(&mut Vec<u8>) = |bytes| bytes[7] += 1;
+    for (name, change, shutdowns, expected) in [
+        (
+            closed,
+            shorten,
+            &[Clean, Killed, Unclean][..],
+            (ProducersUnknown, 3, false),
+        ),
+        (
+            closed,
+            shorten,
+            &[PowerLoss, FailedSync],
+            (Complete, 1, false),
+        ),
+        (
+            last,
+            shorten,
+            &[Clean, Killed, Unclean, PowerLoss, FailedSync],
+            (Complete, 2, false),
+        ),
+        (last, raise, &[Clean, Killed], (EndUnknown, 2, true)),
+        (
+            last,
+            raise,
+            &[Unclean, PowerLoss, FailedSync],
+            (Complete, 2, false),
+        ),
+    ] {
+        for &shutdown in shutdowns {
+            let bench = Bench::new();
+            let mut log = bench.create();
+            append(&mut log, 1);
+            append(&mut log, 1);
+            log.roll(2).unwrap();
+            append(&mut log, 1);
+            bench
+                .disk
+                .remove(&bench.path("00000000000000000002.snapshot"))
+                .unwrap();
+            let mut bytes = bench.disk.contents(&bench.path(name)).unwrap();
+            change(&mut bytes);
+            bench.disk.overwrite(&bench.path(name), &bytes);
+            // The second start finds the files that the first has changed.
+            for _ in 0..2 {
+                let log = bench.open(0, shutdown);
+                let folders = bench.disk.list(Path::new("/data")).unwrap();
+                let has_stray = folders.iter().any(|it| it.name.ends_with("-stray"));
+                let found = (log.integrity().state, log.log_end_offset(), has_stray);
+                assert_eq!(found, expected, "{name} {shutdown:?}");
+            }
+        }
+    }
 }
 
 #[test]
-fn an_old_or_damaged_segment_list_reports_no_missing_segments() {
-    let bench = Bench::new();
-    let mut log = filled(&bench);
-    let old = bench.disk.contents(&bench.path(NAME)).unwrap();
-    // An older version does this without changing the list.
-    log.truncate_to(30).unwrap();
-    for _ in 0..9 {
-        append(&mut log, 13);
+fn a_follower_copies_the_epochs_that_begin_in_a_gap() {
+    for is_damaged in [false, true] {
+        let bench = Bench::new();
+        let mut log = bench.create();
+        append(&mut log, 1);
+        let epochs =
+            [(0, 0), (2, 3), (4, 6), (5, 30)].map(|(epoch, start)| (LeaderEpoch(epoch), start));
+        log.set_leader_epochs(epochs[1..].to_vec());
+        if is_damaged {
+            log.skip_damaged(9).unwrap();
+        }
+        let mut bytes = power_loss::copied(9).to_vec();
+        bytes[15] = 4;
+        log.append_as_follower(bytes.into()).unwrap();
+        assert_eq!(log.epochs(), &epochs[..3]);
+        let log = bench.open(0, LastShutdown::Killed);
+        assert_eq!((log.epochs(), log.log_end_offset()), (&epochs[..3], 10));
     }
-    log.close().unwrap();
-    let too_long = vec![b'0'; usize::try_from(SMALL_FILE_BYTES_MAX).unwrap() + 1];
-    for list in [&old[..], b"", b"0\n9\n1\n", b"\0\0\0", &too_long] {
-        bench.disk.replace(&bench.path(NAME), list, true).unwrap();
-        let log = bench.open(log.recovery_point(), LastShutdown::Clean);
-        assert_eq!(log.missing(), []);
+}
+
+/// Crashes at each call of `change`, which must never look like damage.
+fn assert_no_false_damage(change: fn(&mut Log) -> Result<(), Error>, expected: &[Range<Offset>]) {
+    let original = Bench::new();
+    filled(&original).close().unwrap();
+    for call in 0.. {
+        let mut is_done = false;
+        for seed in 0..8 {
+            let bench = original.fork();
+            let mut log = bench.open(0, LastShutdown::Clean);
+            bench.disk.plan(None, call, u64::MAX, DiskFault::Killed);
+            is_done = change(&mut log).is_ok();
+            bench.disk.heal();
+            let mut shutdown = LastShutdown::Killed;
+            if seed > 0 {
+                bench.disk.crash(Some(seed));
+                shutdown = LastShutdown::PowerLoss;
+            }
+            let log = bench.open(0, shutdown);
+            let (missing, state) = (log.missing_ranges(), log.integrity().state);
+            let is_unchanged = !is_done && log.log_end_offset() == 160 && missing.is_empty();
+            assert!(
+                missing == expected || is_unchanged,
+                "call {call}, seed {seed}: {missing:?}"
+            );
+            assert!(
+                state == IntegrityState::Complete || !missing.is_empty(),
+                "call {call}, seed {seed}"
+            );
+        }
+        if is_done {
+            return;
+        }
     }
+}
+
+#[test]
+fn an_interrupted_truncation_is_no_damage() {
+    assert_no_false_damage(|log| log.truncate_to(65), &[]);
+}
+
+#[test]
+fn an_interrupted_restart_is_no_damage() {
+    assert_no_false_damage(|log| log.truncate_fully_and_start_at(500), &[]);
+    assert_no_false_damage(|log| log.start_at_with_producers(70, &[]), &[]);
+}
+
+#[test]
+fn an_interrupted_skip_of_damage_leaves_no_ordinary_gap() {
+    assert_no_false_damage(|log| log.skip_damaged(200), &[160..200]);
 }

@@ -22,15 +22,6 @@ fn raise_offset(bench: &Bench, position: usize, raise: i64, size_bytes: usize) {
     bench.disk.overwrite(&bench.path(SEGMENT), &bytes);
 }
 
-/// Removes what Kafka and older versions remove when they open the log.
-fn remove_deleted_files(bench: &Bench) {
-    for name in bench.names() {
-        if name.ends_with(".deleted") {
-            bench.disk.remove(&bench.path(&name)).unwrap();
-        }
-    }
-}
-
 /// Some counts give the last batch an index entry, at which a scan begins.
 #[test]
 fn recovery_rejects_a_raised_offset_in_the_last_durable_batch() {
@@ -46,10 +37,10 @@ fn recovery_rejects_a_raised_offset_in_the_last_durable_batch() {
                 log.close().unwrap();
                 raise_offset(&bench, (count - 1) * size, raise, usize::MAX);
                 let end = log.log_end_offset();
-                let opened = bench.try_open(end, shutdown).map(|(_, report)| report);
+                let log = bench.open(end, shutdown);
                 assert!(
-                    matches!(opened, Err(Error::Corrupt { offset, .. }) if offset == end - 2),
-                    "{count} batches, +{raise}, {shutdown:?}: {opened:?}"
+                    log.is_damaged() && log.log_end_offset() == end,
+                    "{count} batches, +{raise}, {shutdown:?}"
                 );
             }
         }
@@ -108,7 +99,7 @@ fn gaps_that_another_version_has_copied_survive_and_later_batches_are_checked() 
     let mut log = bench.create();
     append(&mut log, 1);
     log.close().unwrap();
-    remove_deleted_files(&bench);
+    bench.remove_manifest();
     let mut bytes = bench.disk.contents(&bench.path(SEGMENT)).unwrap();
     bytes.extend(copied(10));
     bench.disk.overwrite(&bench.path(SEGMENT), &bytes);
@@ -119,17 +110,6 @@ fn gaps_that_another_version_has_copied_survive_and_later_batches_are_checked() 
     raise_offset(&bench, bytes.len(), 1, usize::MAX);
     let log = bench.open(0, LastShutdown::PowerLoss);
     assert_eq!(offsets(&log), [(0, 0), (10, 10)]);
-}
-
-#[test]
-fn a_gap_is_copied_after_an_operator_has_removed_the_deleted_files() {
-    let bench = Bench::new();
-    let mut log = bench.create();
-    log.append_as_follower(copied(5)).unwrap();
-    remove_deleted_files(&bench);
-    log.append_as_follower(copied(10)).unwrap();
-    let log = bench.open(0, LastShutdown::Killed);
-    assert_eq!(offsets(&log), [(5, 5), (10, 10)]);
 }
 
 #[test]
@@ -163,7 +143,7 @@ fn a_gap_that_is_gone_hides_no_raised_offset() {
             log
         },
     ];
-    for remove_gap in removals {
+    for (remove_gap, expected) in removals.into_iter().zip([(2, true), (1, false)]) {
         let bench = Bench::new();
         let mut log = bench.create();
         for base in [0, 1, 5000] {
@@ -171,47 +151,31 @@ fn a_gap_that_is_gone_hides_no_raised_offset() {
         }
         assert_eq!(remove_gap(&bench, log).log_end_offset(), 2);
         raise_offset(&bench, size, 1024, usize::MAX);
-        assert_eq!(bench.open(0, LastShutdown::PowerLoss).log_end_offset(), 1);
+        let log = bench.open(0, LastShutdown::PowerLoss);
+        // A truncation syncs the batch, so that it is damaged instead of torn.
+        assert_eq!((log.log_end_offset(), log.is_damaged()), expected);
     }
-}
-
-/// A durable log whose closed segment an operator has replaced with that of a compacted replica, up to `size_bytes`.
-fn with_foreign_segment(size_bytes: usize) -> Bench {
-    let bench = Bench::new();
-    let mut log = bench.create();
-    for _ in 0..6 {
-        append(&mut log, 1);
-    }
-    log.roll(6).unwrap();
-    append(&mut log, 1);
-    log.flush().unwrap();
-    let mut compacted = [0, 3, 4, 5].map(copied).concat();
-    compacted.truncate(size_bytes);
-    bench.disk.overwrite(&bench.path(SEGMENT), &compacted);
-    bench
 }
 
 #[test]
-fn a_foreign_segment_keeps_its_gaps_if_a_truncation_into_it_is_killed() {
+fn gaps_are_kept_if_a_truncation_behind_them_is_killed() {
     for skip in 0.. {
-        let bench = with_foreign_segment(usize::MAX);
-        let mut log = bench.open(0, LastShutdown::PowerLoss);
+        let bench = Bench::new();
+        let mut log = bench.create();
+        for base in [0, 3, 4, 7] {
+            log.append_as_follower(copied(base)).unwrap();
+        }
+        log.roll(8).unwrap();
+        append(&mut log, 1);
+        log.flush().unwrap();
         bench.disk.plan(None, skip, u64::MAX, DiskFault::Killed);
         let is_complete = log.truncate_to(5).is_ok();
         bench.disk.heal();
-        let found = offsets(&bench.open(0, LastShutdown::Killed));
-        assert_eq!(found[..3], [(0, 0), (3, 3), (4, 4)], "call {skip}");
+        let log = bench.open(0, LastShutdown::Killed);
+        assert_eq!(offsets(&log)[..3], [(0, 0), (3, 3), (4, 4)], "call {skip}");
+        assert_eq!(log.integrity().state, crate::IntegrityState::Complete);
         if is_complete {
             break;
         }
-    }
-}
-
-#[test]
-fn a_foreign_segment_keeps_its_gaps_after_recovery_has_truncated_it() {
-    let bench = with_foreign_segment(3 * copied(0).len() + 20);
-    for _ in 0..2 {
-        let log = bench.open(0, LastShutdown::PowerLoss);
-        assert_eq!(offsets(&log), [(0, 0), (3, 3), (4, 4)]);
     }
 }
