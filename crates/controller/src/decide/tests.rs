@@ -3,9 +3,11 @@
 mod activation;
 mod balancer;
 mod brokers;
+mod damage;
 mod excluded_brokers;
 mod histories;
 mod late_proposals;
+mod log_integrity;
 mod partitions;
 mod placement;
 mod remote_storage;
