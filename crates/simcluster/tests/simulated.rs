@@ -23,6 +23,10 @@ fn main() -> ExitCode {
             "mirror_preserves_offsets_under_random_faults",
             mirror_preserves_offsets_under_random_faults,
         ),
+        Trial::test(
+            "damaged_files_lose_no_record_unreported",
+            damaged_files_lose_no_record_unreported,
+        ),
         Trial::test("a_seed_repeats_exactly", a_seed_repeats_exactly),
         Trial::test(
             "a_run_depends_on_its_seed_but_not_on_tracing",
@@ -51,6 +55,11 @@ fn random_faults_break_no_guarantee() -> Result<(), Failed> {
 
 fn mirror_preserves_offsets_under_random_faults() -> Result<(), Failed> {
     assert!(simulate("--mirror --runs 3 --jobs 1")?.contains("3 seeds passed"));
+    Ok(())
+}
+
+fn damaged_files_lose_no_record_unreported() -> Result<(), Failed> {
+    assert!(simulate("--damage --runs 10 --jobs 1")?.contains("10 seeds passed"));
     Ok(())
 }
 

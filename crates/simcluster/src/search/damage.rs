@@ -1,55 +1,46 @@
-//! Damages closed segments. Only those of the workload `records` qualify, because it reads all replicas and so starts their repair.
+//! Damages the files of the random search's fragile node, in the logs of all workloads.
 
-use std::ops::Range;
 use std::path::Path;
 
-use protocol::records::split_batches;
-use rand::seq::{IndexedRandom as _, IteratorRandom as _};
-use storage::disk::{Disk as _, FaultDisk};
+use rand::rngs::StdRng;
+use storage::disk::Disk as _;
 use tracing::info;
 
-use super::choose;
-use super::faults::FaultKind;
-use crate::disk::SimulatedDisk;
-use crate::workloads::records::{PARTITION_COUNT, TOPIC};
+use super::choose_with;
+use super::file_damage::{DamageKind, DamageTarget, FileDamage};
+use crate::node::{LOG_DIR, SimulatedNode};
+use crate::workloads::unreplicated::TOPIC_PREFIX;
 
-/// The leader epoch of a batch is outside its checksum. Only the scrubber verifies it, an hour after startup.
-const LEADER_EPOCH_BYTES: Range<usize> = 12..16;
+/// There are many logs, so one fault damages several places.
+const ATTEMPT_COUNT: usize = 6;
+/// Damage to these needs an operator, which only the search with `--damage` has.
+const SPARED: [&str; 2] = ["meta.properties", "quorum"];
 
-/// Damages one closed segment of each replica.
-pub(super) fn damage_closed_segments(disk: &SimulatedDisk, kind: FaultKind) {
-    for index in 0..PARTITION_COUNT {
-        let mut segments = disk.segment_paths(TOPIC, index);
-        segments.pop();
-        if let Some(path) = segments.choose(&mut rand::rng()) {
-            try_damage(&disk.files, path, kind);
+/// Unless the node has stopped cleanly, its manifest may not list its latest records. Nobody could detect their loss in an
+/// only replica (ADR 40), so those are spared then, and so is the manifest.
+pub(super) fn damage_files(random: &mut StdRng, node: &SimulatedNode, kind: DamageKind) {
+    let (files, log_dir) = (node.disk().files, Path::new(LOG_DIR));
+    let mut spared = SPARED.map(str::to_owned).to_vec();
+    if files
+        .contents(&log_dir.join(".kafka_cleanshutdown"))
+        .is_none()
+        || node.process().is_some()
+    {
+        let entries = files.list(log_dir).unwrap_or_default();
+        let names = entries.into_iter().map(|entry| entry.name);
+        spared.extend(names.filter(|name| name == "manifest" || name.starts_with(TOPIC_PREFIX)));
+    }
+    for _ in 0..ATTEMPT_COUNT {
+        let target = choose_with(random, DamageTarget::WEIGHTED);
+        if target.kinds().contains(&kind)
+            && let Some(damage) = FileDamage::draw(random, (target, kind), &files, log_dir, None)
+            && !spared
+                .iter()
+                .any(|name| damage.touches(&log_dir.join(name)))
+        {
+            node.has_damaged_files.set(true);
+            let outcome = damage.apply(&files);
+            info!(?outcome, "{damage}");
         }
     }
-}
-
-fn try_damage(files: &FaultDisk, path: &Path, kind: FaultKind) -> Option<()> {
-    let mut contents = files.contents(path)?;
-    let batches = split_batches(contents.clone().into())
-        .map_while(Result::ok)
-        .scan(0, |end, batch| {
-            let start = std::mem::replace(end, *end + batch.bytes.len());
-            Some((start, batch.bytes.len()))
-        });
-    let (start, size_bytes) = batches.choose(&mut rand::rng())?;
-    // The offset and the length come first. They are outside the checksum too, and so deserve more than their share.
-    let candidates = 0..choose(&[LEADER_EPOCH_BYTES.start, size_bytes]);
-    let position = start
-        + candidates
-            .filter(|index| !LEADER_EPOCH_BYTES.contains(index))
-            .choose(&mut rand::rng())?;
-    info!(start, position, "{kind} in {}", path.display());
-    match kind {
-        FaultKind::FlippedBit => *contents.get_mut(position)? ^= 1 << rand::random_range(0..8),
-        FaultKind::TruncatedSegment => contents.truncate(choose(&[0, start, position])),
-        _ => return files.remove(path).ok(),
-    }
-    files.overwrite(path, &contents);
-    // Damage on the disk shows only after the page cache has dropped the intact bytes.
-    files.set_cold(true);
-    Some(())
 }

@@ -15,7 +15,8 @@ use tokio::time::sleep;
 use tracing::info;
 
 use super::choose_with;
-use super::damage::damage_closed_segments;
+use super::damage::damage_files;
+use super::file_damage::DamageKind;
 use super::schedule::{FaultSchedule, FaultSequence};
 use super::supervisor::NodeSupervisor;
 use crate::cluster::{BROKER_PORT, CONTROLLER_PORT, MOVED_CONTROLLER_PORT, SimCluster, rack_of};
@@ -68,12 +69,12 @@ pub(super) enum FaultKind {
     FullDisk,
     /// Writes or syncs fail with EIO
     FailingDisk,
-    /// A bit flips in closed segments of the workload `records`
+    /// Bits flip in files of a log directory
     FlippedBit,
-    /// Such segments lose their end
-    TruncatedSegment,
-    /// Such segments are removed
-    MissingSegment,
+    /// Files of a log directory lose their end
+    TruncatedFile,
+    /// Files or folders of a log directory are removed
+    MissingFile,
     /// A wall clock jumps ahead or back
     ClockJump,
     /// Snapshots of one or all disks are started on other machines, whose files name only each other
@@ -112,15 +113,17 @@ impl FaultKind {
 
     /// R2, R13 and R14 cover these faults on only one machine.
     const fn is_destructive(self) -> bool {
+        self.is_damage()
+            || matches!(
+                self,
+                Self::PowerLoss | Self::LostDisk | Self::FailingDisk | Self::ClockJump
+            )
+    }
+
+    pub(super) const fn is_damage(self) -> bool {
         matches!(
             self,
-            Self::PowerLoss
-                | Self::LostDisk
-                | Self::FailingDisk
-                | Self::FlippedBit
-                | Self::TruncatedSegment
-                | Self::MissingSegment
-                | Self::ClockJump
+            Self::FlippedBit | Self::TruncatedFile | Self::MissingFile
         )
     }
 }
@@ -281,8 +284,14 @@ impl<'a> RandomFaultInjector<'a> {
             }
             FaultKind::FullDisk => fill_disk(node, duration).await,
             FaultKind::FailingDisk => self.fail_disk(random, node, duration).await,
-            FaultKind::FlippedBit | FaultKind::TruncatedSegment | FaultKind::MissingSegment => {
-                self.damage(random, kind, node, duration).await;
+            FaultKind::FlippedBit => self.damage(random, DamageKind::Flip, node, duration).await,
+            FaultKind::TruncatedFile => {
+                self.damage(random, DamageKind::Truncate, node, duration)
+                    .await;
+            }
+            FaultKind::MissingFile => {
+                self.damage(random, DamageKind::Remove, node, duration)
+                    .await;
             }
             FaultKind::ClockJump => {
                 let offset_ms = choose_with(random, CLOCK_JUMPS_MS) * choose_with(random, &[1, -1]);
@@ -402,21 +411,21 @@ impl<'a> RandomFaultInjector<'a> {
         files.heal();
     }
 
-    /// Bits flip while the server runs. Files shrink or vanish while it is down, as in the repair of a file system.
+    /// Bits also flip while the server runs. Files shrink or vanish while it is down, as in the repair of a file system.
     async fn damage(
         &self,
         random: &mut StdRng,
-        kind: FaultKind,
+        kind: DamageKind,
         node: &SimulatedNode,
         duration: Duration,
     ) {
         let outage = async {
             match kind {
-                FaultKind::FlippedBit => {}
+                DamageKind::Flip if random.random() => {}
                 _ if random.random() => node.kill(),
                 _ => node.stop().await,
             }
-            damage_closed_segments(&node.disk(), kind);
+            damage_files(random, node, kind);
             sleep(duration).await;
         };
         self.supervisor.keep_down(node, outage).await;

@@ -11,6 +11,7 @@ use clap::builder::PossibleValuesParser;
 
 use super::choose;
 use super::faults::FaultKind;
+use super::file_damage::FAST_SCRUBBER;
 use crate::workloads::{self, WorkloadKind};
 
 const ALL_WORKLOADS: &str = "all";
@@ -118,6 +119,9 @@ impl SearchPlan {
         settings.retain(|_| rand::random());
         if faults.contains(&FaultKind::TotalPowerLoss) {
             settings.push("log.flush.interval.messages=1");
+        }
+        if faults.iter().any(|kind| kind.is_damage()) {
+            settings.push(FAST_SCRUBBER);
         }
         // Runs with quiet periods check that tombstones stay.
         if !faults.contains(&FaultKind::None) {

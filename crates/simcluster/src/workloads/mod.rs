@@ -10,12 +10,12 @@ pub(crate) mod client_process;
 mod compaction;
 mod groups;
 mod moves;
-pub(crate) mod records;
+mod records;
 mod recreation;
 mod shares;
 mod tiering;
 mod transactions;
-mod unreplicated;
+pub(crate) mod unreplicated;
 
 use anyhow::Result;
 use futures_util::future::LocalBoxFuture;

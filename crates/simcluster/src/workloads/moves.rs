@@ -19,6 +19,8 @@ use crate::topic::{TrackedTopic, set_configs};
 use crate::violation::within;
 
 const REPLICATION_FACTOR: usize = 3;
+/// The workload's own topics also move to this many replicas, which is their `min.insync.replicas`.
+const LOWER_REPLICATION_FACTOR: usize = 2;
 const THROTTLED_REPLICAS: &str =
     "leader.replication.throttled.replicas=* follower.replication.throttled.replicas=*";
 const UNLIMITED_RATE: u64 = 1 << 30;
@@ -36,7 +38,7 @@ pub(super) struct MovesWorkload {
     topics: Vec<TrackedTopic>,
     /// Whether the throttles cover a topic. It is drawn before the topic's first move.
     is_throttled: RefCell<BTreeMap<String, bool>>,
-    /// The topics with a lower replication factor. A move by the balancer hides that while it adds a replica.
+    /// The other workloads' topics with a lower replication factor. A move by the balancer hides that while it adds a replica.
     skipped_topics: RefCell<BTreeSet<String>>,
 }
 
@@ -46,9 +48,9 @@ impl SearchWorkload for MovesWorkload {
         for name in [
             "moved-a", "moved-b", "moved-c", "moved-d", "moved-e", "moved-f",
         ] {
-            let topic =
-                TrackedTopic::create(cluster, name, &cluster.broker_ids[..REPLICATION_FACTOR], "")
-                    .await?;
+            let replicas = &cluster.broker_ids[..REPLICATION_FACTOR];
+            let configs = format!("min.insync.replicas={LOWER_REPLICATION_FACTOR}");
+            let topic = TrackedTopic::create(cluster, name, replicas, &configs).await?;
             topic.produce_sized(3, 6000).await?;
             topics.push(topic);
         }
@@ -91,8 +93,10 @@ impl SearchWorkload for MovesWorkload {
             {
                 for partition in &topic.partitions {
                     let counts = [partition.replicas.len(), partition.isr.len()];
+                    let is_lowered =
+                        self.owns(&topic.name) && counts == [LOWER_REPLICATION_FACTOR; 2];
                     ensure!(
-                        counts == [REPLICATION_FACTOR; 2],
+                        is_lowered || counts == [REPLICATION_FACTOR; 2],
                         "{}: {partition:?}",
                         topic.name
                     );
@@ -166,12 +170,14 @@ impl MovesWorkload {
     }
 
     /// The partition may be moving already, and its new brokers may be down.
-    async fn start_a_move(&self, replicas: Vec<i32>) -> Result<()> {
+    async fn start_a_move(&self, mut replicas: Vec<i32>) -> Result<()> {
         let mut candidates = Vec::new();
         for topic in self.admin.client().all_topics().await?.topics.values() {
             let (name, mut skipped) = (&*topic.name, self.skipped_topics.borrow_mut());
             let partitions = || topic.partitions.iter();
-            if partitions().any(|partition| partition.replicas.len() < REPLICATION_FACTOR) {
+            if !self.owns(name)
+                && partitions().any(|partition| partition.replicas.len() < REPLICATION_FACTOR)
+            {
                 skipped.insert(name.to_owned());
             }
             if !skipped.contains(name) {
@@ -184,6 +190,9 @@ impl MovesWorkload {
             return Ok(());
         };
         let topic = &*partition.topic;
+        if self.owns(topic) && rand::random_ratio(1, 3) {
+            replicas.truncate(LOWER_REPLICATION_FACTOR);
+        }
         let is_throttled = *self
             .is_throttled
             .borrow_mut()
@@ -197,6 +206,10 @@ impl MovesWorkload {
             .alter_reassignments(&[(partition.clone(), Some(replicas))])
             .await?;
         Ok(())
+    }
+
+    fn owns(&self, name: &str) -> bool {
+        self.topics.iter().any(|topic| topic.name == name)
     }
 
     async fn cancel_a_move(&self) -> Result<()> {

@@ -13,8 +13,8 @@ use crate::cluster::SimCluster;
 use crate::load::{CheckedLoad, light_load};
 use crate::topic::create_replicated_topic;
 
-pub(crate) const TOPIC: &str = "records";
-pub(crate) const PARTITION_COUNT: i32 = 3;
+const TOPIC: &str = "records";
+const PARTITION_COUNT: i32 = 3;
 const REREAD_INTERVAL: Duration = Duration::from_secs(10);
 const REREAD_DURATION: Duration = Duration::from_secs(2);
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use futures_util::future::join_all;
+use inspect::ClusterSnapshot;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -11,6 +12,7 @@ use super::SearchWorkload;
 use crate::cluster::SimCluster;
 use crate::topic::TrackedTopic;
 
+pub(crate) const TOPIC_PREFIX: &str = "unreplicated-";
 const PRODUCE_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
@@ -23,7 +25,7 @@ impl SearchWorkload for UnreplicatedWorkload {
             topics.push(
                 TrackedTopic::create(
                     cluster,
-                    &format!("unreplicated-{id}"),
+                    &format!("{TOPIC_PREFIX}{id}"),
                     &[id],
                     "flush.messages=1",
                 )
@@ -45,20 +47,33 @@ impl SearchWorkload for UnreplicatedWorkload {
         Ok(())
     }
 
-    /// A partition has all its records, or else it has lost its disk and stays offline.
+    /// A partition has all its records. After damage or a lost disk, it may also be offline or report missing records.
     async fn verify(&self, cluster: &SimCluster) -> Result<()> {
         for topic in &self.0 {
             let partition = topic.describe().await?;
-            if !partition
-                .replicas
-                .iter()
-                .any(|&id| cluster.node(id).has_replaced_disk.get())
-            {
+            let mut nodes = partition.replicas.iter().map(|&id| cluster.node(id));
+            if !nodes.any(|node| node.has_replaced_disk.get() || node.has_damaged_files.get()) {
                 topic.check_records("R3").await;
-            } else if partition.leader >= 0 {
-                topic.check_records("R4").await;
+                continue;
+            }
+            tokio::select! {
+                () = topic.check_records("R4") => {}
+                () = wait_for_reported_loss(topic) => {}
             }
         }
         Ok(())
+    }
+}
+
+async fn wait_for_reported_loss(topic: &TrackedTopic) {
+    loop {
+        if let Ok(snapshot) = Box::pin(ClusterSnapshot::take(&topic.admin)).await {
+            let mut missing = snapshot.data_loss.missing.iter();
+            let is_offline = topic.describe().await.is_ok_and(|it| it.leader < 0);
+            if is_offline || missing.any(|range| range.partition == topic.partition()) {
+                return;
+            }
+        }
+        sleep(PRODUCE_INTERVAL).await;
     }
 }

@@ -99,7 +99,11 @@ impl HealthReport {
         self.reports_any(name, |_| true)
     }
 
-    fn reports_any(&self, name: &TopicPartition, matches: impl Fn(Range<Offset>) -> bool) -> bool {
+    pub(super) fn reports_any(
+        &self,
+        name: &TopicPartition,
+        matches: impl Fn(Range<Offset>) -> bool,
+    ) -> bool {
         let loss = &self.snapshot.data_loss;
         let mut ranges = loss.missing.iter().chain(&loss.discarded);
         let is_missing =

@@ -54,7 +54,7 @@ impl DamageSearch<'_> {
             HistoryStep::Reassign => self.reassign(random).await?,
             HistoryStep::ReplaceDisk(id) => self.replace_disk(id).await?,
             HistoryStep::Damage(id, target, kind, seed) => {
-                self.damage(id, (target, kind), seed.into()).await?
+                self.damage(id, (target, kind), seed.into()).await?;
             }
         }
         self.check_copies();

@@ -114,12 +114,16 @@ impl DamageSearch<'_> {
                     .collect()
             };
             let unreported = filter(&|offset| !health.reports(&ledger.partition(), offset));
-            let intact = filter(&|offset| {
-                partition
-                    .replicas
-                    .iter()
-                    .any(|&id| self.has_in_log(id, index, offset))
-            });
+            let is_intact =
+                |offset| (partition.replicas.iter()).any(|&id| self.has_in_log(id, index, offset));
+            let lost = filter(&|offset| !is_intact(offset));
+            // Reads may fail anywhere in a damaged range. `accepted-loss` checks its intact records.
+            let is_beside_loss = |offset| {
+                health.reports_any(&ledger.partition(), |range| {
+                    range.contains(&offset) && lost.iter().any(|it| range.contains(it))
+                })
+            };
+            let intact = filter(&|offset| is_intact(offset) && !is_beside_loss(offset));
             let unmet = if !unreported.is_empty() {
                 (
                     "unreported-loss",
