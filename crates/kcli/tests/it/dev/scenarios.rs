@@ -366,7 +366,12 @@ pub(super) fn an_audit_tells_lost_records_from_those_that_retention_deletes(bina
     cluster.kcli("audit t").ok();
     cluster.kcli("dev stop 3 --timeout 60s").ok();
     remove_first_half(&partition);
-    fs::remove_file(partition.join("known-segments")).expect("removed");
+    for file in [
+        partition.with_file_name("manifest"),
+        partition.join("leader-epoch-checkpoint"),
+    ] {
+        fs::remove_file(file).expect("removed");
+    }
     cluster.kcli("dev restart 3 --timeout 120s").ok();
     cluster.kcli("cluster health --wait 60s").ok();
     let lost = cluster.kcli("audit t").exits(10);

@@ -28,13 +28,21 @@ pub(crate) fn drill_corrupt_removes_a_replica_which_is_rebuilt(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     for damage in ["files", "folder"] {
         let command = format!("corrupt --damage {damage}");
-        drill(&cluster, &command, &["restored", "replicaRebuilt"]);
+        drill(
+            &cluster,
+            &command,
+            &["restored", "damageFound", "replicaRebuilt"],
+        );
         cluster.kcli("cluster health --wait 60s").ok();
     }
 }
 
 pub(crate) fn drill_corrupt_damages_indexes_without_harm(binary: &Path) {
-    let cluster = Cluster::start(binary, 3);
+    let cluster = Cluster::new(3);
+    let retention = "-c log.initial.task.delay.ms=0 -c log.retention.check.interval.ms=10";
+    cluster
+        .kcli(&format!("{} {retention}", cluster.start_line(binary)))
+        .ok();
     drill(&cluster, "corrupt --damage index", &["restored", "isrFull"]);
 }
 

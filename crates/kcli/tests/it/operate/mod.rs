@@ -28,7 +28,8 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
         a_node_that_is_gone_with_its_disk_is_replaced_by_one_command,
     }
     recovery::{
-        elect_unclean_previews_the_offsets_that_an_only_replica_has_lost,
+        elect_unclean_ends_the_report_of_discarded_records,
+        elect_unclean_gives_up_the_offsets_that_an_only_replica_has_lost,
         durable_topics_return_from_a_power_cut_and_health_says_why_others_do_not,
     }
     health::{

@@ -7,7 +7,7 @@ use testkit::{eventually, ok_if};
 
 use crate::cluster::Cluster;
 
-pub(super) fn elect_unclean_previews_the_offsets_that_an_only_replica_has_lost(binary: &Path) {
+pub(super) fn elect_unclean_gives_up_the_offsets_that_an_only_replica_has_lost(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     cluster
         .kcli("topic create t -p 1 -r 1 -c segment.ms=1")
@@ -29,6 +29,49 @@ pub(super) fn elect_unclean_previews_the_offsets_that_an_only_replica_has_lost(b
         preview.contains("offsets 1-1 would be given up"),
         "{preview}"
     );
+    let accepted = cluster.kcli("partition elect-unclean t --yes -o json").ok();
+    assert_eq!(accepted.json()[0]["result"], "loss accepted");
+    cluster.kcli("cluster health --wait 60s").ok();
+    cluster.kcli("perf produce t -n 1 --size 10").ok();
+    let records = cluster
+        .kcli("consume t --from-beginning -n 3 -o jsonl")
+        .ok()
+        .stdout;
+    let offset =
+        |line| serde_json::from_str::<serde_json::Value>(line).expect("a record")["offset"].clone();
+    assert_eq!(records.lines().map(offset).collect::<Vec<_>>(), [0, 2, 3]);
+    let repeated = cluster.kcli("partition elect-unclean t --yes -o json").ok();
+    assert_eq!(repeated.json()[0]["result"], "not needed");
+}
+
+pub(super) fn elect_unclean_ends_the_report_of_discarded_records(binary: &Path) {
+    let cluster = Cluster::start(binary, 3);
+    cluster
+        .kcli("topic create t --replica-assignment 1:2 -c min.insync.replicas=1")
+        .ok();
+    cluster.kcli("perf produce t -n 1 --size 10").ok();
+    cluster.kcli("dev stop 2 --timeout 60s").ok();
+    cluster.kcli("perf produce t -n 2 --size 10").ok();
+    cluster.kcli("dev stop 1 --timeout 60s").ok();
+    cluster.kcli("dev restart 2 --timeout 120s").ok();
+    eventually(testkit::TIMEOUT, || {
+        let election = cluster.kcli("partition elect-unclean t --yes");
+        ok_if(election.stdout.contains("elected"), election)
+    });
+    cluster.kcli("dev restart 1 --no-wait").ok();
+    eventually(testkit::TIMEOUT, || {
+        let preview = cluster.kcli("partition elect-unclean t --dry-run").stderr;
+        ok_if(
+            preview.contains("offsets 1-2 that broker 1 has discarded"),
+            preview,
+        )
+    });
+    // The broker reports to the controller with its next heartbeat.
+    eventually(testkit::TIMEOUT, || {
+        let election = cluster.kcli("partition elect-unclean t --yes");
+        ok_if(election.stdout.contains("loss accepted"), election)
+    });
+    cluster.kcli("cluster health --wait 60s").ok();
 }
 
 pub(super) fn durable_topics_return_from_a_power_cut_and_health_says_why_others_do_not(
