@@ -56,7 +56,8 @@ impl LogSegment {
         let file = self.file().map_err(failed)?;
         let mut reader = TolerantReader {
             file: &*file,
-            size_bytes: self.size_bytes(),
+            // An older version of the file, from before a compaction, is longer.
+            size_bytes: self.size_bytes().max(file.len().map_err(failed)?),
             window: Bytes::new(),
             position: 0,
         };

@@ -99,6 +99,12 @@ impl RebuiltSegment<'_> {
             return None;
         }
         drop(log);
+        self.intact_aborts()
+    }
+
+    /// The old segment's aborted transactions, if its index is intact.
+    pub(super) fn intact_aborts(&self) -> Option<Vec<AbortedTransaction>> {
+        let old = self.target.segments.first()?;
         let bytes = old.disk().read(
             &old.path(LogFileKind::TransactionIndex),
             SMALL_FILE_BYTES_MAX,

@@ -9,6 +9,7 @@
 //! The log's end never moves, so a repair needs nothing from replication. Truncation and retention cancel it.
 
 mod installation;
+mod lost_markers;
 mod producers;
 mod rebuilt_segment;
 mod source;

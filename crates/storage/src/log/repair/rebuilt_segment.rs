@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use protocol::records::split_batches;
 use types::{LeaderEpoch, Offset, TimestampMs};
 
+use super::lost_markers::OpenTransactions;
 use crate::cleaner_throttler::{CleanerThrottler, CleaningAborted};
 use crate::files::names::{self, LogFileKind};
 use crate::log::swap::beside;
@@ -34,11 +35,23 @@ pub(super) struct RebuiltSegment<'a> {
     fetched_end: Offset,
     last_timestamp: TimestampMs,
     has_files: bool,
+    /// After the batches so far. Known only if the target has offsets that may be given up.
+    transactions: OpenTransactions,
 }
 
 impl<'a> RebuiltSegment<'a> {
     pub(super) fn new(log: &'a Mutex<Log>, target: SegmentGroup) -> Self {
+        let may_give_up = log
+            .lock()
+            .damage
+            .accepted
+            .overlaps(&(target.base_offset..target.end_offset));
         Self {
+            transactions: if may_give_up {
+                OpenTransactions::at(log, target.base_offset)
+            } else {
+                OpenTransactions::default()
+            },
             log,
             target,
             writer: None,
@@ -94,7 +107,12 @@ impl<'a> RebuiltSegment<'a> {
     pub(super) fn give_up(&mut self, offsets: Range<Offset>) -> Result<(), CleaningAborted> {
         let partition = self.log.lock().topic_partition.clone();
         tracing::warn!(%partition, ?offsets, "giving up records that no live replica has, because their loss was accepted");
-        self.append(offsets, Bytes::new(), true)
+        let aborts = self.intact_aborts();
+        let range = (&offsets, self.target.end_offset);
+        let markers = self
+            .transactions
+            .markers(&self.log.lock(), range, aborts.as_deref())?;
+        self.append(offsets, markers, true)
     }
 
     /// Ends the segment with an empty batch if the source has compacted its last one away, as the cleaner would.
@@ -155,6 +173,7 @@ impl<'a> RebuiltSegment<'a> {
                 self.epochs.push((epoch, base));
             }
             (self.batches_end, self.last_timestamp) = (header.next_offset(), header.max_timestamp);
+            self.transactions.on_batch(header);
             writer.put(
                 header,
                 &batch.bytes,

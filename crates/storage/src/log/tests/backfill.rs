@@ -67,7 +67,7 @@ fn backfill(log: &mut Log, original: &Log, from: Offset, to: Offset) -> Result<(
     log.flush()
 }
 
-fn aborted(log: Log) -> Vec<Offset> {
+pub(super) fn aborted(log: Log) -> Vec<Offset> {
     let log = Mutex::new(log);
     let search = || {
         let reader = log.lock().reader();

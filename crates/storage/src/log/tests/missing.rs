@@ -389,3 +389,56 @@ fn a_transaction_whose_marker_may_be_lost_is_not_read_as_committed() {
         [Some(1), Some(0), None]
     );
 }
+
+struct NoOtherReplica;
+
+impl RepairContext for NoOtherReplica {
+    fn fetch(&mut self, _request: RepairRequest) -> RepairPiece {
+        RepairPiece::NOTHING
+    }
+
+    fn is_stopped(&self) -> bool {
+        false
+    }
+}
+
+#[test]
+fn an_accepted_loss_keeps_a_transaction_aborted_whose_marker_it_includes() {
+    for is_removed in [true, false] {
+        let (bench, original) = (Bench::new(), backfill::original());
+        let mut log = bench.create();
+        for offsets in [0..10, 10..15, 15..20] {
+            log.append_as_follower(backfill::batches(&original, offsets))
+                .unwrap();
+            log.roll_active().unwrap();
+        }
+        log.flush().unwrap();
+        log.close_files();
+        if is_removed {
+            lose(&bench, 10);
+        } else {
+            let path = log.segments[log.segment_of(12)].path(crate::files::names::LogFileKind::Log);
+            let mut bytes = bench.disk.contents(&path).unwrap();
+            bytes[backfill::batches(&original, 10..13).len() - 2] ^= 1;
+            bench.disk.overwrite(&path, &bytes);
+            log.reader().read(12, 1, 20, true).unwrap_err();
+        }
+        let log = parking_lot::Mutex::new(log);
+        find_lost_files(&log);
+        log.lock().accept_loss(LeaderEpoch(9));
+        repair(&log, &mut NoOtherReplica).unwrap();
+        let mut copy = Bench::new().create();
+        while copy.log_end_offset() < 20 {
+            let read = log
+                .lock()
+                .reader()
+                .read(copy.log_end_offset(), 1 << 20, 20, true);
+            copy.append_as_follower(read.unwrap().bytes).unwrap();
+        }
+        assert_eq!(copy.first_open_transaction(), None);
+        assert_eq!(
+            [log.into_inner(), copy].map(backfill::aborted),
+            [[2, 8], [2, 8]]
+        );
+    }
+}
