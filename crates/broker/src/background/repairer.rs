@@ -1,4 +1,4 @@
-//! Repairs damaged and lost segments from other replicas: see [`storage::repair`]. One thread limits the load on the disks.
+//! Repairs damaged and lost segments from other replicas and the bucket: see [`storage::repair`]. One thread limits the load on the disks.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -15,6 +15,7 @@ use types::LeaderEpoch;
 use types::{ExponentialBackoff, NodeId, Offset};
 
 use crate::executor::threads::{StopSignal, ThreadGroup};
+use crate::remote::{RemoteDeps, read_for_repair};
 use crate::replica::repair_fetch::RepairFetcher;
 use crate::state::BrokerState;
 
@@ -125,6 +126,7 @@ pub(crate) fn repair_partition(
         sources,
         awaits_all: is_patient && known.accepted_loss_epoch.is_some(),
         is_incomplete: false,
+        remote: &state.remote,
     };
     let result = storage::repair(partition.log(), &mut others);
     let has_responded =
@@ -147,6 +149,26 @@ struct OtherReplicas<'a> {
     /// Whether the attempt ends when a replica does not respond.
     awaits_all: bool,
     is_incomplete: bool,
+    remote: &'a Arc<RemoteDeps>,
+}
+
+impl OtherReplicas<'_> {
+    /// `None` if the bucket cannot be read.
+    fn fetch_from_bucket(&self, request: RepairRequest) -> Option<RepairPiece> {
+        let partition = self.fetcher.partition;
+        let Some(pointer) = partition
+            .tiered_state()
+            .filter(|pointer| request.offset < pointer.end_offset && !pointer.is_empty())
+        else {
+            return Some(RepairPiece::NOTHING);
+        };
+        let read = read_for_repair(
+            Arc::clone(self.remote),
+            (*pointer, partition.key().1),
+            request,
+        );
+        self.fetcher.wait_for(read)?.inspect_err(|error| warn!(partition = %partition.topic_partition(), %error, "cannot repair a segment from the bucket")).ok()
+    }
 }
 
 impl RepairContext for OtherReplicas<'_> {
@@ -172,6 +194,12 @@ impl RepairContext for OtherReplicas<'_> {
                     self.is_incomplete = true;
                 }
             }
+        }
+        match self.fetch_from_bucket(request) {
+            Some(RepairPiece::Unavailable { until }) => lowest = lowest.min(until),
+            Some(batches) => return batches,
+            // Records that the bucket may have are never given up.
+            None => (self.awaits_all, self.is_incomplete) = (true, true),
         }
         RepairPiece::Unavailable { until: lowest }
     }

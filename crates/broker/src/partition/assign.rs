@@ -89,17 +89,17 @@ impl Partition {
                 state.release_tail();
                 state.effects(moved, wakes)
             }
-            RoleTransition::Lead if !self.may_lead(registration) => {
-                let former = state.replica.cannot_lead(registration.leader_epoch);
-                state.on_left(&former);
-                self.shared.failed_partitions.add(self.key());
-                return Ok(nodes);
-            }
             RoleTransition::Lead if !matches!(self.needed_repair(), Ok(None)) => {
                 if let Some(former) = state.replica.follow(registration.leader_epoch, None) {
                     state.on_left(&former);
                 }
                 state.health.awaits_repair = true;
+                return Ok(nodes);
+            }
+            RoleTransition::Lead if !self.may_lead(registration) => {
+                let former = state.replica.cannot_lead(registration.leader_epoch);
+                state.on_left(&former);
+                self.shared.failed_partitions.add(self.key());
                 return Ok(nodes);
             }
             RoleTransition::Lead => self.lead(&mut state, assignment).inspect_err(|error| {
@@ -119,7 +119,17 @@ impl Partition {
     fn may_lead(&self, registration: &PartitionRegistration) -> bool {
         let mut log = self.log.lock();
         match registration.accepted_loss_epoch {
-            Some(epoch) if epoch == registration.leader_epoch => log.accept_loss(epoch),
+            Some(epoch)
+                if epoch == registration.leader_epoch
+                    && Some(epoch) > log.accepted_loss_epoch() =>
+            {
+                let has_loss = !log.integrity().allows(ReplicaDuty::CountAsComplete);
+                log.accept_loss(epoch);
+                // After a crash the epoch is another one, and the operator would have to accept the loss again.
+                if has_loss && let Err(error) = log.flush() {
+                    tracing::warn!(partition = %self.topic_partition, %error, "cannot record an accepted loss yet");
+                }
+            }
             earlier => log.on_reconciled(earlier),
         }
         log.state_without_segments().allows(ReplicaDuty::Lead)

@@ -251,8 +251,12 @@ impl Partition {
             return Ok(None);
         };
         let log = self.log.lock();
+        let offsets = log.log_start_offset()..log.log_end_offset();
+        // Such a log is restored like an empty one, with the producers that the bucket has.
+        let is_lost =
+            !offsets.is_empty() && offsets.end <= pointer.end_offset && log.lost().covers(&offsets);
         let elected = ElectedLog {
-            end_offset: log.log_end_offset(),
+            end_offset: if is_lost { offsets.start } else { offsets.end },
             border_batch: border_batch(&log, &pointer)?,
             open_transaction: log.first_open_transaction(),
         };

@@ -10,6 +10,7 @@ mod policy;
 mod proposals;
 pub(crate) mod read;
 mod repair;
+mod repair_source;
 mod replication_objects;
 mod replication_sweep;
 mod restore_points;
@@ -42,6 +43,7 @@ use crate::partition::Partition;
 use crate::replica::ReplicationState;
 use scheduler::ArchiveScheduler;
 
+pub(crate) use repair_source::read_for_repair;
 pub(crate) use scheduler::ArchiveStatus;
 pub(crate) use take_over::TakeOverError;
 pub(crate) use upkeep::{UpkeepError, steward};

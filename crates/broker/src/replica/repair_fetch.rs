@@ -103,12 +103,23 @@ impl RepairFetcher<'_> {
         let call = core
             .peers
             .call_private(core.broker_epoch(), source, request);
+        self.wait_for(call)?
+    }
+
+    /// Runs the future on the runtime. `None` if it takes too long, or if the broker stops.
+    pub(crate) fn wait_for<T: Send + 'static>(
+        &self,
+        call: impl Future<Output = T> + Send + 'static,
+    ) -> Option<T> {
         // A timer of the runtime would not fire once the runtime has stopped.
         let (sender, receiver) = mpsc::sync_channel(1);
-        let _task = AbortOnDropHandle::new(tokio::spawn(async move { sender.send(call.await) }));
+        let _task = AbortOnDropHandle::new(
+            self.runtime
+                .spawn(async move { sender.send(call.await).is_ok() }),
+        );
         (0..POLLS_MAX)
             .take_while(|_| self.signal.wait(Duration::ZERO).is_continue())
-            .find_map(|_| receiver.recv_timeout(POLL_INTERVAL).ok())?
+            .find_map(|_| receiver.recv_timeout(POLL_INTERVAL).ok())
     }
 }
 

@@ -29,8 +29,10 @@ impl Log {
     pub fn start_at_with_producers(&mut self, offset: Offset, bytes: &[u8]) -> Result<(), Error> {
         self.check_online()?;
         let producers = snapshot::decode_received(bytes, offset)?;
-        if self.is_in_memory || self.first_base_offset() != offset || self.log_end_offset != offset
-        {
+        let is_empty_there = self.first_base_offset() == offset
+            && self.log_end_offset == offset
+            && self.damage.lost.is_empty();
+        if self.is_in_memory || !is_empty_there {
             return self.restart(offset, Some(producers));
         }
         // The follower of an idle partition gets here at each connection, and normally writes nothing.
