@@ -18,18 +18,21 @@ impl Partition {
         chunk_bytes: usize,
         mut act: impl FnMut(&Batch, Offset) -> Result<(), E>,
     ) -> Result<(), E> {
-        let (mut reader, lost) = {
+        let checked_reader = |from| {
             let log = self.log.lock();
-            (log.reader(), LostRanges::of(&log))
+            LostRanges::of(&log)
+                .check(from, offsets.end)
+                .map(|()| log.reader())
         };
-        lost.check(offsets.start, offsets.end)?;
+        let mut reader = checked_reader(offsets.start)?;
         let mut offset = offsets.start.max(reader.log_start_offset());
         while offset < offsets.end {
             let read = match reader.read(offset, chunk_bytes, offsets.end, true) {
                 Ok(read) => read,
-                // Compaction or retention was at work: the same offsets, in other files.
+                // Compaction or retention has moved the offsets to other files, or a file was removed.
                 Err(ReadError::Changed) => {
-                    reader = self.log.lock().reader();
+                    storage::find_lost_files(&self.log);
+                    reader = checked_reader(offset).inspect_err(|_| self.on_failed_read())?;
                     offset = offset.max(reader.log_start_offset());
                     continue;
                 }
