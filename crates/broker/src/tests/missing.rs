@@ -459,7 +459,12 @@ async fn a_follower_gets_what_its_leader_has_though_that_has_lost_other_records(
 #[tokio::test]
 async fn a_new_replica_knows_what_its_leader_could_not_give_it() {
     let mut pair = Pair::on_disks(|leader, _| leave_log(leader, &[0, 3])).await;
-    pair.apply(&[change(1, &[1, 2], &[1], None)]).await;
+    let level = v1::FeatureLevel {
+        name: "raudal.version".to_owned(),
+        level: 15,
+    };
+    pair.apply(&[level.into(), change(1, &[1, 2], &[1], None)])
+        .await;
     pair.follower.receive();
     // The follower continues behind each range once a repair has shown that no replica has those records.
     repair(&pair.leader).await;

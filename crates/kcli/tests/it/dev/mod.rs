@@ -138,7 +138,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
         a_drill_asks_first_and_respects_protection,
         a_drill_that_met_another_process_does_not_pass_and_leaves_no_topic,
         an_audit_finds_the_batch_that_was_changed_on_one_replica,
-        health_reports_the_only_replica_while_its_log_is_unusable,
+        health_reports_the_only_replica_while_its_log_is_damaged,
         audit_makes_brokers_repair_the_corrupt_segments_that_it_finds,
         audit_compares_the_records_of_replicas_that_compact_independently,
         an_audit_tells_lost_records_from_those_that_retention_deletes,

@@ -331,13 +331,18 @@ pub(super) fn audit_compares_the_records_of_replicas_that_compact_independently(
 }
 
 /// No other replica can lead, so the partition keeps its leader and a full ISR.
-pub(super) fn health_reports_the_only_replica_while_its_log_is_unusable(binary: &Path) {
+pub(super) fn health_reports_the_only_replica_while_its_log_is_damaged(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
-    let reports_offline_replica = || {
+    let reports_missing_records = || {
         let health = cluster.kcli("cluster health -o json").exits(10).json();
         let reason = &health["reasons"][0];
-        assert_eq!(reason["code"], "replicaOffline", "{health}");
-        assert_eq!(reason["message"], "broker 1 cannot use the logs of t-0");
+        assert_eq!(reason["code"], "recordsMissing", "{health}");
+        assert!(
+            reason["message"]
+                .to_string()
+                .contains("t-0 lacks offsets 0-9"),
+            "{health}"
+        );
     };
     cluster.kcli("topic create t -p 1 -r 1").ok();
     cluster.kcli("perf produce t -n 10 --size 10").ok();
@@ -346,7 +351,7 @@ pub(super) fn health_reports_the_only_replica_while_its_log_is_unusable(binary: 
     let intact = fs::read(&segment).expect("a segment");
     fs::write(&segment, &intact[..intact.len() - 1]).expect("written");
     cluster.kcli("dev restart 1 --timeout 120s").ok();
-    reports_offline_replica();
+    reports_missing_records();
     fs::write(&segment, intact).expect("written");
     cluster.kcli("cluster health --wait 120s").ok();
 }
@@ -366,12 +371,19 @@ pub(super) fn an_audit_tells_lost_records_from_those_that_retention_deletes(bina
     cluster.kcli("audit t").ok();
     cluster.kcli("dev stop 3 --timeout 60s").ok();
     remove_first_half(&partition);
-    for file in [
-        partition.with_file_name("manifest"),
-        partition.join("leader-epoch-checkpoint"),
-    ] {
-        fs::remove_file(file).expect("removed");
-    }
+    // Without the manifest, the broker believes a checkpoint that hides the loss.
+    fs::remove_file(partition.with_file_name("manifest")).expect("removed");
+    let names = fs::read_dir(&partition)
+        .expect("listed")
+        .flatten()
+        .map(|file| file.file_name());
+    let bases = names.filter_map(|name| name.to_str()?.strip_suffix(".log")?.parse::<i64>().ok());
+    let checkpoint = format!("0\n1\nt 0 {}\n", bases.min().expect("a segment"));
+    fs::write(
+        partition.with_file_name("log-start-offset-checkpoint"),
+        checkpoint,
+    )
+    .expect("written");
     cluster.kcli("dev restart 3 --timeout 120s").ok();
     cluster.kcli("cluster health --wait 60s").ok();
     let lost = cluster.kcli("audit t").exits(10);

@@ -27,6 +27,11 @@ const SITUATIONS: &[(&str, &[i32], &str)] = &[
     ),
     ("## Drain a broker for maintenance", &[2], ""),
     (
+        "## Accept a loss",
+        &[1],
+        "kcli topic create orders -p 4 --if-not-exists",
+    ),
+    (
         "## Replace a failed machine or a lost disk",
         &[2],
         "kcli dev kill 2; rm -r /var/lib/raudal",

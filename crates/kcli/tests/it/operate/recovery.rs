@@ -40,8 +40,10 @@ pub(super) fn elect_unclean_gives_up_the_offsets_that_an_only_replica_has_lost(b
     let offset =
         |line| serde_json::from_str::<serde_json::Value>(line).expect("a record")["offset"].clone();
     assert_eq!(records.lines().map(offset).collect::<Vec<_>>(), [0, 2, 3]);
-    let repeated = cluster.kcli("partition elect-unclean t --yes -o json").ok();
-    assert_eq!(repeated.json()[0]["result"], "not needed");
+    let repeated = cluster
+        .kcli("partition elect-unclean t --dry-run -o json")
+        .ok();
+    assert_eq!(repeated.json(), serde_json::json!([]));
 }
 
 pub(super) fn elect_unclean_ends_the_report_of_discarded_records(binary: &Path) {

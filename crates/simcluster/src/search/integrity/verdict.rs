@@ -116,11 +116,11 @@ impl DamageSearch<'_> {
             let unreported = filter(&|offset| !health.reports(&ledger.partition(), offset));
             let is_intact =
                 |offset| (partition.replicas.iter()).any(|&id| self.has_in_log(id, index, offset));
-            let lost = filter(&|offset| !is_intact(offset));
+
             // Reads may fail anywhere in a damaged range. `accepted-loss` checks its intact records.
             let is_beside_loss = |offset| {
-                health.reports_any(&ledger.partition(), |range| {
-                    range.contains(&offset) && lost.iter().any(|it| range.contains(it))
+                health.reports_any(&ledger.partition(), |mut range| {
+                    range.contains(&offset) && !range.all(is_intact)
                 })
             };
             let intact = filter(&|offset| is_intact(offset) && !is_beside_loss(offset));
