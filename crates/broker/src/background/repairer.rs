@@ -115,6 +115,9 @@ pub(crate) fn repair_partition(
     if state.core.is_on_failed_disk(partition) {
         return None;
     }
+    if partition.awaits_repair(known.leader_epoch) {
+        return Some(UNAVAILABLE_BACKOFF);
+    }
     let fetcher = RepairFetcher {
         state: &state.replication,
         partition,

@@ -97,7 +97,13 @@ impl Partition {
                         .allows(ReplicaDuty::CountAsComplete)
             }
             ReplicaRole::Stopped(ReplicaStopReason::CannotLead(_)) => true,
-            ReplicaRole::Stopped(ReplicaStopReason::Final) | ReplicaRole::Follower(_) => false,
+            // Its repair may have to wait for the bucket.
+            ReplicaRole::Follower(_) => {
+                state.health.awaits_repair
+                    && !state.is_cutting
+                    && !self.log.lock().lost().is_empty()
+            }
+            ReplicaRole::Stopped(ReplicaStopReason::Final) => false,
         };
         state.health.is_suspended
     }

@@ -73,7 +73,12 @@ impl ArchiveTurn<'_> {
         let (partition, tiered_end) = (self.led.partition.topic_partition(), pointer.end_offset);
         let local = self.on_disk(|partition| {
             let log = partition.log().lock();
-            log.log_start_offset()..log.log_end_offset()
+            let offsets = log.log_start_offset()..log.log_end_offset();
+            if log.lost().covers(&offsets) {
+                0..0
+            } else {
+                offsets
+            }
         });
         let local = local.await?;
         if local.is_empty() {
