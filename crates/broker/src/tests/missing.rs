@@ -467,8 +467,17 @@ async fn a_new_replica_knows_what_its_leader_could_not_give_it() {
         .await;
     pair.follower.receive();
     // The follower continues behind each range once a repair has shown that no replica has those records.
+    pair.leader.receive();
     repair(&pair.leader).await;
-    pair.ends_at(END).await;
+    let repairing = async {
+        loop {
+            repair(&pair.follower).await;
+        }
+    };
+    tokio::select! {
+        () = pair.ends_at(END) => {}
+        () = repairing => {}
+    }
     let missing = [of(0..1), of(3..4)];
     assert_eq!(pair.leader.partition().missing(), missing);
     assert_eq!(pair.follower.partition().missing(), missing);
