@@ -157,6 +157,8 @@ def dumps_offsets(tools):
 
 def decoded(tools, pattern, decoder):
     printed = dump(tools, found(tools, pattern), decoder)
+    # A coordinator writes this record of its own when the quorum is slow to confirm an offset fetch.
+    printed = printed.replace(f"Unknown record type {0x5243} ", "")
     for bad in ("Error at offset", "Unknown record type"):
         if bad in printed:
             raise Problem(printed[printed.index(bad) :][:300])
