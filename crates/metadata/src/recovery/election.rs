@@ -221,9 +221,9 @@ pub fn decide<'a>(
         };
         match &report.log {
             ReportedLog::Intact(log) => candidates.push(candidate(log)),
-            // As the leader, it repairs what the others have, and reuses no offset.
+            // As the leader, it repairs what the others have, and reuses no offset. Without epochs it could not ask for that.
             ReportedLog::Damaged(damage)
-                if accepted == AcceptedLoss::Anything && damage.position.end > 0 =>
+                if accepted == AcceptedLoss::Anything && damage.position.last_epoch().is_some() =>
             {
                 repairable.push(candidate(&damage.position));
             }

@@ -356,11 +356,13 @@ fn a_last_replica_whose_log_opens_after_it_gave_up_does_not_block_recovery() {
 }
 
 #[test]
-fn a_partition_that_is_empty_everywhere_recovers_unless_the_last_replica_has_lost_a_disk() {
+fn a_partition_that_is_empty_everywhere_recovers_while_the_fallback_replica_has_its_disk() {
     let mut scene = Scene::power_cut().with(Default::default());
     scene.lose(&[1, 2], Some(ReplicaLoss::Unflushed), true);
     assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((1, None)));
     scene.lose(&[3], Some(ReplicaLoss::Everything), true);
+    assert_eq!(scene.lossless(), Ok(1));
+    scene.lose(&[1, 2], Some(ReplicaLoss::Everything), true);
     assert_eq!(
         scene.lossless(),
         Err(RecoveryBlocker::DataLost(nodes(&[3])))

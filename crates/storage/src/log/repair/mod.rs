@@ -180,10 +180,26 @@ impl Repair<'_> {
         let known = log.epochs().iter().map(|(epoch, _)| *epoch);
         epochs.extend(known.filter(|epoch| *epoch > at_end).take(1));
         epochs.dedup();
+        let mut requests: Vec<_> = epochs
+            .into_iter()
+            .map(|epoch| RepairRequest { epoch, ..request })
+            .collect();
+        // Before records are given up, a replica that lacks the later epochs is asked for those of the first one.
+        let first = log.epoch_at(request.offset);
+        if first < request.epoch
+            && log.damage.accepted.containing(request.offset).is_some()
+            && let Some(end) = log.end_of_epoch(first).filter(|end| *end > request.offset)
+        {
+            requests.push(RepairRequest {
+                epoch: first,
+                end_offset: end.min(request.end_offset),
+                ..request
+            });
+        }
         drop(log);
         let mut lowest = Offset::MAX;
-        for epoch in epochs {
-            match self.context.fetch(RepairRequest { epoch, ..request }) {
+        for request in requests {
+            match self.context.fetch(request) {
                 RepairPiece::Unavailable { until } => lowest = lowest.min(until),
                 batches @ RepairPiece::Batches { .. } => return batches,
             }

@@ -63,7 +63,7 @@ impl Log {
     }
 
     /// `None` if the log lacks the epoch. Records without an epoch end where the first epoch begins.
-    fn end_of_epoch(&self, epoch: LeaderEpoch) -> Option<Offset> {
+    pub(super) fn end_of_epoch(&self, epoch: LeaderEpoch) -> Option<Offset> {
         let entries = self.epochs.entries();
         let next = entries.iter().find(|(other, _)| *other > epoch);
         let has_epoch = !epoch.is_known() || entries.iter().any(|(other, _)| *other == epoch);
