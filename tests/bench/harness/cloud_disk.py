@@ -1,4 +1,4 @@
-"""A loop device with a fresh file system and the limits of a cloud's network disk."""
+"""A loop device with a fresh file system, and the latency and limits of a cloud's network disk."""
 
 import contextlib
 import dataclasses
@@ -13,7 +13,9 @@ from collections.abc import Iterator
 BLKIO = pathlib.Path("/sys/fs/cgroup/blkio")
 SIZE_BYTES = 4700 << 20
 OPERATIONS_S = 3000
-BYTES_S = 140_000_000
+MB_S = 140
+LATENCY_MS = 1.0
+SLOW_FILE = pathlib.Path(__file__).resolve().with_name("slow_file.c")
 # A cloud counts a larger request as several operations.
 REQUEST_KB_MAX = 256
 PAGE = 4096
@@ -28,12 +30,12 @@ class CloudDisk:
     upper: pathlib.Path
     lower: pathlib.Path
 
-    def limit(self, is_limited: bool) -> None:
-        """The rules are in the root group, because the journal and writeback threads are. Zero removes a rule."""
+    def limit(self, mb_s: int) -> None:
+        """The rules are in the root group, because the journal and writeback threads are. Zero removes them."""
         device = (self.lower / "dev").read_text().strip()
         for direction in ("read", "write"):
-            for unit, value in (("iops", OPERATIONS_S), ("bps", BYTES_S)):
-                (BLKIO / f"blkio.throttle.{direction}_{unit}_device").write_text(f"{device} {value * is_limited}")
+            for unit, value in (("iops", OPERATIONS_S if mb_s else 0), ("bps", mb_s * 10**6)):
+                (BLKIO / f"blkio.throttle.{direction}_{unit}_device").write_text(f"{device} {value}")
 
     def sync(self) -> None:
         subprocess.run(["sync", "--file-system", self.folder], check=True)
@@ -71,7 +73,9 @@ class CloudDisk:
 
 
 @contextlib.contextmanager
-def mounted(folder: pathlib.Path, file_system: str, write_cache: str) -> Iterator[CloudDisk]:
+def mounted(
+    folder: pathlib.Path, file_system: str, write_cache: str, latency_ms: float, size_bytes: int = SIZE_BYTES
+) -> Iterator[CloudDisk]:
     """The throttle counts blocks before the kernel merges them into requests, so a journal commit of 50 blocks would
     cost 50 operations. The file system is therefore on a second loop device, which merges them first."""
     image = folder.with_suffix(".img")
@@ -80,7 +84,9 @@ def mounted(folder: pathlib.Path, file_system: str, write_cache: str) -> Iterato
         stack.callback(folder.rmdir)
         stack.callback(image.unlink, missing_ok=True)
         with open(image, "wb") as file:
-            file.truncate(SIZE_BYTES)
+            file.truncate(size_bytes)
+        if latency_ms:
+            delay(stack, image, latency_ms)
         # The lower device never passes a flush on, so the three disks do not wait for each other's.
         lower = attach(stack, image, {"write_cache": "write through"})
         queue = {"write_cache": write_cache, "max_sectors_kb": str(REQUEST_KB_MAX)}
@@ -90,6 +96,19 @@ def mounted(folder: pathlib.Path, file_system: str, write_cache: str) -> Iterato
         stack.callback(subprocess.run, ["umount", "--lazy", folder])
         stack.callback(disk.limit, False)
         yield disk
+
+
+def delay(stack: contextlib.ExitStack, image: pathlib.Path, latency_ms: float) -> None:
+    """Covers the image with a file that answers late. Its server ends when the loop device has released that."""
+    program = image.with_suffix(".server")
+    stack.callback(program.unlink, missing_ok=True)
+    subprocess.run(["cc", "-O2", "-Wall", "-o", program, SLOW_FILE], check=True)
+    # A real disk does not wait for a processor, and must outlive the brokers after Ctrl-C.
+    command = ["nice", "-n", "-20", str(program), str(image), str(image), str(1e3 * latency_ms)]
+    server = subprocess.Popen(command, stdout=subprocess.PIPE, process_group=0)
+    if not (server.stdout and server.stdout.readline()):
+        raise RuntimeError("the disk's latency needs /dev/fuse")
+    stack.callback(subprocess.run, ["umount", "--lazy", image])
 
 
 def attach(stack: contextlib.ExitStack, backing: pathlib.Path, queue: dict[str, str]) -> pathlib.Path:

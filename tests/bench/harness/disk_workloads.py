@@ -91,7 +91,7 @@ class DiskRun(window.Window):
         for disk in self.disks:
             disk.sync()
         for disk in self.disks:
-            disk.limit(not self.options.unlimited)
+            disk.limit(0 if self.options.unlimited else self.options.megabytes)
         # A scrape is costly with many partitions, and trouble in the first seconds of the limits counts too.
         self.events_before = self.events()
         time.sleep(SETTLE_S)
@@ -151,7 +151,7 @@ def started(cluster: Cluster, disks: list[CloudDisk], options: argparse.Namespac
             producer.process.wait()
         # A broker that waits for its disk cannot be killed.
         for disk in disks:
-            disk.limit(False)
+            disk.limit(0)
 
 
 def active(run: DiskRun) -> Row:
@@ -178,10 +178,20 @@ def durable(run: DiskRun) -> Row:
 
 
 def throughput(run: DiskRun) -> Row:
-    run.load("create", topic="bulk")
+    return saturate(run, 12, batches(run.options.gigabytes or GIGABYTES_MAX, leaders=3))
+
+
+def scattered(run: DiskRun) -> Row:
+    """The worst case for a journal, which writes these batches twice."""
+    arguments = {"topic": "bulk", "size": 1024, "batch": 16_384, "warmup": 5, "connections": 16}
+    return saturate(run, run.options.partitions or 1000, arguments)
+
+
+def saturate(run: DiskRun, partitions: int, arguments: Row) -> Row:
+    run.load("create", topic="bulk", partitions=partitions, pause=0.1)
     run.produce_small_durable()
     run.warm_and_limit()
-    arguments = batches(run.options.gigabytes or GIGABYTES_MAX, leaders=3) | {"secs": run.options.seconds}
+    arguments |= {"secs": run.options.seconds}
     try:
         mb_s = window.load(run.options.load, run, "produce", **arguments)["mb_s"]
     except RuntimeError as error:
@@ -222,4 +232,4 @@ def batches(gigabytes: float, leaders: int) -> Row:
     return {"topic": "bulk", "size": 1024, "batch": BATCH_BYTES, "warmup": 0, "requests": requests}
 
 
-ALL = {workload.__name__: workload for workload in (active, durable, throughput, copy)}
+ALL = {workload.__name__: workload for workload in (active, durable, throughput, scattered, copy)}
