@@ -23,9 +23,11 @@ pub(crate) async fn read_for_repair(
     if request.offset < pointer.start_offset {
         return unavailable(pointer.start_offset);
     }
-    let Some((remote, id)) = deps.manager.as_ref().zip(pointer.manifest) else {
+    let Some(id) = pointer.manifest else {
         return unavailable(Offset::MAX);
     };
+    let remote = (deps.manager.as_ref())
+        .ok_or_else(|| bucket::Error::Other("this broker has no raudal.remote.url".to_owned()))?;
     // In a wrong or unmounted bucket every object seems to be missing, so a missing manifest is an error.
     let folder = deps.remote_folder(&pointer, index);
     let manifest = remote.bucket.manifest(&folder, id).await?;
