@@ -9,7 +9,9 @@ use crate::key::{ConfigKey, ConfigKeyScope};
 use crate::layers::{ConfigLayers, ValueSource};
 use crate::listener_keys;
 use crate::table;
-use crate::topic::default_min_insync_replicas;
+use crate::topic::{
+    BROKER_FLUSH_MESSAGES, FLUSH_MESSAGES, FORMER_FLUSH_MESSAGES, default_min_insync_replicas,
+};
 use crate::value::ConfigType;
 use crate::value::ConfigValue;
 
@@ -32,6 +34,24 @@ pub struct DescribedConfig {
     pub synonyms: Vec<DescribedSynonym>,
     /// What the key does in Raudal, or why it has no effect.
     pub documentation: Option<&'static str>,
+}
+
+impl DescribedConfig {
+    /// Shows [`FORMER_FLUSH_MESSAGES`] as the default, if this is one of its keys.
+    pub fn use_former_flush_default(&mut self) {
+        if [FLUSH_MESSAGES, BROKER_FLUSH_MESSAGES].contains(&self.name.as_str()) {
+            let synonyms = self
+                .synonyms
+                .iter_mut()
+                .map(|synonym| (synonym.source, &mut synonym.value));
+            for (_, value) in synonyms
+                .chain([(self.source, &mut self.value)])
+                .filter(|(source, _)| *source == ValueSource::Default)
+            {
+                *value = Some(FORMER_FLUSH_MESSAGES.to_string());
+            }
+        }
+    }
 }
 
 /// The value that one config source has for a key.

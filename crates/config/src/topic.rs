@@ -14,6 +14,13 @@ use crate::value::ConfigValue;
 /// The topic config that makes a topic a read-only mirror. Only a request that names it changes or removes it.
 pub const MIRROR_SOURCE_CONFIG: &str = "raudal.mirror.source";
 
+/// The topic config that makes a topic durable if it is 1.
+pub const FLUSH_MESSAGES: &str = "flush.messages";
+/// The brokers' default for it.
+pub const BROKER_FLUSH_MESSAGES: &str = "log.flush.interval.messages";
+/// Kafka's default of both, and ours below level 15 of `raudal.version`.
+pub const FORMER_FLUSH_MESSAGES: i64 = i64::MAX;
+
 /// The codec in which the leader stores batches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CompressionType {
@@ -205,6 +212,17 @@ pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
         segment_ms: read.long("segment.ms"),
         unclean_leader_election_enable: read.boolean("unclean.leader.election.enable"),
     }
+}
+
+/// Whether the topic or the broker sets [`FLUSH_MESSAGES`].
+#[must_use]
+pub fn has_flush_messages(layers: &ConfigLayers<'_>) -> bool {
+    layers
+        .set_value(
+            ConfigKeyScope::Topic,
+            TopicConfigReader::key(FLUSH_MESSAGES),
+        )
+        .is_some()
 }
 
 /// Checks all overrides of one topic together. [`check_remote`] checks those of tiered storage.

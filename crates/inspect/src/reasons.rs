@@ -25,8 +25,8 @@ const NAMED_REPLICAS_MAX: usize = 10;
 
 const RECOVERY_REMEDY: &str = "start all brokers; if that is not enough or they cannot come back, `kcli partition \
                                elect-unclean TOPIC` elects the most complete live replica, and may lose records";
-const OFFLINE_REMEDY: &str =
-    "remove the cause that the broker has logged, and restart it if the replicas stay offline";
+const OFFLINE_REMEDY: &str = "remove the cause that the broker has logged, and restart it if the replicas stay offline; \
+    if it has logged a loss of records, `kcli partition elect-unclean TOPIC/N` accepts that";
 const MISSING_ADVICE: &str = "the broker repairs them from any live replica that has them, so start all replicas; if none has them,";
 const DISCARDED_ADVICE: &str = "a log that was set aside is in a `-stray` directory, which `kcli debug dump-log --events` reads; \
     then remove that directory or";

@@ -163,7 +163,7 @@ fn declare(path: &[&str], has: impl Fn(&str) -> bool) -> Option<CommandDeclarati
             ..PREVIEW
         },
         ["profile", "create" | "delete" | "use"] => PREVIEW.without_profile(),
-        ["drill", "corrupt" | "isolate" | "kill" | "rolling-restart"] => PREVIEW.graceful().not_if_protected(),
+        ["drill", "corrupt" | "isolate" | "kill" | "power" | "rolling-restart"] => PREVIEW.graceful().not_if_protected(),
 
         ["consume"] | ["topic", "consume"] => {
             if has("share_group") {

@@ -168,6 +168,12 @@ impl RaudalVersion {
         self.0 >= 15
     }
 
+    /// Whether a topic is durable unless it opts out, and the fallback replica may stand in for an absent ELR (ADR 41).
+    #[must_use]
+    pub const fn is_durable_by_default(self) -> bool {
+        self.0 >= 15
+    }
+
     /// Whether replay keeps a replica eligible while its broker runs without the replica's log directory.
     pub(crate) const fn awaits_missing_disks(self) -> bool {
         self.0 >= 13

@@ -12,7 +12,7 @@ mod check_config;
 mod cluster_id;
 mod controller_runtime;
 mod data;
-mod dev_isolation;
+mod dev_faults;
 mod embedded_mirror;
 mod failure;
 mod first_users;
@@ -86,7 +86,7 @@ fn run(cli: &RaudalArgs, clock: types::SystemClock) -> Result<(), FatalError> {
     let no_threads = |error| FatalError::Other(format!("cannot start threads: {error}"));
     let loggers =
         logging::start(cli.run.log_format, Arc::new(clock.clone())).map_err(no_threads)?;
-    dev_isolation::start_if_enabled();
+    dev_faults::allow_isolation();
     machine::raise_open_files();
     machine::size_memory_budgets(&mut config);
     let runtime = machine::start_request_threads(&config).map_err(no_threads)?;

@@ -278,6 +278,7 @@ impl Node {
         if supervisor.is_there() {
             quorum.wait_for_majority(supervisor).await?;
         }
+        crate::dev_faults::allow_power_cut(&directories.log_dirs());
         let cluster_id = directories.cluster_id();
         // A node without a broker forwards admin requests too, and they must not reach another cluster.
         quorum.client().name_cluster(cluster_id);

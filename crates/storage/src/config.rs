@@ -23,6 +23,8 @@ pub struct LogConfig {
     /// Whether old records are in a bucket. The log then applies no retention by time or size, and deletes segments as
     /// soon as its start offset has passed them.
     pub is_tiered: bool,
+    /// Whether `flush.messages` is 1. It counts only for a new log: see [`Log::set_durable`](crate::Log::set_durable).
+    pub is_durable: bool,
     /// Whether `cleanup.policy` contains `delete`.
     pub delete: bool,
     /// Whether `cleanup.policy` contains `compact`.
@@ -59,6 +61,7 @@ impl Default for LogConfig {
             retention_ms: Some(WEEK_MS),
             retention_bytes: None,
             is_tiered: false,
+            is_durable: false,
             delete: true,
             compact: false,
             min_cleanable_dirty_ratio: 0.5,

@@ -8,13 +8,14 @@
 //!  produce ─▶ Log::append_as_leader ─▶ one pwritev ─▶ page cache ┐
 //!  copy    ─▶ Log::append_as_follower ──────────────▶            ├─▶ LogReader::read (no lock)
 //!                                                                │
+//!  commit_to_journal  ─▶ one write for many logs ◀───────────────┤   durable offset moves up
 //!  LogDirs::housekeep ─▶ FlushJob::run ─▶ fdatasync ◀────────────┘   recovery point moves up
 //! ```
 //!
 //! # Guarantees
 //!
 //! - Records survive a crash of the process once their append has returned, and a crash of the machine once they are
-//!   below the recovery point.
+//!   below the [durable offset](Log::durable_offset).
 //! - A failed write leaves the log as it was. A failed fsync takes the directory offline until the next start, which
 //!   relies on nothing that was not synced before.
 //! - Durable data is never truncated. A manifest says what the files must contain, and what they lack is
@@ -40,6 +41,7 @@ pub mod disk;
 mod epochs;
 mod error;
 mod files;
+mod frames;
 mod free_space;
 mod integrity;
 pub mod log;
@@ -57,7 +59,7 @@ pub use dirs::{
     DirStatus, DirectorySize, DiskProbe, FutureLog, HousekeepingIntervals, HousekeepingReport,
     HousekeepingRound, LoadDecision, LoadReport, LogDirs, LogDirsOptions, LogToClean,
     PartitionSize, RestartKind, ScrubProgress, SharedLog, StrayContents, StrayLog,
-    write_back_together,
+    commit_to_journal,
 };
 pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;

@@ -1,9 +1,19 @@
-//! What the periodic sync of a log directory shares with other threads: the syncs to which it yields, and how far behind it is.
+//! What the syncs of a log directory share: the room in the disk's queue, the syncs to which the periodic one yields, and its lag.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
+
+use crate::Error;
+use crate::disk::WritebackPhase;
+use crate::segment::LogSegment;
+
+/// The syncs of segments keep at most this much in the disk's queue, where the journal's writes wait behind it.
+const IN_FLIGHT_BYTES_MAX: u64 = 2 << 20;
+/// A segment with more dirty bytes is written back in steps, so that its sync does not count as in flight while it commits metadata.
+const STEP_BYTES_MIN: u64 = 256 << 10;
+const STEP_BYTES_MAX: u64 = IN_FLIGHT_BYTES_MAX / 2;
 
 /// A round that took longer shows nothing about the next one. Its first writes then measure the disk.
 pub(crate) const QUICK_ROUND: Duration = Duration::from_millis(150);
@@ -29,6 +39,8 @@ pub(crate) struct SyncPacer {
     awaited_count: Mutex<usize>,
     awaited_done: Condvar,
     has_backlog: AtomicBool,
+    in_flight_bytes: Mutex<u64>,
+    in_flight_done: Condvar,
     rounds: Mutex<Rounds>,
 }
 
@@ -56,6 +68,36 @@ impl SyncPacer {
         if *count == 0 {
             self.awaited_done.notify_one();
         }
+        result
+    }
+
+    /// Makes a segment's published bytes durable, within [`IN_FLIGHT_BYTES_MAX`].
+    pub(crate) fn sync_segment(&self, segment: &LogSegment) -> Result<(), Error> {
+        let mut dirty = segment.dirty_range();
+        // The sync also writes what is appended meanwhile. Steps follow that, but not for ever.
+        let steps_end = 2 * dirty.end - dirty.start;
+        while dirty.end - dirty.start >= STEP_BYTES_MIN && dirty.start < steps_end {
+            let step = dirty.start..dirty.end.min(dirty.start + STEP_BYTES_MAX);
+            self.limit_in_flight(step.end - step.start, || {
+                segment.write_back(&step, WritebackPhase::Start)?;
+                segment.write_back(&step, WritebackPhase::Await)
+            })?;
+            dirty = segment.dirty_range();
+        }
+        self.limit_in_flight(dirty.end - dirty.start, || segment.sync())
+    }
+
+    fn limit_in_flight<T>(&self, size_bytes: u64, write: impl FnOnce() -> T) -> T {
+        let size_bytes = size_bytes.min(STEP_BYTES_MAX);
+        let mut in_flight = self.in_flight_bytes.lock();
+        self.in_flight_done.wait_while(&mut in_flight, |bytes| {
+            *bytes + size_bytes > IN_FLIGHT_BYTES_MAX
+        });
+        *in_flight += size_bytes;
+        drop(in_flight);
+        let result = write();
+        *self.in_flight_bytes.lock() -= size_bytes;
+        self.in_flight_done.notify_all();
         result
     }
 

@@ -15,6 +15,8 @@ use types::{ErrorCode, NodeId};
 use super::RequestContext;
 use super::view::name_problem;
 use crate::loggers::RuntimeLoggerManager;
+use crate::metadata_cache::configs;
+use metadata::feature::RaudalVersion;
 
 /// Kafka's number of the one kind of resource that is not in the metadata: a broker's log levels.
 pub(super) const BROKER_LOGGER: i8 = 8;
@@ -162,9 +164,12 @@ impl ConfigDescriber<'_> {
         };
         let factor = i32::try_from(topic.replication_factor()).unwrap_or(i32::MAX);
         // Picked before they are worked out: `kcli cluster health` asks for one key of every topic.
-        Ok(self.with_layers(ConfigResourceType::Topic, name, |layers| {
-            describe::some_of_topic(layers, factor, |key| is_wanted(resource, key))
-        }))
+        Ok(configs::with_topic_layers(
+            (self.file, self.node_id),
+            self.image,
+            name,
+            |layers| describe::some_of_topic(layers, factor, |key| is_wanted(resource, key)),
+        ))
     }
 
     fn resource(&self, kind: ConfigResourceType, name: &str) -> Vec<DescribedConfig> {
@@ -223,7 +228,10 @@ impl ConfigDescriber<'_> {
         })
     }
 
-    fn listed(&self, entry: DescribedConfig) -> DescribeConfigsResourceResult {
+    fn listed(&self, mut entry: DescribedConfig) -> DescribeConfigsResourceResult {
+        if !RaudalVersion::of(self.image).is_durable_by_default() {
+            entry.use_former_flush_default();
+        }
         let synonyms = if self.with_synonyms {
             entry.synonyms
         } else {

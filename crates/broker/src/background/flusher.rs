@@ -1,17 +1,14 @@
-//! Syncs shared by many appends: a few threads for each log directory sync the partitions in its queue.
+//! The threads that make the new records of a log directory durable (ADR 41).
 //!
 //! ```text
-//!  partition ─► queue of its directory ─► thread: fdatasync, count, tell ─► the next one in the queue
-//!            (once, however much it has)    thread: fdatasync …              several at once share the
-//!                                           thread: fdatasync …              file system's commits
+//!  partition ─► queue ─► journal thread: one write for all that wait ─► acknowledge
+//!  (once, however much it has)  └─ large, or no journal ─► flusher threads: fdatasync ─► acknowledge
 //! ```
 //!
-//! There is no timer: a sync begins as soon as a thread is free, and covers all that was appended until the partition's
-//! turn. So an idle topic waits for one sync, and a busy one syncs as often as its disk can. One thread waits if no
-//! topic is durable; others are started when partitions queue up, and stay. From a long queue, a thread takes a group of
-//! partitions, whose syncs share one journal commit.
+//! There is no timer: a write begins as soon as the last one has ended. So an idle topic waits for one write, and busy ones share as many
+//! as the disk allows. Further flusher threads are started when partitions queue up, and stay.
 //!
-//! The same threads store the log start offsets that followers take over from their leaders: one checkpoint for all
+//! The flusher threads also store the log start offsets that followers take over from their leaders: one checkpoint for all
 //! that have moved, and a pause before the next one. So a thousand deletions in a row cost a few writes, not a
 //! thousand.
 
@@ -48,6 +45,7 @@ struct Pool {
     deps: Arc<BackgroundDeps>,
     directory: usize,
     queue: Arc<SyncQueue>,
+    journal_thread: ThreadGroup,
     threads: ThreadGroup,
     on_failure: ThreadFailureHandler,
 }
@@ -59,7 +57,7 @@ impl std::fmt::Debug for LogFlusherThreads {
 }
 
 impl LogFlusherThreads {
-    /// Starts one thread for each directory.
+    /// Starts the journal's thread and one flusher thread for each directory.
     ///
     /// # Errors
     /// If the system cannot start a thread.
@@ -74,11 +72,19 @@ impl LogFlusherThreads {
                 deps: Arc::clone(deps),
                 directory,
                 queue: Arc::clone(queue),
+                journal_thread: ThreadGroup::new("journal", 1),
                 threads: ThreadGroup::new("flusher", threads_max()),
                 on_failure: on_failure.clone(),
             });
             flusher.pools.push(Arc::clone(&pool));
             pool.start_thread()?;
+            let journaling = Arc::clone(&pool);
+            pool.journal_thread.start_essential(on_failure, move |_| {
+                while let Some(keys) = journaling.queue.next_commit() {
+                    journaling.commit(&keys);
+                }
+                Ok(())
+            })?;
         }
         Ok(flusher)
     }
@@ -86,7 +92,11 @@ impl LogFlusherThreads {
     /// Has the threads end after what they are doing; what still waits is not synced. Returns them, to be waited for.
     pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
         self.pools.iter().for_each(|pool| pool.queue.stop());
-        self.pools.iter().flat_map(|it| it.threads.take()).collect()
+        let groups = self
+            .pools
+            .iter()
+            .flat_map(|pool| [&pool.journal_thread, &pool.threads]);
+        groups.flat_map(ThreadGroup::take).collect()
     }
 }
 
@@ -113,7 +123,7 @@ impl Pool {
                 warn!(%error, "cannot start another log flusher thread");
             }
             match work {
-                SyncQueueWork::Sync(keys) => self.sync(&keys),
+                SyncQueueWork::SyncInPlace(key) => self.sync_in_place(key),
                 SyncQueueWork::WriteLogStarts(keys) => self.write_log_starts(&keys),
             }
         }
@@ -146,18 +156,36 @@ impl Pool {
         self.queue.on_log_starts_written(failed);
     }
 
-    fn sync(&self, keys: &[PartitionKey]) {
-        let (gauge, clock) = (&self.deps.disk_latencies[self.directory], &*self.deps.clock);
-        let partitions = self.existing(keys);
-        if partitions.len() > 1 {
-            let logs = partitions.iter().map(|partition| partition.log());
-            gauge.watch(clock, || storage::write_back_together(logs));
-        }
-        for partition in partitions {
-            if gauge.watch(clock, || partition.sync()) == SyncTurnOutcome::TryAgain {
-                self.queue.push_failed(partition.key());
+    fn commit(&self, keys: &[PartitionKey]) {
+        let due = self
+            .existing(keys)
+            .into_iter()
+            .filter(|partition| partition.begin_sync());
+        self.watch(|| {
+            storage::commit_to_journal(
+                due,
+                |partition| partition.log(),
+                |partition, is_durable| {
+                    if is_durable {
+                        partition.on_synced();
+                    } else {
+                        self.queue.push_in_place(partition.key());
+                    }
+                },
+            );
+        });
+    }
+
+    fn sync_in_place(&self, key: PartitionKey) {
+        for partition in self.existing(&[key]) {
+            if self.watch(|| partition.sync_in_place()) == SyncTurnOutcome::TryAgain {
+                self.queue.push_failed(key);
             }
         }
+    }
+
+    fn watch<T>(&self, sync: impl FnOnce() -> T) -> T {
+        self.deps.disk_latencies[self.directory].watch(&*self.deps.clock, sync)
     }
 
     /// Omits the partitions that were removed meanwhile, for which nobody waits.

@@ -2,20 +2,49 @@
 
 use config::server::ServerConfig;
 use config::topic::TopicConfig;
-use config::{ConfigLayers, topic};
+use config::{ConfigLayers, Properties, topic};
+use metadata::feature::RaudalVersion;
 use metadata::{ConfigResourceType, MetadataImage};
+use types::InternalTopic;
+use types::NodeId;
 
 /// The effective configuration of a topic on this broker.
 pub(crate) fn of_topic(config: &ServerConfig, image: &MetadataImage, name: &str) -> TopicConfig {
+    with_topic_layers(
+        (&config.properties, config.node_id),
+        image,
+        name,
+        |layers| {
+            let mut effective = topic::effective(layers);
+            if !RaudalVersion::of(image).is_durable_by_default()
+                && !topic::has_flush_messages(layers)
+            {
+                effective.flush_messages = topic::FORMER_FLUSH_MESSAGES;
+            }
+            effective
+        },
+    )
+}
+
+/// Reads the sources of a topic's configuration on the broker with this file and ID.
+pub(crate) fn with_topic_layers<T>(
+    (file, node_id): (&Properties, NodeId),
+    image: &MetadataImage,
+    name: &str,
+    read: impl FnOnce(&ConfigLayers<'_>) -> T,
+) -> T {
     let own = image.configs_of(ConfigResourceType::Topic, name);
-    let id = config.node_id.to_string();
-    let broker = image.configs_of(ConfigResourceType::Broker, &id);
+    let broker = image.configs_of(ConfigResourceType::Broker, &node_id.to_string());
     let cluster = image.configs_of(ConfigResourceType::Broker, "");
-    topic::effective(&ConfigLayers {
-        resource: Some(&|key| own.and_then(|set| set.get(key))),
-        broker: Some(&|key| broker.and_then(|set| set.get(key))),
-        cluster: Some(&|key| cluster.and_then(|set| set.get(key))),
-        file: Some(&|key| config.properties.get(key)),
+    // A durable topic would not be safe without its offsets and transactions, so the brokers' opt-out spares them.
+    let is_spared =
+        InternalTopic::named(name).is_some() && RaudalVersion::of(image).is_durable_by_default();
+    let is_inherited = |key: &str| !(is_spared && key == topic::BROKER_FLUSH_MESSAGES);
+    read(&ConfigLayers {
+        resource: Some(&|key| own?.get(key)),
+        broker: Some(&|key| broker?.get(key).filter(|_| is_inherited(key))),
+        cluster: Some(&|key| cluster?.get(key).filter(|_| is_inherited(key))),
+        file: Some(&|key| file.get(key).filter(|_| is_inherited(key))),
     })
 }
 

@@ -484,10 +484,13 @@ impl BrokerState {
         delta: &MetadataDelta,
         touched: &mut ChangedPartitions,
     ) {
-        let concerns_all = delta.configs.keys().any(|resource| {
-            resource.kind == ConfigResourceType::Broker
-                && (resource.name.is_empty() || *resource.name == *self.core.node_id().to_string())
-        });
+        // A level of `raudal.version` can change a default.
+        let concerns_all = delta.features
+            || delta.configs.keys().any(|resource| {
+                resource.kind == ConfigResourceType::Broker
+                    && (resource.name.is_empty()
+                        || *resource.name == *self.core.node_id().to_string())
+            });
         if concerns_all {
             self.apply_broker_configs(image);
             for topic in image.topics() {

@@ -72,6 +72,13 @@ impl Partition {
             true => self.state_after_cut(),
             false => self.state.lock(),
         };
+        if !state.syncs.was_in_sync
+            && registration.isr.contains(&assignment.local)
+            && !state.is_cutting
+        {
+            state.syncs.was_in_sync = true;
+            state.syncs.apply_rule(&mut self.log.lock());
+        }
         let mut nodes = state.followers();
         let effects = match state.replica.step(registration.leader_epoch, leads) {
             RoleTransition::Ignore => return Ok(ReplicaNodeList::new()),
@@ -152,7 +159,7 @@ impl Partition {
         assignment: LocalPartitionAssignment<'_>,
     ) -> Result<Effects, storage::Error> {
         let leader_epoch = assignment.registration.leader_epoch;
-        let (log_end_offset, recovery_point) = {
+        let (log_end_offset, durable_offset) = {
             let mut log = self.log.lock();
             let log_end_offset = log.log_end_offset();
             match assignment.epoch_write {
@@ -173,7 +180,7 @@ impl Partition {
             log.set_leader_epochs(Vec::new());
             // A failed truncation may have left the high watermark below the log start offset.
             state.replica.on_log_start(log.log_start_offset());
-            (log_end_offset, log.recovery_point())
+            (log_end_offset, log.durable_offset())
         };
         // The bucket has only committed records, and clients must not see a start offset above the high watermark.
         let tiered_end = self.tiered_end().min(log_end_offset);
@@ -183,14 +190,14 @@ impl Partition {
             registration: assignment.to_registration(),
             log_end_offset,
             high_watermark: state.replica.high_watermark().max(tiered_end),
-            durable_offset: state.syncs.counted(recovery_point),
+            durable_offset: state.syncs.counted(durable_offset),
         });
         state.on_left(&former);
         if !matches!(former, ReplicaRole::Leader(_)) {
             state.election = Some((Instant::now(), log_end_offset));
         }
         state.tail.begin(log_end_offset);
-        self.on_unsynced(state, log_end_offset, recovery_point);
+        self.on_unsynced(state, log_end_offset, durable_offset);
         Ok(state.effects(Some(moved), PendingWakeups::new()))
     }
 

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use replication::{FollowerAck, SessionId};
+use storage::Log;
 use types::Offset;
 
 use super::streams::AckRoute;
@@ -67,6 +68,10 @@ pub(super) enum SyncTurnState {
 #[derive(Debug)]
 pub(super) struct PartitionSyncState {
     pub(super) rule: SyncRule,
+    /// Whether only durable records count. That outlasts the rule until the log's manifest no longer promises it.
+    is_durable: bool,
+    /// Whether the replica has been in the ISR since the start. Until then it may lack records that it has acknowledged.
+    pub(super) was_in_sync: bool,
     pub(super) turn: SyncTurnState,
     /// Producers with `acks=1`, for which a durable topic's leader has to sync.
     pub(super) acks: AckQueue,
@@ -75,18 +80,33 @@ pub(super) struct PartitionSyncState {
 }
 
 impl PartitionSyncState {
-    pub(super) fn new(rule: SyncRule) -> Self {
-        Self {
+    pub(super) fn new(rule: SyncRule, log: &mut Log) -> Self {
+        let mut state = Self {
             rule,
+            is_durable: log.is_durable(),
+            was_in_sync: false,
             turn: SyncTurnState::Idle,
             acks: AckQueue::default(),
             route: None,
+        };
+        state.apply_rule(log);
+        state
+    }
+
+    pub(super) fn apply_rule(&mut self, log: &mut Log) {
+        if self.was_in_sync || !self.rule.is_durable() {
+            log.set_durable(self.rule.is_durable());
         }
+        self.is_durable = self.rule.is_durable() || (self.is_durable && !log.is_manifest_synced());
+    }
+
+    fn counts_only_durable(&self) -> bool {
+        self.is_durable || self.rule.is_durable()
     }
 
     /// What a log that is synced up to there counts for, if that is less than its end.
-    pub(super) fn counted(&self, recovery_point: Offset) -> Option<Offset> {
-        self.rule.is_durable().then_some(recovery_point)
+    pub(super) fn counted(&self, durable_offset: Offset) -> Option<Offset> {
+        self.counts_only_durable().then_some(durable_offset)
     }
 
     /// Another role or epoch. Returns who waits in vain.
@@ -116,7 +136,12 @@ impl PartitionSyncState {
     /// So many records are not synced.
     pub(super) fn on_unsynced(&mut self, count: i64) -> Option<SyncUrgency> {
         let waits = matches!(self.turn, SyncTurnState::Idle | SyncTurnState::Delayed);
-        if waits && count >= self.rule.records_max {
+        let records_max = if self.counts_only_durable() {
+            1
+        } else {
+            self.rule.records_max
+        };
+        if waits && count >= records_max {
             self.turn = SyncTurnState::Queued;
             return Some(SyncUrgency::Now);
         }

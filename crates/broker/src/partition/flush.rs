@@ -1,5 +1,5 @@
-//! Topics that are synced when records come (`flush.messages`, `flush.ms`), and among them the durable
-//! ones (`flush.messages=1`), where nothing counts before it is synced.
+//! Durable topics, where no record counts before it is on the disk, and the early syncs of topics that opt out (`flush.messages`
+//! above 1, `flush.ms`).
 //!
 //! ```text
 //!  append ─► queued, once ─► thread of the disk: sync ─► lock: count ─► HW, acks=1, the leader is told
@@ -32,21 +32,21 @@ impl State {
     pub(super) fn acknowledge(
         &mut self,
         log_end_offset: Offset,
-        recovery_point: Offset,
+        durable_offset: Offset,
     ) -> Option<FollowerAck> {
-        let counted = self.syncs.counted(recovery_point);
+        let counted = self.syncs.counted(durable_offset);
         let follower = self.replica.following_mut()?;
         let (_session, offset) = follower.acknowledge(log_end_offset, counted)?;
         Some(self.acked(offset))
     }
 
     /// The log is synced up to there, or that matters more or less than before.
-    fn on_durable(&mut self, log_end_offset: Offset, recovery_point: Offset) -> Effects {
-        let counted = self.syncs.counted(recovery_point);
+    fn on_durable(&mut self, log_end_offset: Offset, durable_offset: Offset) -> Effects {
+        let counted = self.syncs.counted(durable_offset);
         let mut wakes = PendingWakeups::new();
         let moved = self
             .replica
-            .on_synced(recovery_point, counted.is_some(), &mut wakes);
+            .on_synced(durable_offset, counted.is_some(), &mut wakes);
         if let Some(follower) = self.replica.following_mut()
             && let Some((session, offset)) = follower.acknowledge(log_end_offset, counted)
         {
@@ -67,9 +67,9 @@ impl Partition {
         &self,
         state: &mut State,
         log_end_offset: Offset,
-        recovery_point: Offset,
+        durable_offset: Offset,
     ) {
-        let count = log_end_offset.saturating_sub(recovery_point);
+        let count = log_end_offset.saturating_sub(durable_offset);
         let Some(ask) = state.syncs.on_unsynced(count) else {
             return;
         };
@@ -79,13 +79,23 @@ impl Partition {
         }
     }
 
-    /// The partition's turn: makes everything appended so far durable, and tells the requests that wait for it.
-    /// Waits for the disk. A disk that fails goes offline, and no request is told that it was synced.
+    /// Begins the partition's turn, and returns whether it has one. What is appended from now on asks for another sync afterwards.
+    pub(crate) fn begin_sync(&self) -> bool {
+        self.state.lock().syncs.begin()
+    }
+
+    /// A whole turn without a journal.
+    #[cfg(test)]
     pub(crate) fn sync(&self) -> SyncTurnOutcome {
-        // What is appended from here on asks for another sync once this one has returned.
-        if !self.state.lock().syncs.begin() {
-            return SyncTurnOutcome::Done;
+        if self.begin_sync() {
+            self.sync_in_place()
+        } else {
+            SyncTurnOutcome::Done
         }
+    }
+
+    /// Ends the turn by syncing the log's segments, and waits for the disk. If that fails, nothing is acknowledged.
+    pub(crate) fn sync_in_place(&self) -> SyncTurnOutcome {
         let job = self.log.lock().begin_flush();
         let result = match job {
             Ok(Some(job)) => {
@@ -117,7 +127,8 @@ impl Partition {
         }
     }
 
-    fn on_synced(&self) {
+    /// Ends the turn once the records are durable, and completes the requests that wait for them.
+    pub(crate) fn on_synced(&self) {
         let mut state = self.state.lock();
         state.syncs.turn = SyncTurnState::Idle;
         self.count_durable(state);
@@ -138,12 +149,13 @@ impl Partition {
             // A cut is synced itself, and what follows it is counted when the leader goes on.
             return;
         }
-        let (log_end_offset, recovery_point) = {
-            let log = self.log.lock();
-            (log.log_end_offset(), log.recovery_point())
+        let (log_end_offset, durable_offset) = {
+            let mut log = self.log.lock();
+            state.syncs.apply_rule(&mut log);
+            (log.log_end_offset(), log.durable_offset())
         };
-        let effects = state.on_durable(log_end_offset, recovery_point);
-        self.on_unsynced(&mut state, log_end_offset, recovery_point);
+        let effects = state.on_durable(log_end_offset, durable_offset);
+        self.on_unsynced(&mut state, log_end_offset, durable_offset);
         drop(state);
         effects.carry_out();
     }

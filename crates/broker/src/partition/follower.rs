@@ -174,9 +174,9 @@ impl Partition {
 
     /// What is to be acknowledged now; the rest waits for a sync, which is asked for.
     fn acknowledge(&self, state: &mut State, log: &Log) -> Option<FollowerAck> {
-        let (log_end_offset, recovery_point) = (log.log_end_offset(), log.recovery_point());
-        self.on_unsynced(state, log_end_offset, recovery_point);
-        state.acknowledge(log_end_offset, recovery_point)
+        let (log_end_offset, durable_offset) = (log.log_end_offset(), log.durable_offset());
+        self.on_unsynced(state, log_end_offset, durable_offset);
+        state.acknowledge(log_end_offset, durable_offset)
     }
 
     /// The leader's high watermark or log start moved.

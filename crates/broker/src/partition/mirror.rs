@@ -44,7 +44,7 @@ impl Partition {
         }
         let written = log.append_mirrored(batches, leader_epoch);
         let info = self.info_at_end(&state, &log, leader_epoch);
-        let recovery_point = log.recovery_point();
+        let durable_offset = log.durable_offset();
         drop(log);
         let written = written.map_err(|error| {
             state.health.is_unfit |= self.is_unfit_after(&error);
@@ -67,7 +67,7 @@ impl Partition {
                 previous_end = header.next_offset();
             }
             let effects = state.effects(moved, wakes);
-            self.on_unsynced(&mut state, info.end_offset, recovery_point);
+            self.on_unsynced(&mut state, info.end_offset, durable_offset);
             drop(state);
             effects.carry_out();
         }

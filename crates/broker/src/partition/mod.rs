@@ -180,11 +180,11 @@ impl Partition {
         high_watermark: Offset,
         shared: PartitionDeps,
     ) -> Self {
-        let (start, end) = {
+        let (start, end, syncs) = {
             let mut log = log.lock();
             let (start, end) = (log.log_start_offset(), log.log_end_offset());
             log.recall_markers(high_watermark.clamp(start, end));
-            (start, end)
+            (start, end, PartitionSyncState::new(settings.sync, &mut log))
         };
         let key = (topic_id, topic_partition.partition);
         let high_watermark = high_watermark.clamp(start, end);
@@ -194,7 +194,7 @@ impl Partition {
             election: None,
             listener: None,
             acks: AckQueue::default(),
-            syncs: PartitionSyncState::new(settings.sync),
+            syncs,
             watchers: FetchWatchers::default(),
             stable_watchers: LastStableOffsetWatchers::new(Arc::clone(&log)),
             deletions: DeletionWaiters::default(),

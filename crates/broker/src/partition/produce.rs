@@ -170,7 +170,7 @@ impl Partition {
         if needs_all && leading.leader.is_below_min_isr() {
             return Err(PartitionAppendError::TooFewInSync);
         }
-        let (info, log_end_offset, recovery_point) = {
+        let (info, log_end_offset, durable_offset) = {
             let mut log = self.log.lock();
             // A marker that ends nothing must not move a mirror's log end. It still waits for the high watermark,
             // because it may be the retry of one that is not committed yet.
@@ -187,7 +187,7 @@ impl Partition {
                     });
                 }
             };
-            (info, log.log_end_offset(), log.recovery_point())
+            (info, log.log_end_offset(), log.durable_offset())
         };
         let mut wakes = PendingWakeups::new();
         // Followers are given what is written, never what may yet fail.
@@ -205,7 +205,7 @@ impl Partition {
         let end_offset = info.last_offset + 1;
         let is_committed = end_offset <= state.replica.high_watermark();
         let is_counted = state.is_counted(end_offset);
-        self.on_unsynced(&mut state, log_end_offset, recovery_point);
+        self.on_unsynced(&mut state, log_end_offset, durable_offset);
         drop(state);
         effects.carry_out();
         if is_new {

@@ -115,6 +115,7 @@ fn log_config(config: &TopicConfig, producer_id_expiration: Duration) -> LogConf
     // The mirror trims its topics to the start of their source.
     let has_retention = config.mirror_source.is_none();
     LogConfig {
+        is_durable: config.flush_messages == 1,
         segment_bytes: unsigned(config.segment_bytes.into()),
         segment_ms: config.segment_ms,
         segment_jitter_ms: config.segment_jitter_ms,

@@ -1,4 +1,4 @@
-//! The queue of partitions that wait for a log directory's flusher threads, to be synced or to have
+//! The queues of partitions that wait for a log directory's threads: for a write of the journal, for a sync in place, or to have
 //! their log start offsets checkpointed.
 
 use std::cmp::Reverse;
@@ -15,16 +15,17 @@ use types::{Clock, DirectoryId};
 const LOG_STARTS_PAUSE: Duration = Duration::from_millis(50);
 /// The same after a write that failed.
 const LOG_STARTS_RETRY: Duration = Duration::from_secs(1);
-/// A thread takes this share of the waiting partitions, so that a short queue is spread over all threads.
-const GROUP_DIVISOR: usize = 4;
-/// The partitions of a group wait for the writes of all. A slow disk takes about 10 ms for this many.
-const GROUP_SIZE_MAX: usize = 32;
+/// The journal's thread takes at most this many partitions at once, or 16 MiB. More would pass for a disk that hangs.
+const COMMIT_COUNT_MAX: usize = 256;
 
 /// The partitions of one log directory that wait for a sync: each once at most, for as long as it says
 /// itself. Innermost lock.
 pub(crate) struct SyncQueue {
     clock: Arc<dyn Clock>,
     waiting: Mutex<Waiting>,
+    /// Wakes the journal's thread.
+    queued: Condvar,
+    /// Wakes one of the other threads.
     changed: Condvar,
 }
 
@@ -33,7 +34,9 @@ struct Waiting {
     now: VecDeque<PartitionKey>,
     /// By the monotonic time when they are due.
     later: BinaryHeap<Reverse<(Duration, PartitionKey)>>,
-    /// To be queued again some time later: see `Synced::TryAgain`.
+    /// Their turn has begun, and the journal has not taken their records.
+    in_place: VecDeque<PartitionKey>,
+    /// To be queued again some time later: see [`SyncQueues::try_again`].
     failed: Vec<PartitionKey>,
     log_starts: LogStarts,
     idle_count: usize,
@@ -52,7 +55,7 @@ struct LogStarts {
 /// A flusher thread's next job.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum SyncQueueWork {
-    Sync(Vec<PartitionKey>),
+    SyncInPlace(PartitionKey),
     WriteLogStarts(Vec<PartitionKey>),
 }
 
@@ -67,13 +70,19 @@ impl SyncQueue {
         Arc::new(Self {
             clock,
             waiting: Mutex::default(),
+            queued: Condvar::new(),
             changed: Condvar::new(),
         })
     }
 
-    /// As soon as a thread is free.
+    /// For the next write of the journal.
     pub(crate) fn push(&self, key: PartitionKey) {
         self.waiting.lock().now.push_back(key);
+        self.queued.notify_one();
+    }
+
+    pub(crate) fn push_in_place(&self, key: PartitionKey) {
+        self.waiting.lock().in_place.push_back(key);
         self.changed.notify_one();
     }
 
@@ -81,7 +90,7 @@ impl SyncQueue {
     pub(crate) fn push_later(&self, key: PartitionKey, delay: Duration) {
         let due = self.clock.monotonic() + delay;
         self.waiting.lock().later.push(Reverse((due, key)));
-        self.changed.notify_one();
+        self.queued.notify_one();
     }
 
     /// The partition's log start offset is to be written down, soon.
@@ -105,28 +114,42 @@ impl SyncQueue {
         }
     }
 
-    /// The next one, and whether others wait and no thread is free. `None` once it is stopped.
-    pub(crate) fn next(&self) -> Option<(SyncQueueWork, bool)> {
+    /// Waits for the partitions of the journal's next write. `None` once the queue is stopped.
+    pub(crate) fn next_commit(&self) -> Option<Vec<PartitionKey>> {
         let mut waiting = self.waiting.lock();
         while !waiting.is_stopped {
             let next_due = waiting.take_due(|| self.clock.monotonic());
+            let count = waiting.now.len().min(COMMIT_COUNT_MAX);
+            match next_due {
+                _ if count > 0 => return Some(waiting.now.drain(..count).collect()),
+                Some(delay) => drop(self.queued.wait_for(&mut waiting, delay)),
+                None => self.queued.wait(&mut waiting),
+            }
+        }
+        None
+    }
+
+    /// The next job for another thread, and whether others wait and no thread is free. `None` once it is stopped.
+    pub(crate) fn next(&self) -> Option<(SyncQueueWork, bool)> {
+        let mut waiting = self.waiting.lock();
+        while !waiting.is_stopped {
             let starts_delay = waiting.log_starts.delay(|| self.clock.monotonic());
             let work = match starts_delay {
                 Some(Duration::ZERO) => {
                     let now = self.clock.monotonic();
                     Some(SyncQueueWork::WriteLogStarts(waiting.log_starts.take(now)))
                 }
-                _ => waiting.take_group().map(SyncQueueWork::Sync),
+                _ => waiting.in_place.pop_front().map(SyncQueueWork::SyncInPlace),
             };
             if let Some(work) = work {
                 // Producers of durable topics do not wait for a write of log starts.
                 let is_other = matches!(work, SyncQueueWork::WriteLogStarts(_));
-                let needs_help = (is_other || !waiting.now.is_empty()) && waiting.idle_count == 0;
+                let needs_help =
+                    (is_other || !waiting.in_place.is_empty()) && waiting.idle_count == 0;
                 return Some((work, needs_help));
             }
-            let next_due = next_due.into_iter().chain(starts_delay).min();
             waiting.idle_count += 1;
-            match next_due {
+            match starts_delay {
                 Some(delay) => drop(self.changed.wait_for(&mut waiting, delay)),
                 None => self.changed.wait(&mut waiting),
             }
@@ -142,6 +165,7 @@ impl SyncQueue {
 
     pub(crate) fn stop(&self) {
         self.waiting.lock().is_stopped = true;
+        self.queued.notify_all();
         self.changed.notify_all();
     }
 
@@ -163,11 +187,6 @@ impl SyncQueue {
 }
 
 impl Waiting {
-    fn take_group(&mut self) -> Option<Vec<PartitionKey>> {
-        let size = (self.now.len() / GROUP_DIVISOR).clamp(1, GROUP_SIZE_MAX);
-        (!self.now.is_empty()).then(|| self.now.drain(..size).collect())
-    }
-
     /// Moves what is due to the others. Returns how long it is until something will be.
     fn take_due(&mut self, now: impl Fn() -> Duration) -> Option<Duration> {
         while let Some(Reverse((due, key))) = self.later.peek().copied() {
@@ -234,7 +253,7 @@ impl SyncQueues {
             let failed = std::mem::take(&mut waiting.failed);
             if !failed.is_empty() {
                 waiting.now.extend(failed);
-                queue.changed.notify_one();
+                queue.queued.notify_one();
             }
         }
     }
@@ -256,29 +275,22 @@ mod tests {
     #[test]
     fn help_is_wanted_while_more_waits_than_this_thread_takes() {
         let queue = queue();
-        queue.push(A);
-        queue.push(B);
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![A]), true)));
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![B]), false)));
+        queue.push_in_place(A);
+        queue.push_in_place(B);
+        assert_eq!(queue.next(), Some((SyncQueueWork::SyncInPlace(A), true)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::SyncInPlace(B), false)));
         queue.stop();
-        assert_eq!(queue.next(), None);
+        assert_eq!((queue.next(), queue.next_commit()), (None, None));
     }
 
     #[test]
-    fn groups_grow_with_the_queue_and_keep_its_order() {
+    fn a_commit_takes_all_that_wait_in_their_order_up_to_its_limit() {
         let queue = queue();
-        let keys: Vec<_> = (0..150).map(|index| (A.0, index)).collect();
+        let keys: Vec<_> = (0..300).map(|index| (A.0, index)).collect();
         keys.iter().for_each(|key| queue.push(*key));
-        let mut groups = Vec::new();
-        while groups.concat() != keys {
-            let Some((SyncQueueWork::Sync(group), _)) = queue.next() else {
-                panic!("only syncs were queued");
-            };
-            groups.push(group);
-            assert!(keys.starts_with(&groups.concat()));
+        for expected in keys.chunks(COMMIT_COUNT_MAX) {
+            assert_eq!(queue.next_commit().as_deref(), Some(expected));
         }
-        let sizes: Vec<_> = groups.iter().map(Vec::len).collect();
-        assert!(sizes.starts_with(&[32, 29, 22]) && sizes.ends_with(&[1; 7]));
     }
 
     #[test]
@@ -287,7 +299,7 @@ mod tests {
         let queue = SyncQueue::new(clock.clone());
         // Whatever else there is to do is done meanwhile, so `next` never waits.
         let next = || {
-            queue.push(A);
+            queue.push_in_place(A);
             queue.next().map(|(work, _)| work)
         };
         let write = |keys: &[PartitionKey]| Some(SyncQueueWork::WriteLogStarts(keys.to_vec()));
@@ -297,7 +309,7 @@ mod tests {
         queue.push_log_start(B);
         assert_eq!(
             next(),
-            Some(SyncQueueWork::Sync(vec![A])),
+            Some(SyncQueueWork::SyncInPlace(A)),
             "one write at a time"
         );
         queue.on_log_starts_written(Vec::new());
@@ -307,7 +319,7 @@ mod tests {
         queue.push_log_start(B);
         assert_eq!(
             next(),
-            Some(SyncQueueWork::Sync(vec![A])),
+            Some(SyncQueueWork::SyncInPlace(A)),
             "too soon after the last one"
         );
         clock.advance(LOG_STARTS_PAUSE);
@@ -316,7 +328,7 @@ mod tests {
         clock.advance(LOG_STARTS_PAUSE);
         assert_eq!(
             next(),
-            Some(SyncQueueWork::Sync(vec![A])),
+            Some(SyncQueueWork::SyncInPlace(A)),
             "a disk that refuses is left alone"
         );
         clock.advance(LOG_STARTS_RETRY);
@@ -328,9 +340,9 @@ mod tests {
         let queue = queue();
         queue.push_later(B, Duration::from_hours(1));
         queue.push(A);
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![A]), false)));
+        assert_eq!(queue.next_commit(), Some(vec![A]));
         queue.push_later(A, Duration::ZERO);
-        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(vec![A]), false)));
+        assert_eq!(queue.next_commit(), Some(vec![A]));
         assert_eq!(queue.take_all(), [B]);
     }
 }

@@ -338,7 +338,10 @@ fn on_disk(node_id: NodeId, disk: &FaultDisk, config: TopicConfig) -> Partition 
 }
 
 fn topic_config() -> TopicConfig {
-    topic::effective(&ConfigLayers::default())
+    TopicConfig {
+        flush_messages: i64::MAX,
+        ..topic::effective(&ConfigLayers::default())
+    }
 }
 
 fn batch(bytes: usize) -> Bytes {

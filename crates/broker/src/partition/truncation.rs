@@ -59,7 +59,7 @@ impl Partition {
             high_watermark: state.replica.high_watermark(),
             accepted_loss_epoch: log.accepted_loss_epoch(),
             is_complete: log.integrity().allows(ReplicaDuty::CountAsComplete),
-            durable_offset: state.syncs.counted(log.recovery_point()),
+            durable_offset: state.syncs.counted(log.durable_offset()),
         };
         let lost = match own.judge((cut, producers.is_some()), &History(&log), leader.as_ref()) {
             TruncationVerdict::Obey => None,

@@ -87,9 +87,16 @@ fn collect(state: &ReplicationState) -> Vec<BrokerLogReport> {
         .collect();
     let mut logs = Vec::new();
     for of_topic in incomplete.chunk_by(|a, b| a.0.id() == b.0.id()) {
-        let is_durable = (state.core.topic_settings(&image, of_topic[0].0.name())).is_durable();
+        let settings = state.core.topic_settings(&image, of_topic[0].0.name());
         logs.extend(of_topic.iter().map(|&(topic, index)| {
             let log = inspect_log(state, topic, index);
+            // A durable replica acknowledges nothing before its log is in the manifest.
+            let name = TopicPartition::new(Arc::clone(topic.name()), index);
+            let is_durable = state
+                .core
+                .log_dirs
+                .is_recorded_as_durable(&name)
+                .unwrap_or(settings.is_durable());
             ((topic.id(), index), LogReport { log, is_durable })
         }));
     }

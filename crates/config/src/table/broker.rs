@@ -171,7 +171,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     list("log.dir").default("/tmp/kafka-logs"),
     long("log.dir.failure.timeout.ms").default("30000").at_least(1),
     list("log.dirs"),
-    long("log.flush.interval.messages").default("9223372036854775807").at_least(1).cluster_wide(),
+    long("log.flush.interval.messages").default("1").at_least(1).cluster_wide(),
     long("log.flush.interval.ms").cluster_wide(),
     int("log.flush.offset.checkpoint.interval.ms").default("60000").at_least(0),
     long("log.flush.scheduler.interval.ms").default("9223372036854775807"),

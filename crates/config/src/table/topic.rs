@@ -28,7 +28,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     long("delete.retention.ms").default("86400000").at_least(0).synonyms(&["log.cleaner.delete.retention.ms"]),
     boolean("errors.deadletterqueue.group.enable").default("false"),
     long("file.delete.delay.ms").default("60000").at_least(0).synonyms(&["log.segment.delete.delay.ms"]),
-    long("flush.messages").default("9223372036854775807").at_least(1).synonyms(&["log.flush.interval.messages"]),
+    long("flush.messages").default("1").at_least(1).synonyms(&["log.flush.interval.messages"]),
     long("flush.ms").default("9223372036854775807").at_least(0).synonyms(&["log.flush.interval.ms", "log.flush.scheduler.interval.ms"]),
     list("follower.replication.throttled.replicas").default("").with_validator(ConfigValidator::ThrottledReplicas),
     int("index.interval.bytes").default("4096").at_least(0).synonyms(&["log.index.interval.bytes"]),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use config::describe::{self, DescribedConfig};
 use config::{ConfigKey, ConfigKeyScope, ConfigLayers};
+use metadata::feature::RaudalVersion;
 use metadata::{ConfigResourceType, MetadataImage};
 use protocol::Str;
 
@@ -24,7 +25,13 @@ pub(super) fn topic_configs(
         cluster: Some(&|key| image.config(ConfigResourceType::Broker, "", key)),
         file: Some(&|key| settings.file.get(key)),
     };
-    describe::topic(layers, factor)
+    let mut configs = describe::topic(layers, factor);
+    if !RaudalVersion::of(image).is_durable_by_default() {
+        configs
+            .iter_mut()
+            .for_each(DescribedConfig::use_former_flush_default);
+    }
+    configs
 }
 
 /// The value of a config that is not set on the resource itself. APPEND and SUBTRACT start from it.

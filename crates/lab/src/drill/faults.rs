@@ -1,4 +1,4 @@
-//! Faults of a node of `kcli dev`: isolation, and damage to a replica.
+//! Faults of a node of `kcli dev`: isolation, a power cut, and damage to a replica.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use rpc::transport::isolation::SOCKET_NAME;
+use storage::dirs::POWER_CUT_SOCKET;
 use storage::disk::{Disk as _, RealDisk};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
-use crate::cluster::LabNode;
+use crate::cluster::{LabNode, ProcessState};
 
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
 const FIRST_SEGMENT: &str = "00000000000000000000.log";
@@ -36,19 +37,38 @@ impl NodeIsolation {
     /// # Errors
     /// The node is down, has no isolation socket, or is isolated by another drill.
     pub async fn begin(node: &LabNode) -> io::Result<Self> {
-        let process = node.process.as_ref().ok_or(io::ErrorKind::NotFound)?;
-        let mut connection = match UnixStream::connect(node.home().join(SOCKET_NAME)).await {
-            // The path of a socket is limited to 107 bytes.
-            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
-                UnixStream::connect(format!("/proc/{}/cwd/{SOCKET_NAME}", process.pid)).await?
-            }
-            connected => connected?,
-        };
-        timeout(CONFIRMATION_TIMEOUT, connection.read_u8()).await??;
         Ok(Self {
-            _connection: connection,
+            _connection: request_fault(node, SOCKET_NAME).await?,
         })
     }
+}
+
+/// Has a node discard its unsynced records and kill itself. Returns when it has ended.
+///
+/// # Errors
+/// The node is down, or was started without the socket for this.
+pub async fn cut_power(node: &LabNode) -> io::Result<()> {
+    request_fault(node, POWER_CUT_SOCKET).await?;
+    let has_ended = node
+        .wait_for(ProcessState::Gone, CONFIRMATION_TIMEOUT)
+        .await;
+    has_ended
+        .then_some(())
+        .ok_or_else(|| io::ErrorKind::TimedOut.into())
+}
+
+/// Connects to one of the node's sockets, and waits for its confirmation.
+async fn request_fault(node: &LabNode, socket_name: &str) -> io::Result<UnixStream> {
+    let process = node.process.as_ref().ok_or(io::ErrorKind::NotFound)?;
+    let mut connection = match UnixStream::connect(node.home().join(socket_name)).await {
+        // The path of a socket is limited to 107 bytes.
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+            UnixStream::connect(format!("/proc/{}/cwd/{socket_name}", process.pid)).await?
+        }
+        connected => connected?,
+    };
+    timeout(CONFIRMATION_TIMEOUT, connection.read_u8()).await??;
+    Ok(connection)
 }
 
 /// The first batch of a replica, in which one bit was flipped.

@@ -9,4 +9,4 @@ pub use analysis::{
     LatencyPercentiles, PartitionStatistics, PhaseLatencies, failover, longest, ms,
 };
 pub use event::{DrillEvent, DrillEventKind};
-pub use faults::{CorruptedBatch, NodeIsolation, damage_indexes, remove_log_files};
+pub use faults::{CorruptedBatch, NodeIsolation, cut_power, damage_indexes, remove_log_files};

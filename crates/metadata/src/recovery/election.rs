@@ -20,7 +20,7 @@ pub const LOSSLESS_REASON: &str = "a recovery without loss";
 pub struct LogReport {
     /// What the broker has found on its disks.
     pub log: ReportedLog,
-    /// Whether the broker syncs records before it acknowledges them (`flush.messages=1`).
+    /// Whether the broker's disk records that it has synced these records before it acknowledged them.
     pub is_durable: bool,
 }
 
@@ -185,8 +185,17 @@ pub fn decide<'a>(
         awaited.retain(|id| image.awaits_disk(partition, *id));
         block_if_any(awaited, RecoveryBlocker::DisksMissing)?;
     }
+    let stand_in = image.stand_in_for_elr(partition);
+    if let Some(stand_in) = stand_in.filter(|_| accepted != AcceptedLoss::Anything) {
+        let current = current_replicas(partition, report_of);
+        let is_confirmed = current.contains(&stand_in) && current.len() > 1;
+        if !is_confirmed || !report_of(stand_in).is_some_and(has_kept_synced) {
+            return Err(RecoveryBlocker::BrokersMissing(partition.elr.clone()));
+        }
+    }
     let last_complete = (partition.last_complete_replica())
-        .map(|last| fallback_for(last, partition, report_of).unwrap_or(last));
+        .map(|last| fallback_for(last, partition, report_of).unwrap_or(last))
+        .or(stand_in);
     let is_last_durable = last_complete
         .and_then(report_of)
         .is_some_and(has_kept_synced);
@@ -303,6 +312,17 @@ pub fn decide<'a>(
                 next.fallback_replica = Some(found.broker);
             }
         }
+        if stand_in.is_some()
+            && next.isr.len() < image.min_insync_replicas(topic.name(), next.replication_factor())
+        {
+            next.elr.retain(|node| !partition.elr.contains(node));
+            next.elr.extend(
+                partition
+                    .elr
+                    .iter()
+                    .filter(|node| next.leader != Some(**node)),
+            );
+        }
     }
     Ok(RecoveryElection {
         partition: next,
@@ -381,6 +401,23 @@ fn most_complete<'a>(
 /// Whether the replica has synced what it acknowledged, and has lost nothing but unflushed writes since.
 fn has_kept_synced((report, state): (&LogReport, &RecoveryState)) -> bool {
     report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
+}
+
+/// The replicas whose logs are intact, and reach every reported high watermark. A partition does without its ELR only if there are two,
+/// because a volume that was rolled back looks like a power cut, and only another log reveals it.
+fn current_replicas<'a>(
+    partition: &PartitionRegistration,
+    report_of: &dyn Fn(NodeId) -> Option<(&'a LogReport, &'a RecoveryState)>,
+) -> Vec<NodeId> {
+    let logs = partition.replicas.iter().filter_map(|id| {
+        let (report, _) =
+            report_of(*id).filter(|(_, state)| state.loss != Some(ReplicaLoss::Everything))?;
+        Some((*id, report.log.intact()?))
+    });
+    let high_watermark = logs.clone().map(|(_, log)| log.high_watermark).max();
+    logs.filter(|(_, log)| Some(log.end) >= high_watermark)
+        .map(|(id, _)| id)
+        .collect()
 }
 
 /// Whether this is the last complete replica or the fallback replica.

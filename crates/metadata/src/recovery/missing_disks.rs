@@ -2,6 +2,7 @@
 
 use types::NodeId;
 
+use crate::feature::RaudalVersion;
 use crate::{MetadataImage, PartitionRegistration};
 
 impl MetadataImage {
@@ -20,11 +21,24 @@ impl MetadataImage {
             && self.is_disk_missing(partition, node)
     }
 
-    /// Whether brokers report their logs of the partition: it has no complete replica, or waits for the disk of one.
+    /// The fallback replica, if the partition waits only for the brokers of its ELR. It left the ELR because it had lost power, and the high
+    /// watermark has not moved since.
+    pub(super) fn stand_in_for_elr(&self, partition: &PartitionRegistration) -> Option<NodeId> {
+        partition.fallback_replica.filter(|_| {
+            partition.leader.is_none()
+                && partition.isr.is_empty()
+                && !partition.elr.is_empty()
+                && !partition.elr.iter().any(|node| self.is_live(*node))
+                && RaudalVersion::of(self).is_durable_by_default()
+        })
+    }
+
+    /// Whether brokers report their logs of the partition: it has no complete replica, waits for the disk of one, or may do without them.
     #[must_use]
     pub fn needs_log_reports(&self, partition: &PartitionRegistration) -> bool {
         let mut complete = partition.isr.iter().chain(&partition.elr);
         partition.lacks_complete_replica()
+            || self.stand_in_for_elr(partition).is_some()
             || complete.any(|node| self.awaits_disk(partition, *node))
     }
 }

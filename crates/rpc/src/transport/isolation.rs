@@ -8,7 +8,7 @@ use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
 
-/// The environment variable that `kcli dev` sets to `true`. Without it, a server cannot be isolated.
+/// The environment variable that `kcli dev` sets to `true`. Without it, no drill can isolate a server or cut its power.
 pub const ENABLE_VARIABLE: &str = "RAUDAL_DEV_ISOLATION";
 /// A Unix socket in the server's working directory. The server is isolated for as long as a connection to it is open,
 /// and sends one byte when the isolation has begun.

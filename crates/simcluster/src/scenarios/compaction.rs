@@ -95,7 +95,8 @@ async fn a_follower_with_stale_metadata_keeps_tombstones() -> Result<()> {
 }
 
 async fn a_replica_that_loses_power_misses_no_tombstone() -> Result<()> {
-    let (cluster, table) = start_with("raudal.demotion.enable=false").await?;
+    let settings = "raudal.demotion.enable=false log.flush.interval.messages=1000000";
+    let (cluster, table) = start_with(settings).await?;
     table.put(table.topic.record_with_key("key")).await?;
     table.compact().await?;
     let disk = cluster.node(3).disk();

@@ -68,6 +68,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         groups::ALL,
         recovery::damaged_logs::ALL,
         recovery::elections::ALL,
+        recovery::power_failure::ALL,
         recovery::epoch_starts::ALL,
         recovery::history::ALL,
         recovery::stray_deletion::ALL,

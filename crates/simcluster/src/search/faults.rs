@@ -41,7 +41,7 @@ pub(super) enum FaultKind {
     Pause,
     /// A machine loses power
     PowerLoss,
-    /// All machines lose power; all topics then have `flush.messages=1`
+    /// All machines lose power; no topic then opts out of durability
     TotalPowerLoss,
     /// A machine returns with an empty disk
     LostDisk,

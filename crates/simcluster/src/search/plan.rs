@@ -117,8 +117,8 @@ impl SearchPlan {
         }
         let mut settings = OPTIONAL_SETTINGS.to_vec();
         settings.retain(|_| rand::random());
-        if faults.contains(&FaultKind::TotalPowerLoss) {
-            settings.push("log.flush.interval.messages=1");
+        if !faults.contains(&FaultKind::TotalPowerLoss) && rand::random() {
+            settings.push("log.flush.interval.messages=1000000");
         }
         if faults.iter().any(|kind| kind.is_damage()) {
             settings.push(FAST_SCRUBBER);

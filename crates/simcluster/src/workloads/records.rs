@@ -1,4 +1,4 @@
-//! Idempotent producers and readers of a topic with two or three replicas, which is durable in half of the runs.
+//! Idempotent producers and readers of a topic with two or three replicas, which follows the brokers' opt-out of durability in half of the runs.
 
 use std::time::Duration;
 

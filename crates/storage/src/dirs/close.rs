@@ -65,6 +65,7 @@ impl LogDirs {
             self.prepare_rollback(dir, name, log);
         }
         let closed = self.close_logs(&logs);
+        dir.state().journal().close(dir.state(), &*self.deps.disk)?;
         dir.state().with_manifest(Manifest::check_file)?;
         dir.state().sync_manifest()?;
         self.checkpoint(dir)?;

@@ -15,6 +15,7 @@ use std::sync::atomic::Ordering;
 use types::{Offset, TopicPartition};
 
 use super::dir::LogDirectory;
+use super::journal::fence;
 use super::{LogDirs, OpenLog};
 use crate::Error;
 use crate::files::folder_names::{deleted_name, stray_name, unique_stray_name};
@@ -116,6 +117,7 @@ impl LogDirs {
         logs: &[(TopicPartition, DeletedLog)],
     ) -> Result<(), Error> {
         let now_ms = self.deps.clock.wall_ms();
+        fence(dir, logs.iter().map(|(name, _)| name))?;
         let (mut renamed, mut result) = (Vec::new(), Ok(()));
         for (tp, log) in logs {
             match self.rename(dir, tp, &deleted_name(tp, now_ms)) {
@@ -223,6 +225,7 @@ impl LogDirs {
         topic_partition: &TopicPartition,
         note: Option<DiscardedRecords>,
     ) -> Result<PathBuf, Error> {
+        self.sync_and_fence(dir, topic_partition)?;
         let name = match stray_name(topic_partition) {
             Some(name) if !self.exists(&dir.path().join(&name))? => name,
             _ => unique_stray_name(topic_partition, self.deps.clock.wall_ms()),

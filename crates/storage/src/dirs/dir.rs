@@ -152,6 +152,8 @@ pub(super) struct LogDirectory {
     pub(super) summarizing: Mutex<Vec<(TopicPartition, SharedLog)>>,
     /// Whether the manifest was found damaged, or is known to be older than it once was.
     pub(super) has_lost_manifest: AtomicBool,
+    /// Until the journal is replayed: the count with which the manifest was found. `None` after a clean shutdown, which empties it.
+    pub(super) unreplayed_count: Mutex<Option<u64>>,
     pub(super) watch: DiskWatchdog,
 }
 
@@ -229,7 +231,10 @@ impl LogDirectory {
             // The error that ended the last run waits for the next sync of the file system, and must not end this one.
             drop(lock.sync_file_system());
         }
+        let has_journal = shutdown != LastShutdown::Clean
+            || manifest.read(|contents| !contents.directory.journal.is_empty());
         Ok(Self {
+            unreplayed_count: Mutex::new(has_journal.then(|| manifest.count())),
             directory_id: identity.directory_id,
             state: DirState::new(
                 path,
@@ -303,6 +308,7 @@ impl LogDirectory {
             is_clock_behind: AtomicBool::new(false),
             rounds: Mutex::new(HousekeepingSchedule::new(0)),
             has_lost_manifest: AtomicBool::new(false),
+            unreplayed_count: Mutex::default(),
             summarizing: Mutex::default(),
             watch: DiskWatchdog::default(),
         }
@@ -413,6 +419,10 @@ impl LogDirectory {
     pub(super) fn note_opened_log(&self, tp: &TopicPartition) {
         self.failed_logs.lock().remove(tp);
         self.returned_strays.lock().remove(tp);
+    }
+
+    pub(super) fn failed_logs(&self) -> Vec<TopicPartition> {
+        self.failed_logs.lock().iter().cloned().collect()
     }
 
     pub(super) fn has_failed_logs(&self) -> bool {

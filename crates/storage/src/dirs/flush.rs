@@ -19,10 +19,10 @@ use types::{Clock, TopicPartition};
 use super::dir::LogDirectory;
 use super::model::SharedLog;
 use super::writeback::{self, DirtyData, STEP_WRITE_COUNT};
+use crate::Error;
 use crate::disk::{is_device_failure, is_short_of_resources};
 use crate::log::FlushJob;
 use crate::sync_pacer::QUICK_ROUND;
-use crate::{Error, Log};
 
 /// The file system is synced as a whole if this many logs have new records. That takes about a quarter of the CPU time.
 const SYNC_ALL_MIN: usize = 64;
@@ -76,7 +76,8 @@ fn begin_all<'a>(
 ) -> VecDeque<StartedFlush<'a>> {
     let start = |(tp, log): &'a (TopicPartition, SharedLog)| {
         dir.watch.note_progress();
-        let job = begin(&mut log.lock())?;
+        // An error means that the log is offline, which was logged when it happened.
+        let job = log.lock().begin_flush().ok()??;
         let dirty = DirtyData::of(&job);
         Some(StartedFlush {
             tp,
@@ -171,12 +172,6 @@ fn sync_each<'a>(
         count += usize::from(is_done);
     }
     count
-}
-
-/// `None` if there is nothing to sync, or the log is offline, which was logged when it happened.
-fn begin(log: &mut Log) -> Option<FlushJob> {
-    log.begin_chores();
-    log.begin_flush().ok().flatten()
 }
 
 impl StartedFlush<'_> {

@@ -26,6 +26,7 @@ use parking_lot::MutexGuard;
 use types::{DirectoryId, TopicPartition};
 
 use super::dir::{CheckpointKind, LogDirectory};
+use super::flush::flush;
 use super::moved_logs::{FolderDisposal, MovedLog, RESUME_MARKER};
 use super::{LogDirs, OpenLog, SharedLog};
 use crate::disk::{Disk, NAME_BYTES_MAX};
@@ -244,6 +245,11 @@ impl LogDirs {
         let offsets = source.state().lock(&log)?.relocation_offsets();
         self.write_target_checkpoints(future, &offsets)?;
         let housekeeping = source.state().lock(&source.housekeeping)?;
+        // The fence of step 4 then has little to sync while appends wait.
+        flush(
+            &source,
+            &[(future.topic_partition.clone(), Arc::clone(&log))],
+        );
         let reader = source.state().lock(&log)?.reader();
         let catch_up = future.spawn_copy(move |copy| {
             let has_caught_up = copy.advance(&reader, CATCH_UP_BYTES_MAX)?;
@@ -346,6 +352,7 @@ impl LogDirs {
             .path()
             .join(move_name(name, future.target.directory_id(), MOVED_SUFFIX));
         let source_failed = |error: Error| source.state().go_offline(error.to_string());
+        self.sync_and_fence(source, name)?;
         self.rename_folder(source, &current, &moved)?;
         future.is_committed = true;
         sync_rename(disk, source).map_err(source_failed)?;

@@ -1,9 +1,9 @@
 //! Regular background work. Each directory has a thread for its logs.
 //!
 //! ```text
-//!  every call      flush appended records, sync the manifest, trim tiered logs, remove files whose delay is over: only of logs that need it
+//!  every call      make appended records durable, sync the manifest, trim tiered logs, remove files whose delay is over: only of logs that need it
 //!  at intervals    high watermarks │ recovery points, log starts, summaries, unused files and memory │
-//!                  retention, rolls │ silent producers
+//!                  retention, rolls │ silent producers │ checkpoint of the journal
 //!  on a full disk  retention at every call, and files are removed without their delay
 //! ```
 
@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs, TopicPartition};
 
+use super::commit::commit_in_background;
 use super::dir::{CheckpointKind, LogDirectory};
 use super::flush::flush_in_background;
 use super::{DirStatus, LogDirs, SharedLog};
@@ -21,6 +22,9 @@ use crate::log::prepare_trim;
 use crate::manifest::Manifest;
 use crate::segment::buffers;
 use crate::{Error, Log, RetentionTime, RetiredSegment, SyncLag, roll_reserve};
+
+/// The segments are synced this often, however little of the journal is used. Linux would write them back by then anyway.
+const JOURNAL_CHECKPOINT_MS: i64 = 30_000;
 
 /// The intervals of the housekeeping tasks. The flush has none, because it runs at every call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,6 +93,7 @@ pub(super) struct HousekeepingSchedule {
     checkpoint_ms: TimestampMs,
     high_watermark_ms: TimestampMs,
     producers_ms: TimestampMs,
+    journal_ms: TimestampMs,
 }
 
 /// Which tasks are due now.
@@ -98,6 +103,7 @@ pub(super) struct DueTasks {
     pub(super) checkpoint: bool,
     pub(super) high_watermark: bool,
     pub(super) producers: bool,
+    pub(super) journal: bool,
 }
 
 impl DueTasks {
@@ -115,6 +121,7 @@ impl HousekeepingSchedule {
             checkpoint_ms: now_ms,
             high_watermark_ms: now_ms,
             producers_ms: now_ms,
+            journal_ms: now_ms,
         }
     }
 
@@ -130,6 +137,7 @@ impl HousekeepingSchedule {
         };
         let intervals = self.intervals;
         DueTasks {
+            journal: is_due(&mut self.journal_ms, JOURNAL_CHECKPOINT_MS),
             retention: is_due(&mut self.retention_ms, intervals.retention_check_ms),
             checkpoint: is_due(&mut self.checkpoint_ms, intervals.checkpoint_ms),
             high_watermark: is_due(
@@ -149,7 +157,7 @@ impl HousekeepingSchedule {
 pub struct HousekeepingReport {
     /// Segments deleted by retention.
     pub deleted_segments: usize,
-    /// Logs whose new records were synced.
+    /// Logs whose new records were synced in place.
     pub flushed_logs: usize,
     /// Directories that went offline since the last round.
     pub newly_offline: Vec<DirStatus>,
@@ -176,6 +184,7 @@ pub(super) fn record_logs(
         if let Some(high_watermark) = high_watermark {
             log.set_high_watermark(high_watermark, truncation_count);
         }
+        log.update_durability();
         log.record();
     }
 }
@@ -338,9 +347,7 @@ impl LogDirs {
         }
         note_written(dir, &logs, due.high_watermark);
         let trimmed = prepare_trims(dir, &logs);
-        report.flushed_logs = flush_in_background(dir, &logs, &*self.deps.clock);
-        record_logs(dir, &logs, high_watermark);
-        log_failure("manifest", dir.state().sync_manifest());
+        report.flushed_logs = self.sync_logs(dir, &logs, due, high_watermark);
         if due.retention {
             self.check_listing(dir, now_ms);
             // A note is recorded before its stray exists.
@@ -409,6 +416,27 @@ impl LogDirs {
         if due.checkpoint {
             buffers::trim();
         }
+    }
+
+    /// Makes the logs' new records and their entries in the manifest durable. Returns how many logs were synced in place.
+    fn sync_logs(
+        &self,
+        dir: &LogDirectory,
+        logs: &[(TopicPartition, SharedLog)],
+        due: DueTasks,
+        high_watermark: HighWatermark<'_>,
+    ) -> usize {
+        let (state, disk) = (dir.state(), &*self.deps.disk);
+        if due.journal {
+            log_failure("journal", state.journal().check_files(state, disk));
+        }
+        let is_checkpoint = due.journal || state.journal().needs_checkpoint(state, disk);
+        let in_place = commit_in_background(dir, logs, is_checkpoint);
+        let flushed_count = flush_in_background(dir, &in_place, &*self.deps.clock);
+        record_logs(dir, logs, high_watermark);
+        log_failure("journal", state.journal().recycle(state, disk));
+        log_failure("manifest", state.sync_manifest());
+        flushed_count
     }
 
     /// Takes expired segments out of the logs, writes the new log start offsets durably, then removes the files.

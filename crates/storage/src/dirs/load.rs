@@ -81,6 +81,7 @@ impl LogDirs {
         decide: &(dyn Fn(&TopicPartition, Option<TopicId>) -> LoadDecision + Sync),
     ) -> LoadReport {
         self.on_registered();
+        self.replay_journals();
         let report = Mutex::new(LoadReport::default());
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());
         let now_ms = self.deps.clock.wall_ms();
@@ -114,8 +115,14 @@ impl LogDirs {
                 // A start that was interrupted may have removed the snapshots of lost records without a sync.
                 flush(dir, &self.logs_in(dir));
             }
+            // The entries of a log that does not open would keep all later files of the journal from being recycled.
+            let fenced = dir
+                .failed_logs()
+                .iter()
+                .try_for_each(|name| self.sync_and_fence(dir, name));
             if let Err(error) = self
                 .finish_manifest(dir)
+                .and(fenced)
                 .and_then(|()| dir.write_forgotten())
             {
                 tracing::warn!(path = %dir.path().display(), %error, "cannot write checkpoints");

@@ -25,10 +25,16 @@ const NOTES_FOLDER: &str = "discarded";
 const REPLACED_FILES: [&str; 2] = ["log-summaries", "scrubber-checkpoint"];
 
 impl LogDirs {
-    /// Says whether version 0.5.0 may run on these directories again. Call it before [`load`](Self::load), and when it changes.
+    /// Says whether version 0.5.0 may run on these directories again. If not, they get a journal.
+    /// Call it before [`load`](Self::load), and when it changes.
     pub fn set_rollback_possible(&self, is_possible: bool) {
         self.is_rollback_possible
             .store(is_possible, Ordering::Relaxed);
+        if !is_possible {
+            self.dirs
+                .iter()
+                .for_each(|dir| dir.state().journal().enable());
+        }
     }
 
     /// How many entries the manifest of each online directory has durably. A count never falls, unless the disk is reverted or the

@@ -3,7 +3,7 @@
 //! ```text
 //!  <log dir>/.lock  meta.properties  .kafka_cleanshutdown  boot-id
 //!            recovery-point-offset-checkpoint  log-start-offset-checkpoint
-//!            replication-offset-checkpoint  cleaner-offset-checkpoint  manifest  recovery-state
+//!            replication-offset-checkpoint  cleaner-offset-checkpoint  manifest  journal-0…  recovery-state
 //!            topic-0/…  topic-1/…  topic-0.<32 hex digits>-delete/…  topic-7-stray/…
 //! ```
 //!
@@ -17,6 +17,7 @@
 mod cleaning;
 mod clock;
 mod close;
+mod commit;
 mod create;
 mod delete;
 mod dir;
@@ -27,11 +28,13 @@ mod future_log;
 mod hang;
 mod housekeeping;
 mod identity;
+mod journal;
 mod load;
 mod manifest;
 mod model;
 mod moved_logs;
 mod parallel;
+mod power_cut;
 mod probe;
 mod recovery;
 mod reopen;
@@ -57,15 +60,16 @@ use crate::{Error, LogDeps, MetaProperties, ProducerIdLimit};
 use dir::LogDirectory;
 
 pub use cleaning::LogToClean;
+pub use commit::commit_to_journal;
 pub use future_log::FutureLog;
 pub use housekeeping::{HousekeepingIntervals, HousekeepingReport, HousekeepingRound};
 pub use identity::{format, renew, write as write_identity};
 pub use load::{LoadDecision, LoadReport};
 pub use model::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, RestartKind, SharedLog};
+pub use power_cut::POWER_CUT_SOCKET;
 pub use probe::DiskProbe;
 pub use scrub_progress::ScrubProgress;
 pub use strays::{StrayContents, StrayLog};
-pub use writeback::write_back_together;
 
 /// An open log and its directory.
 #[derive(Debug, Clone)]

@@ -101,6 +101,7 @@ impl LogDirs {
         &self,
         wanted: &dyn Fn(TopicId, PartitionIndex) -> Option<TopicPartition>,
     ) -> Result<(), Error> {
+        self.replay_journals();
         let mut returning = Vec::new();
         for (name, stray) in self.newest_strays(wanted)? {
             if self.free_name(&name, stray.topic_id)? {

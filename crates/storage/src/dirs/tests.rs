@@ -23,6 +23,7 @@ mod full;
 mod hang;
 mod in_memory;
 mod integrity;
+mod journal;
 mod manifest;
 mod many;
 mod moves;

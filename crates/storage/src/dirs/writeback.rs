@@ -1,4 +1,4 @@
-//! Sends the new records of several logs to the disk before their syncs, which then share one journal commit.
+//! Sends the new records of several logs to the disk before their syncs, which then share one commit of the file system.
 //!
 //! The periodic sync does so in small steps. A sync of many logs or bytes queues all its writes at once, and on a disk
 //! with 3,000 operations or 140 MB a second, the quorum and durable topics would wait behind them for seconds.
@@ -6,7 +6,6 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::SharedLog;
 use crate::Error;
 use crate::dir_state::DirState;
 use crate::disk::{WritebackPhase, is_failed_sync};
@@ -75,24 +74,6 @@ pub(super) fn step<'a>(dir: &DirState, jobs: impl Iterator<Item = &'a FlushJob>)
     WritebackStep {
         write_count: STEP_WRITE_COUNT - room,
         completed_count,
-    }
-}
-
-/// Prepares logs that are about to be synced one after the other. Blocks for the disk, and makes nothing durable.
-pub fn write_back_together<'a>(logs: impl Iterator<Item = &'a SharedLog>) {
-    let piece_of = |log: &SharedLog| {
-        let log = log.lock();
-        let segment = Arc::clone(log.active_segment());
-        let dirty = segment.dirty_range();
-        // A log with more records will probably grow again before its sync, and would be written twice.
-        let is_wanted = write_count_of(&dirty) == 1 && !log.is_offline();
-        is_wanted.then(|| (log.dir_state().clone(), segment, dirty))
-    };
-    let pieces: Vec<_> = logs.filter_map(piece_of).collect();
-    for phase in PHASES {
-        for (dir, segment, piece) in &pieces {
-            (dir.sync_pacer()).prioritize(|| write_back(dir, segment, piece, phase));
-        }
     }
 }
 

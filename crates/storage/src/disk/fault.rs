@@ -211,6 +211,11 @@ impl FaultDisk {
     /// Kills the process: everything that was written stays. Locks are released.
     pub fn kill(&self) {
         self.heal();
+        self.release_locks();
+    }
+
+    /// Like [`kill`](Self::kill), but the planned faults also hit the next process.
+    pub fn release_locks(&self) {
         self.state.faults.lock().locked.clear();
     }
 

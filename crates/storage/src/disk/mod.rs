@@ -140,6 +140,12 @@ pub trait Disk: fmt::Debug + Send + Sync {
         self.create(path)
     }
 
+    /// Like [`create_vital`](Self::create_vital), but writes bypass the page cache if the file system supports that (`O_DIRECT`). Their
+    /// addresses, positions and lengths must be multiples of 4 KiB.
+    fn create_direct(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        self.create_vital(path)
+    }
+
     /// Whether both are known to be on one file system.
     fn is_same_file_system(&self, _one: &Path, _other: &Path) -> bool {
         true

@@ -243,6 +243,13 @@ impl Disk for RealDisk {
         Ok(Arc::new(RealFile { fd }))
     }
 
+    fn create_direct(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        match open_file(path, OFlags::RDWR | OFlags::CREATE | OFlags::DIRECT) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => self.create_vital(path),
+            opened => Ok(Arc::new(RealFile { fd: opened? })),
+        }
+    }
+
     fn is_same_file_system(&self, one: &Path, other: &Path) -> bool {
         let [one, other] = [one, other].map(|path| rustix::fs::stat(path).ok().map(|it| it.st_dev));
         one.is_some() && one == other

@@ -14,7 +14,12 @@ impl Log {
 
     /// What the files have once all of them are synced.
     pub(crate) fn describe_all(&self) -> LogManifest {
-        self.describe_up_to(self.active_segment().entry())
+        let mut description = self.describe_up_to(self.active_segment().entry());
+        (
+            description.state.journal_epoch,
+            description.state.journal_end,
+        ) = (0, 0);
+        description
     }
 
     fn describe_up_to(&self, synced: SegmentEntry) -> LogManifest {
@@ -47,6 +52,11 @@ impl Log {
                 is_restarting: false,
                 is_outdated: false,
                 replacement: self.cleaning.replacement,
+                journal_epoch: self.journal_epoch,
+                journal_end: Some(self.durable_offset())
+                    .filter(|end| *end > self.recovery_point)
+                    .unwrap_or(0),
+                is_durable: self.is_durable,
             },
             segments: closed.chain(last).collect(),
             epochs: self.epochs.entries().to_vec(),
@@ -62,6 +72,8 @@ impl Log {
         self.log_start_offset = state.log_start_offset;
         self.high_watermark = state.high_watermark;
         self.gaps_end = state.gaps_end;
+        self.journal_epoch = state.journal_epoch;
+        self.is_durable = state.is_durable;
         self.cleaning.clean_offset = state.clean_offset;
         self.aborts.known.clone_from(&manifest.aborts);
         self.damage = super::LogDamageState::of(manifest);
@@ -81,11 +93,17 @@ impl Log {
         }
     }
 
+    /// Adds the changes to the manifest, and has the next sync of records make them durable.
+    pub(super) fn record_for_next_sync(&mut self) {
+        self.record_unchecked();
+        self.manifest_count = self.dir_state.manifest().count();
+    }
+
     /// Writes the changes to the manifest. They survive a kill, and the next flush makes them durable.
     pub(super) fn write_manifest(&mut self) -> Result<(), Error> {
         // The epochs are ahead of the log here, because they precede their records.
         self.record_unchecked();
-        self.unsynced.manifest_count = self.dir_state.write_manifest()?;
+        self.manifest_count = self.dir_state.write_manifest()?;
         self.is_manifest_behind = false;
         Ok(())
     }

@@ -6,7 +6,7 @@
 //!
 //! Order: first the segments' bytes, then the indexes of sealed segments, then the directory (with the first records
 //! also the folder itself and its topic id), and only then does the recovery point move. Flushes of one log may
-//! overlap: housekeeping flushes every second, and a topic with `flush.messages` after appends. So each flush syncs
+//! overlap: housekeeping flushes every second, and a durable topic after large appends. So each flush syncs
 //! everything that the others have not finished yet. A failed fsync takes the whole directory offline and is never
 //! repeated. If a file could not even be opened because descriptors or memory are lacking, nothing is lost, and the
 //! next flush repeats everything.
@@ -61,6 +61,7 @@ pub struct FlushJob {
     dir_state: DirState,
     segments: Vec<Arc<LogSegment>>,
     unsynced: Unsynced,
+    manifest_count: u64,
     /// The active segment when the flush began.
     up_to: SegmentEntry,
     /// First offset of the oldest transaction that is open there.
@@ -118,7 +119,7 @@ impl FlushJob {
 
     fn sync(&self) -> Result<(), Error> {
         for segment in self.segments() {
-            match segment.sync() {
+            match self.dir_state.sync_pacer().sync_segment(segment) {
                 // The segment was truncated or deleted meanwhile. It is marked as changed before its file is removed.
                 Err(error) if error.is_not_found() && segment.is_changed() => {}
                 result => result?,
@@ -146,7 +147,7 @@ impl FlushJob {
             self.dir_state.sync_folder(&self.disk, number)
         })?;
         let manifest = self.dir_state.manifest();
-        let synced = manifest.sync_up_to(self.unsynced.manifest_count);
+        let synced = manifest.sync_up_to(self.manifest_count);
         synced.map_err(|error| Error::io(manifest.path(), error))
     }
 
@@ -160,7 +161,6 @@ impl FlushJob {
 
 impl Unsynced {
     fn add(&mut self, other: Self) {
-        self.manifest_count = self.manifest_count.max(other.manifest_count);
         self.names |= other.names;
         self.epochs |= other.epochs;
         self.sealed.extend(other.sealed);
@@ -225,6 +225,7 @@ impl Log {
                 .cloned()
                 .collect(),
             unsynced: self.syncing.unsynced.clone(),
+            manifest_count: self.manifest_count,
             up_to: self.active_segment().entry(),
             open_transaction: self.producers.first_open_offset(),
             truncation_count: self.truncation_count,
@@ -257,6 +258,30 @@ impl Log {
         run
     }
 
+    /// Does to the segments the worst that a power failure could. The log must not be used afterwards.
+    pub(crate) fn discard_unsynced(&self) -> Result<(), Error> {
+        if self.is_offline() || self.is_in_memory {
+            return Ok(());
+        }
+        for segment in self
+            .segments
+            .iter()
+            .filter(|segment| segment.base_offset() >= self.synced.base_offset)
+        {
+            let kept_bytes = if segment.base_offset() == self.synced.base_offset {
+                self.synced.size_bytes
+            } else {
+                0
+            };
+            segment.mark_changed();
+            let truncated = segment
+                .open_file()
+                .and_then(|file| file.set_len(kept_bytes));
+            truncated.map_err(|error| Error::io(&segment.path(LogFileKind::Log), error))?;
+        }
+        Ok(())
+    }
+
     /// Whether the disk is so far behind that appends which can wait, such as those of a new replica, should pause.
     #[must_use]
     pub fn has_sync_backlog(&self) -> bool {
@@ -266,7 +291,8 @@ impl Log {
     /// Whether housekeeping has work to do for this log: a flush, or files to remove.
     pub(crate) fn has_chores(&self) -> bool {
         let is_behind = self.recovery_point < self.log_end_offset || !self.unsynced.is_empty();
-        !self.is_offline() && (is_behind || !self.removals.is_empty())
+        !self.is_offline()
+            && (is_behind || self.durable_from.is_some() || !self.removals.is_empty())
     }
 
     /// Tells housekeeping that it has work to do for this log.

@@ -5,7 +5,7 @@
 //!      ▼                       ▼                        ▼
 //!  [ sealed segment ][ sealed segment ][ active segment ]
 //!                       ▲                               ▲
-//!                recovery point: durable below       appends
+//!                recovery point: synced below        appends
 //! ```
 //!
 //! `log_start_offset ≤ recovery_point ≤ log_end_offset`, except that the recovery point may lag behind a log start
@@ -24,11 +24,13 @@ mod copy;
 mod damage;
 
 mod description;
+mod durability;
 mod file_check;
 mod first_write;
 mod flush;
 mod import;
 mod invariants;
+mod journaling;
 mod stray_copy;
 
 mod listing;
@@ -95,6 +97,7 @@ pub(crate) use file_check::find_returned_files;
 pub(crate) use flush::CloseMode;
 pub use flush::FlushJob;
 pub(crate) use import::{import_lost_folder, write_known_segments};
+pub(crate) use journaling::{CommitPlan, JournalCommit};
 pub(crate) use listing::{is_folder_of, read_topic_id};
 pub use model::{
     AppendInfo, LastShutdown, LogDeps, LogOpenOptions, ReadResult, RecoveryReport, ValidatedBatch,
@@ -133,6 +136,16 @@ pub struct Log {
     recovery_point: Offset,
     /// The part of a segment that ends at the recovery point, as it was when that was synced.
     synced: SegmentEntry,
+    /// The same for the end of the last entry in the journal.
+    journaled: Option<SegmentEntry>,
+    /// See [`LogStateEntry::journal_epoch`](crate::manifest::LogStateEntry::journal_epoch).
+    journal_epoch: u64,
+    /// See [`Log::is_durable`].
+    is_durable: bool,
+    /// While the log is becoming durable: the records below this offset were acknowledged without a sync.
+    durable_from: Option<Offset>,
+    /// The entries of the manifest that have to be durable with the records.
+    manifest_count: u64,
     /// No unsynced batch that follows a gap ends beyond this offset.
     gaps_end: Offset,
     /// For the manifest. It exceeds the log end offset if a power failure has lost committed records.
@@ -217,8 +230,6 @@ struct Active {
 /// What the next flush must sync besides the records.
 #[derive(Clone, Debug, Default)]
 struct Unsynced {
-    /// The entries of the manifest that describe these records.
-    manifest_count: u64,
     /// Whether files were created or removed.
     names: bool,
     epochs: bool,
@@ -277,7 +288,7 @@ impl Log {
         self.log_end_offset
     }
 
-    /// Records below this offset are durable.
+    /// The segments have the records below this offset durably.
     #[must_use]
     pub fn recovery_point(&self) -> Offset {
         self.recovery_point

@@ -93,6 +93,8 @@ impl Log {
             log.unsynced.names = !is_new;
             log.unsynced.epochs = listing.has_epochs;
         }
+        // Without an entry or a checkpoint, nothing of the log was ever synced, so a durable replica has acknowledged nothing.
+        let is_unwritten = recorded.is_none() && options.recovery_point == 0;
         let (manifest, is_import) = match recorded {
             Some(recorded) if !recorded.state.is_outdated => (recorded, false),
             Some(mut recorded) if listing.segments.is_empty() => {
@@ -105,6 +107,7 @@ impl Log {
             log.finish_restart(&mut listing, manifest.state.log_start_offset)?;
         }
         log.restore_state(&manifest);
+        log.is_durable |= is_unwritten && log.config.is_durable;
         log.epochs = LeaderEpochCache::from_entries(manifest.epochs.clone()).unwrap_or_default();
         let mut report = RecoveryReport::default();
         let seen = log.recover_segments(
@@ -134,6 +137,11 @@ impl Log {
         log.remove_surplus_snapshots();
         log.try_to_write_aborts();
         log.side_files = listing.side_files;
+        if log.log_end_offset < manifest.state.journal_end {
+            tracing::error!(partition = %log.topic_partition, end = manifest.state.journal_end, "the log lacks records that its journal had made durable");
+            log.damage.is_end_unknown = true;
+            log.leave_journal()?;
+        }
         if !is_import && manifest.state.gaps_end > log.log_end_offset {
             // A truncation may have been interrupted, and a power failure must not bring back what it has removed.
             log.flush_and_record()?;
@@ -168,6 +176,7 @@ impl Log {
     /// A log without segments, which cannot be used yet.
     pub(super) fn blank(options: LogOpenOptions, deps: LogDeps, dir_state: DirState) -> Self {
         let created_ms = deps.clock.wall_ms();
+        let is_durable = options.config.is_durable;
         Self {
             dir: options.dir.into(),
             counted_producers: CountedProducers::new(dir_state.producer_limit()),
@@ -187,6 +196,11 @@ impl Log {
             log_end_offset: 0,
             recovery_point: 0,
             synced: SegmentEntry::empty(0),
+            journaled: None,
+            journal_epoch: 0,
+            is_durable,
+            durable_from: None,
+            manifest_count: 0,
             gaps_end: 0,
             high_watermark: 0,
             is_manifest_behind: true,

@@ -94,6 +94,7 @@ impl Log {
         self.dir = dir.into();
         self.dir_state = dir_state.clone();
         (self.synced, self.recovery_point) = (self.active_segment().entry(), self.log_end_offset);
+        (self.journal_epoch, self.journaled, self.manifest_count) = (0, None, 0);
         self.is_noted = false;
         if let Err(error) = copy.and_then(|copy| self.replace_with_copy(copy)) {
             let error = dir_state.on_error(error);

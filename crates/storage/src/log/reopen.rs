@@ -120,6 +120,9 @@ impl Log {
             truncation_count: self.truncation_count + 1,
             is_retired: Arc::clone(&self.is_retired),
             topic_id: self.topic_id,
+            is_durable: self.is_durable,
+            durable_from: self.durable_from,
+            manifest_count: self.manifest_count,
             ..reopened
         };
         self.note_chores();

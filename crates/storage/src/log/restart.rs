@@ -75,6 +75,7 @@ impl Log {
         self.create_folder()
             .map_err(|error| self.dir_state.on_error(error))?;
         self.cancel_swap()?;
+        self.leave_journal()?;
         self.on_truncation(fallback);
         self.write_fence(&self.describe_restart(fallback))?;
         // An open file would keep its disk space.
@@ -90,6 +91,7 @@ impl Log {
             state: LogStateEntry {
                 log_start_offset: offset,
                 is_restarting: true,
+                is_durable: self.is_durable,
                 is_end_unknown: self.damage.is_end_unknown,
                 accepted_loss_epoch: self.damage.accepted_loss_epoch.map(|epoch| epoch.0),
                 ..LogStateEntry::default()

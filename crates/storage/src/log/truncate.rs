@@ -43,6 +43,7 @@ impl Log {
         let cut = self
             .find_intact_cut(&segment, offset)
             .map_err(|error| self.dir_state.on_read_error(error))?;
+        self.leave_journal()?;
         self.note_cut_of_missing(cut.end_offset..offset);
         self.fence_truncation(cut)?;
         let result = self.cut_at(index, &segment, &cut);

@@ -8,7 +8,7 @@
 //! true, unless a later entry was a fence.
 
 mod entry;
-mod frames;
+
 mod model;
 #[cfg(test)]
 mod tests;
@@ -25,14 +25,15 @@ use types::TopicPartition;
 
 use self::entry::ManifestEntry;
 pub(crate) use self::entry::{ManifestContents, decode_topic_id, encode_topic_id};
-use self::frames::{FRAME_HEADER_LEN, FrameChain, FramesEnd};
+
 pub use self::model::DiscardedRecords;
 pub(crate) use self::model::{
-    DirectoryEntry, KnownAborts, LogManifest, LogStateEntry, SegmentAborts, SegmentEntry,
-    SegmentReplacement,
+    DirectoryEntry, JournalFileEntry, KnownAborts, LogManifest, LogStateEntry, SegmentAborts,
+    SegmentEntry, SegmentReplacement,
 };
 use crate::disk::{Disk, DiskFile, write_all_at};
 use crate::files::names::TEMPORARY;
+use crate::frames::{FRAME_HEADER_LEN, FrameChain, FramesEnd};
 
 pub(crate) const NAME: &str = "manifest";
 
@@ -147,6 +148,18 @@ impl Manifest {
             None => ManifestEntry::change(name, &LogManifest::default(), log),
         };
         state.push(entry);
+    }
+
+    /// Changes the small fields of a log that is not open. Does nothing if the log is not listed.
+    pub(crate) fn change_state(
+        &self,
+        name: &TopicPartition,
+        change: impl FnOnce(&mut LogStateEntry),
+    ) {
+        if let Some(mut log) = self.log(name) {
+            change(&mut log.state);
+            self.record(name, &log);
+        }
     }
 
     pub(crate) fn record_removal(&self, name: &TopicPartition) {

@@ -53,6 +53,15 @@ pub(crate) struct LogStateEntry {
     pub(crate) is_outdated: bool,
     #[prost(message, optional, tag = "10")]
     pub(crate) replacement: Option<SegmentReplacement>,
+    /// Only the journal's entries with this number belong to the log. A fence sets it to 0, which no entry has.
+    #[prost(uint64, tag = "11")]
+    pub(crate) journal_epoch: u64,
+    /// The end of the records that the journal has made durable; 0 if the segments have all of them.
+    #[prost(int64, tag = "12")]
+    pub(crate) journal_end: Offset,
+    /// Whether the replica has acknowledged only durable records, so that a power failure takes none of them.
+    #[prost(bool, tag = "13")]
+    pub(crate) is_durable: bool,
 }
 
 /// What one segment file must contain. An imported segment has no digests, because they would have to be read.
@@ -189,6 +198,19 @@ pub(crate) struct DirectoryEntry {
     /// Whether the logs are being imported because their manifest was lost. Their segments then have no gaps between them.
     #[prost(bool, tag = "6")]
     pub(crate) is_replacement: bool,
+    /// The files of the journal, in the order in which they are written.
+    #[prost(message, repeated, tag = "7")]
+    pub(crate) journal: Vec<JournalFileEntry>,
+}
+
+/// One use of a file of the journal.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub(crate) struct JournalFileEntry {
+    #[prost(uint32, tag = "1")]
+    pub(crate) number: u32,
+    /// Random, so that neither the frames of an earlier use nor a client's records pass for frames of this one.
+    #[prost(fixed64, tag = "2")]
+    pub(crate) salt: u64,
 }
 
 /// Records that were truncated below the high watermark, or set aside with their log, although they may have been acknowledged.

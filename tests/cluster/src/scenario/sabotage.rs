@@ -1,12 +1,16 @@
 //! Tests of the checks: data that is removed or changed in the brokers' files must be found.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use bytes::Bytes;
+use client::admin::Election;
 use lab::cluster::ServerInstallation;
 use protocol::records::{Batch, ControlRecord, Outcome, split_batches};
 use testlab::cluster::ClusterLayout;
+use tokio::time::sleep;
+use types::TopicPartition;
 
 use super::transactions;
 use crate::load::group::Protocol;
@@ -17,17 +21,19 @@ use crate::run::Run;
 /// bytes after it.
 const MAX_TIMESTAMP_AT: usize = 35;
 const CRC_AT: usize = 17;
+const HOUSEKEEPING_INTERVAL: Duration = Duration::from_secs(1);
 /// The files of a partition that recovery makes from its segments.
 const DERIVED: [&str; 4] = ["index", "timeindex", "txnindex", "snapshot"];
 
-/// All replicas lose the same records, as in a power failure.
+/// All replicas lose the same records, and the operator accepts that.
 pub(super) async fn records_cut_off_every_replica_are_found_missing(
     run: &mut Option<Run>,
     target: &ServerInstallation,
 ) -> Result<()> {
     let run = run.insert(Run::with_load(target, ClusterLayout::default(), 1).await?);
-    run.breaks("sabotage");
-    run.cluster.kill_all().await?;
+    // The manifests then know of the records, so the brokers always notice the loss.
+    sleep(2 * HOUSEKEEPING_INTERVAL).await;
+    kill_without_journals(run).await?;
     for id in run.cluster.brokers() {
         let file = segment(&run.cluster.data_dir(id).join("t-0"))?;
         let batches = read(&file)?;
@@ -37,7 +43,20 @@ pub(super) async fn records_cut_off_every_replica_are_found_missing(
             .collect();
         std::fs::write(&file, kept)?;
     }
-    restart(run)
+    restart(run)?;
+    let partitions = [TopicPartition::new("t", 0)];
+    let accept_loss = async || -> Result<()> {
+        let admin = run.admin().await?;
+        let mut elected = admin
+            .elect_leaders(Election::Unclean, Some(&partitions))
+            .await?;
+        Ok(elected.pop().context("a result")?.1?)
+    };
+    // The scenario's time limit ends the attempts.
+    while accept_loss().await.is_err() {
+        sleep(HOUSEKEEPING_INTERVAL).await;
+    }
+    Ok(())
 }
 
 /// One replica has a different batch with a valid checksum.
@@ -46,8 +65,7 @@ pub(super) async fn a_batch_altered_in_one_replica_is_found(
     target: &ServerInstallation,
 ) -> Result<()> {
     let run = run.insert(Run::with_load(target, ClusterLayout::default(), 1).await?);
-    run.breaks("sabotage");
-    run.cluster.kill_all().await?;
+    kill_without_journals(run).await?;
     let file = segment(&run.cluster.data_dir(1).join("t-0"))?;
     let mut bytes = std::fs::read(&file)?;
     let first = read(&file)?.first().context("a batch")?.bytes.len();
@@ -68,8 +86,7 @@ pub(super) async fn commits_that_one_partition_takes_for_aborts_are_found(
     for _ in 0..5 {
         transactions::until_committed(run).await?;
     }
-    run.breaks("sabotage");
-    run.cluster.kill_all().await?;
+    kill_without_journals(run).await?;
     for id in run.cluster.brokers() {
         let dir = run.cluster.data_dir(id).join(format!("{INPUT}-0"));
         let (file, mut bytes) = (segment(&dir)?, Vec::new());
@@ -103,6 +120,20 @@ fn as_abort(batch: &Batch) -> Result<Vec<u8>> {
         header.max_timestamp,
     )?;
     Ok([&batch.bytes[..CRC_AT], &abort.bytes[CRC_AT..]].concat())
+}
+
+/// A replay of the journal would undo the changes to the segments.
+async fn kill_without_journals(run: &mut Run) -> Result<()> {
+    run.breaks("sabotage");
+    run.cluster.kill_all().await?;
+    for id in run.cluster.brokers() {
+        for entry in std::fs::read_dir(run.cluster.data_dir(id))?.flatten() {
+            if entry.file_name().to_string_lossy().starts_with("journal-") {
+                std::fs::remove_file(entry.path())?;
+            }
+        }
+    }
+    Ok(())
 }
 
 fn restart(run: &mut Run) -> Result<()> {

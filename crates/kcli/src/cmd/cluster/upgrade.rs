@@ -27,6 +27,11 @@ Run this last, when every node runs the new version. A downgrade is not possible
 const LEVELS: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
 /// The level of `raudal.version` that brings transactions. The step to it also enables their protocol v2.
 const TRANSACTIONS_SINCE: i16 = 7;
+/// The level of `raudal.version` from which topics are durable by default.
+const DURABLE_SINCE: i16 = 15;
+const DURABILITY_NOTE: &str = "from raudal.version 15 on, records are synced to disk before they are acknowledged, which adds about one disk \
+    write to their latency, and each log directory gets a journal of up to 128 MiB. To keep the former behaviour, set flush.messages above 1 on \
+    a topic, or log.flush.interval.messages on the brokers; internal topics follow only their own flush.messages";
 /// Kafka's upgrade type that never lowers a level.
 const UPGRADE: i8 = 1;
 /// How long one broker may take to say what it supports.
@@ -44,6 +49,11 @@ pub(super) struct FeatureUpgradeStep {
 }
 
 impl FeatureUpgradeStep {
+    /// Whether it is the step of `raudal.version` to this level.
+    fn reaches(&self, level: i16) -> bool {
+        self.feature == RAUDAL_VERSION && (self.from + 1..=self.to).contains(&level)
+    }
+
     fn item(&self, result: &'static str) -> ItemResult {
         ItemResult::done(self.feature, result)
             .with("LEVEL", json!(format!("{} -> {}", self.from, self.to)))
@@ -65,6 +75,9 @@ pub(super) async fn run(context: &CommandContext) -> Result {
             .map(|step| step.item(result))
             .collect::<Vec<_>>()
     };
+    if steps.iter().any(|step| step.reaches(DURABLE_SINCE)) {
+        context.remark(&format!("note: {DURABILITY_NOTE}"));
+    }
     if context.is_dry_run {
         return items::finish(context, "FEATURE", &all("would be upgraded"));
     }
@@ -130,10 +143,7 @@ fn steps_to(
         (to > from).then_some(FeatureUpgradeStep { feature, from, to })
     });
     let mut steps: Vec<_> = steps.collect();
-    let brings_transactions = |step: &FeatureUpgradeStep| {
-        step.feature == RAUDAL_VERSION && (step.from + 1..=step.to).contains(&TRANSACTIONS_SINCE)
-    };
-    if steps.iter().any(brings_transactions) {
+    if steps.iter().any(|step| step.reaches(TRANSACTIONS_SINCE)) {
         steps.push(FeatureUpgradeStep {
             feature: "transaction.version",
             from: 0,

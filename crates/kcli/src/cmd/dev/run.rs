@@ -9,6 +9,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use clap::Args;
+use config::topic::BROKER_FLUSH_MESSAGES;
 use lab::cluster::SavedCluster;
 use rustix::fs::{Mode, OFlags};
 use rustix::process::{self, Pid, Signal, WaitOptions};
@@ -33,8 +34,11 @@ Examples:
   kcli dev run -- mvn test
   kcli dev run --brokers 1 --registry -- npm test";
 
-/// Its default would delay the first consumer of every test.
-const REBALANCE_DELAY: &str = "group.initial.rebalance.delay.ms";
+/// The defaults would delay the first consumer of every test, and sync records that are deleted with the cluster.
+const TEST_DEFAULTS: [(&str, &str); 2] = [
+    ("group.initial.rebalance.delay.ms", "0"),
+    (BROKER_FLUSH_MESSAGES, "9223372036854775807"),
+];
 /// The parent is polled, because `PR_SET_PDEATHSIG` also fires when only the thread that started kcli ends.
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -74,10 +78,10 @@ pub(super) async fn run(arguments: DevRunArgs, context: &CommandContext) -> Resu
     options.base_port.get_or_insert(FREE_PORTS);
     let _ports = options.reserve_free_ports()?;
     let given_configs = options.configs.clone();
-    if !options.sets(REBALANCE_DELAY) {
-        options
-            .configs
-            .push((REBALANCE_DELAY.to_owned(), "0".to_owned()));
+    for (key, value) in TEST_DEFAULTS {
+        if !options.sets(key) {
+            options.configs.push((key.to_owned(), value.to_owned()));
+        }
     }
     if context.is_dry_run {
         context.remark("a temporary cluster would be started; nothing was run");

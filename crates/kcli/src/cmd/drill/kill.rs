@@ -16,6 +16,7 @@ use super::method::{FaultInjector, FaultMode, MethodArgs};
 use super::outcome::DrillOutcome;
 use super::own_topic;
 use super::plan::{self, DrillPlan};
+use super::power;
 use super::preflight::{PreflightReport, look_again, preflight};
 use super::recovery::are_back;
 use super::report;
@@ -36,27 +37,30 @@ pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Debug, Args)]
 pub(crate) struct DrillKillArgs {
     #[command(flatten)]
-    load: LoadArgs,
+    pub(super) load: LoadArgs,
     #[command(flatten)]
-    method: MethodArgs,
+    pub(super) method: MethodArgs,
     /// The node or rack to fail: leader, controller, both, follower, broker:N, rack:NAME or random
     #[arg(long, value_name = "TARGET", default_value = "leader", value_parser = DrillTarget::parse)]
-    target: DrillTarget,
+    pub(super) target: DrillTarget,
     /// The kind of fault to inject
     #[arg(long, value_enum, value_name = "MODE", default_value = "kill9")]
-    mode: FaultMode,
+    pub(super) mode: FaultMode,
     /// The total time for which records are produced
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
-    duration: Duration,
+    pub(super) duration: Duration,
     /// How long to produce before the fault [default: 5s, at most a quarter of --duration]
     #[arg(long, value_name = "TIME", value_parser = duration)]
-    before: Option<Duration>,
+    pub(super) before: Option<Duration>,
     /// Restore the node halfway between the fault and the end, and wait until its replicas are in sync
     #[arg(long)]
-    restore: bool,
+    pub(super) restore: bool,
     /// Also consume the records with a temporary share group, and verify that it loses none and repeats none that it has accepted
     #[arg(long, conflicts_with = "topic")]
-    share_group: bool,
+    pub(super) share_group: bool,
+    /// Whether this is [`kcli drill power`](super::power).
+    #[arg(skip)]
+    pub(super) is_power_cut: bool,
 }
 
 /// Runs the drill and prints its outcome.
@@ -80,7 +84,9 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
             "use --mode term for a controlled shutdown, or --mode pause for a longer outage",
         ));
     }
-    if kill.mode == FaultMode::Reset {
+    if kill.is_power_cut {
+        injector.prepare_power_cut(&victims).await?;
+    } else if kill.mode == FaultMode::Reset {
         injector.prepare_reset(&victims).await?;
     }
     injector
@@ -90,9 +96,13 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
         let known = injector.check_restore(*id, kill.mode);
         known.map_err(|failure| failure.at(&"--restore"))?;
     }
-    let expected = preflight(&cluster_state, &victims, kill.load.acks);
+    let mut expected = preflight(&cluster_state, &victims, kill.load.acks);
     let mut plan = kill.plan(&cluster_state, &victims, &injector);
-    plan.extend(forecast::plan_lines(&admin, &victims, kill.mode, context).await);
+    if kill.is_power_cut {
+        power::predict_loss(&admin, &cluster_state, &victims, &mut expected).await;
+    } else {
+        plan.extend(forecast::plan_lines(&admin, &victims, kill.mode, context).await);
+    }
     if !plan::confirm(&plan, &expected, context).await? {
         return Ok(());
     }
@@ -136,6 +146,14 @@ impl DrillKillArgs {
             .unwrap_or(Duration::from_secs(5).min(self.duration / 4))
     }
 
+    fn verb(&self) -> &'static str {
+        if self.is_power_cut {
+            "switched off"
+        } else {
+            self.mode.verb()
+        }
+    }
+
     /// The time from the strike to the restore.
     fn down_time(&self) -> Duration {
         self.duration.saturating_sub(self.before()) / 2
@@ -151,15 +169,19 @@ impl DrillKillArgs {
         for id in victims {
             let how = format!(
                 "node {id} is {} after {}: {}",
-                self.mode.verb(),
+                self.verb(),
                 shown(self.before()),
                 injector.plan(*id, self.mode)
             );
             plan.push(("strike", how));
         }
+        if self.is_power_cut && injector.is_certain() {
+            let limit = "the page cache stays, so this tests the broker's syncs and recovery, but not the file system or the disk";
+            plan.push(("imitated", limit.to_owned()));
+        }
         let restore = if injector.is_kubectl() && self.mode != FaultMode::Pause {
             "the kubelet restarts the container by itself".to_owned()
-        } else if self.mode == FaultMode::Reset {
+        } else if self.mode == FaultMode::Reset && !injector.is_certain() {
             let waits = if self.restore {
                 "the drill waits"
             } else {
@@ -204,7 +226,7 @@ impl DrillKillArgs {
         let mut injected_faults: Vec<InjectedFault> = Vec::new();
         let mut is_going = session.go_on(self.before(), &interrupt).await;
         let mut forecast = None;
-        if is_going {
+        if is_going && !self.is_power_cut {
             forecast = Box::pin(DrillForecast::request(
                 admin,
                 cluster_state,
@@ -220,28 +242,27 @@ impl DrillKillArgs {
             let planned = (cluster_state, &preflight);
             look_again(admin, planned, victims, self.load.acks, context).await?;
         }
-        for id in victims.iter().filter(|_| is_going) {
+        let group_size = if self.is_power_cut { victims.len() } else { 1 };
+        for group in victims.chunks(group_size).filter(|_| is_going) {
             let earliest = session.zero.elapsed();
-            let injected = injector.inject(*id, self.mode, &interrupt).await;
+            let injected = if self.is_power_cut {
+                injector.cut_power(group).await
+            } else {
+                injector.inject(group[0], self.mode, &interrupt).await
+            };
             injected
                 .map_err(|failure| with_unrestored(failure, &victims[..injected_faults.len()]))?;
-            let at = session.zero.elapsed();
-            tell(
-                &mut own,
-                at,
-                DrillEventKind::Struck {
-                    node: *id,
-                    how: self.mode.verb(),
-                },
-                context,
-            );
-            injected_faults.push(InjectedFault {
-                node: *id,
-                how: self.mode.verb(),
-                // With a slow method, the time of the strike is found from its effects: see `move_to_first_sign`.
-                at: if injector.is_slow() { earliest } else { at },
-                restored_at: None,
-            });
+            let (at, how) = (session.zero.elapsed(), self.verb());
+            for &node in group {
+                tell(&mut own, at, DrillEventKind::Struck { node, how }, context);
+                injected_faults.push(InjectedFault {
+                    node,
+                    how,
+                    // With a slow method, the time of the strike is found from its effects: see `move_to_first_sign`.
+                    at: if injector.is_slow() { earliest } else { at },
+                    restored_at: None,
+                });
+            }
         }
         let mut forecasts = Vec::new();
         if is_going {
@@ -306,7 +327,7 @@ impl DrillKillArgs {
         }
         let is_untouched = injected_faults.is_empty();
         let ending = DrillConclusion {
-            drill: "kill",
+            drill: if self.is_power_cut { "power" } else { "kill" },
             run,
             began,
             plan,

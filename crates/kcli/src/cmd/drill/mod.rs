@@ -23,6 +23,7 @@ mod method;
 mod outcome;
 mod own_topic;
 mod plan;
+mod power;
 mod preflight;
 mod recovery;
 mod report;
@@ -47,6 +48,8 @@ use crate::failure::Result;
 pub(crate) enum Command {
     /// Inject a node or rack failure while producing, and count the lost records
     Kill(Box<kill::DrillKillArgs>),
+    /// Cut the power of all nodes, a rack or one node while producing, and count the lost records
+    Power(Box<power::DrillPowerArgs>),
     /// Cut a broker or a rack of a dev cluster off from the other nodes while producing
     Isolate(Box<SickBrokerArgs>),
     /// Corrupt a replica of a temporary topic in a dev cluster, and verify that it is rebuilt
@@ -66,6 +69,7 @@ impl Command {
     fn cluster_dir(&self) -> dev::DevClusterDir {
         match self {
             Self::Kill(kill) => kill.cluster_dir().clone(),
+            Self::Power(args) => args.method.machines.dev_dir.clone(),
             Self::Isolate(args) => args.dev_dir.clone(),
             Self::Corrupt(args) => args.common.dev_dir.clone(),
             Self::RollingRestart(rolling) => rolling.cluster_dir().clone(),
@@ -82,6 +86,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     }
     match command {
         Command::Kill(kill) => kill::run(*kill, context).await,
+        Command::Power(args) => Box::pin(kill::run((*args).into(), context)).await,
         Command::Isolate(args) => {
             Box::pin(sick_broker::run(SickBrokerFault::Isolation, &args, context)).await
         }

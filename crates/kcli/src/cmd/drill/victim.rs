@@ -24,6 +24,8 @@ pub(super) enum DrillTarget {
     Rack(String),
     /// A random broker with a replica.
     Random,
+    /// Every live broker, and every voter that keeps up.
+    All,
 }
 
 impl DrillTarget {
@@ -67,6 +69,23 @@ impl DrillTarget {
         };
         match *self {
             Self::Rack(ref name) => nodes_of_rack(name, cluster_state),
+            Self::All => {
+                let is_running = |id: &&i32| {
+                    cluster_state
+                        .lagging_voters
+                        .iter()
+                        .all(|(lagging, _)| lagging != *id)
+                };
+                let voters = cluster_state.voters.iter().filter(is_running);
+                let nodes: BTreeSet<i32> = cluster_state
+                    .brokers
+                    .iter()
+                    .map(|(id, _)| id)
+                    .chain(voters)
+                    .copied()
+                    .collect();
+                Ok(nodes.into_iter().collect())
+            }
             Self::Leader => Ok(vec![leader()?]),
             Self::Controller => Ok(vec![controller()?]),
             Self::Broker(id) => match cluster_state

@@ -419,7 +419,7 @@ fn migrate_rejected_records(clusters: &MigrationClusters) {
     );
     run_all(
         target,
-        &["topic create prepared -p 1 -c retention.ms=-1 -c flush.messages=1"],
+        &["topic create prepared -p 1 -c retention.ms=-1 -c flush.messages=9"],
     );
     let (large, huge) = ("x".repeat(5000), "x".repeat(1_100_000));
     write(source, "huge -X max.request.size=2000000", &huge);
@@ -441,7 +441,7 @@ fn migrate_rejected_records(clusters: &MigrationClusters) {
     );
     let remarks = [
         "replace the target's retention.ms=-1",
-        "prepared keeps flush.messages=1",
+        "prepared keeps flush.messages=9",
     ];
     assert_has(&clusters.plan("").ok().stderr, &remarks);
     let copying = BackgroundKcli::start(target, &clusters.line("run", ""));
@@ -463,7 +463,7 @@ fn migrate_rejected_records(clusters: &MigrationClusters) {
         ("large", "max.message.bytes", "1000"),
         ("large", "segment.ms", "604800000"),
         ("prepared", "retention.ms", "888888888"),
-        ("prepared", "flush.messages", "1"),
+        ("prepared", "flush.messages", "9"),
         ("_schemas", "flush.messages", "1"),
     ] {
         assert_eq!(

@@ -150,7 +150,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
         a_share_group_survives_a_killed_leader,
     }
     sick_broker::{
-        drill_isolate_fails_over_and_heals,
+        drill_isolate_fails_over_and_heals, drill_power_loses_records_only_in_a_topic_that_opts_out,
         drill_isolates_and_kills_a_rack,
         drill_corrupt_is_found_and_rebuilt,
         drill_corrupt_removes_a_replica_which_is_rebuilt,

@@ -9,6 +9,40 @@ pub(crate) fn drill_isolate_fails_over_and_heals(binary: &Path) {
     drill(&cluster, "isolate", &["leader", "restored", "isrFull"]);
 }
 
+pub(crate) fn drill_power_loses_records_only_in_a_topic_that_opts_out(binary: &Path) {
+    let line = "drill power --duration 3s --before 2s --rate 200 -y -o json";
+    let cluster = Cluster::start(binary, 3);
+    let report = cluster.kcli(line).ok().json();
+    assert_eq!(report["verification"]["lost"], 0);
+    assert_eq!(report["strikes"].as_array().map(Vec::len), Some(3));
+    let refused = cluster
+        .kcli("drill power --method manual --dry-run")
+        .exits(2)
+        .stderr;
+    assert!(refused.contains("needs --method gcloud"), "{refused}");
+
+    // The periodic sync may come just before the cut, but not before each of them.
+    cluster
+        .kcli("topic create cached -p 1 -r 1 -c flush.messages=1000000")
+        .ok();
+    assert!(
+        cluster
+            .kcli("cluster doctor")
+            .stdout
+            .contains("above 1 for cached")
+    );
+    let plan = cluster.kcli("drill power --dry-run").ok().stdout;
+    assert!(plan.contains("above 1 for cached"), "{plan}");
+    let loses_records = |_| {
+        let report = cluster
+            .kcli(&format!("{line} --topic cached --target leader"))
+            .json();
+        assert_eq!(report["expected"]["weight"], "mayLose");
+        report["verification"]["lost"] != 0
+    };
+    assert!((0..5).any(loses_records));
+}
+
 pub(crate) fn drill_corrupt_is_found_and_rebuilt(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     cluster.kcli("topic create mine -p 1 -r 3").ok();

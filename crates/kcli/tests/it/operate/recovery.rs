@@ -80,10 +80,10 @@ pub(super) fn durable_topics_return_from_a_power_cut_and_health_says_why_others_
     binary: &Path,
 ) {
     let cluster = Cluster::start(binary, 3);
+    cluster.kcli("topic create durable -p 1 -r 3").ok();
     cluster
-        .kcli("topic create durable -p 1 -r 3 -c flush.messages=1")
+        .kcli("topic create plain -p 1 -r 3 -c flush.messages=1000000")
         .ok();
-    cluster.kcli("topic create plain -p 1 -r 3").ok();
     for topic in ["durable", "plain"] {
         cluster
             .kcli(&format!("perf produce {topic} -n 10 --size 10"))

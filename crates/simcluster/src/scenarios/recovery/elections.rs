@@ -9,8 +9,8 @@ use storage::disk::Disk as _;
 use tokio::time::{sleep, timeout};
 
 use super::steps::{
-    CONTROLLER, FLUSH_TIME, check_offline, data_loss, delete_before, elect_unclean, list_offset,
-    lose_leader_after_append, reported_loss, start_in_order, wait_for_recovery,
+    CONTROLLER, FLUSH_TIME, OPT_OUT, check_offline, data_loss, delete_before, elect_unclean,
+    list_offset, lose_leader_after_append, reported_loss, start_in_order, wait_for_recovery,
 };
 use crate::cluster::SimCluster;
 use crate::node::{LOG_DIR, SimulatedNode, empty_disk};
@@ -177,7 +177,8 @@ async fn a_second_restore_notices_a_disk_that_was_lost_before_the_first() -> Res
 
 async fn a_restore_does_not_rely_on_the_min_isr_of_its_backup() -> Result<()> {
     let cluster = SimCluster::start_with_roles(&[1, 2], CONTROLLER, "").await;
-    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "min.insync.replicas=2").await?;
+    let configs = format!("min.insync.replicas=2 {OPT_OUT}");
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], &configs).await?;
     let backup = cluster.backup().await?;
     orders.set_configs("min.insync.replicas=1").await?;
     cluster.node(2).stop().await;
@@ -212,7 +213,7 @@ async fn an_eligible_replica_serves_no_records_whose_deletion_was_acknowledged()
 
 async fn unflushed_records_are_given_up_only_by_the_operator() -> Result<()> {
     let cluster = SimCluster::start("").await;
-    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], "").await?;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2, 3], OPT_OUT).await?;
     orders.produce(3).await?;
     sleep(FLUSH_TIME).await;
     cluster.nodes.iter().for_each(SimulatedNode::cut_power);
@@ -226,7 +227,7 @@ async fn unflushed_records_are_given_up_only_by_the_operator() -> Result<()> {
 async fn an_automatic_recovery_reports_the_first_lost_offset() -> Result<()> {
     let cluster =
         SimCluster::start_with_roles(&[1, 2], CONTROLLER, "raudal.auto.recovery.enable=true").await;
-    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], "").await?;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1, 2], OPT_OUT).await?;
     orders.produce(3).await?;
     sleep(FLUSH_TIME).await;
     lose_leader_after_append(&cluster, &orders, 1, "uncommitted").await?;

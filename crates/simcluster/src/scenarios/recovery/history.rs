@@ -94,7 +94,11 @@ impl DisasterHistory {
             CONTROLLER
         };
         let settings = format!("raudal.auto.recovery.enable={has_auto_recovery}");
-        let flush = if is_durable { "flush.messages=1" } else { "" };
+        let flush = if is_durable {
+            ""
+        } else {
+            super::steps::OPT_OUT
+        };
         let configs = format!("min.insync.replicas={} {flush}", random_range(1..=2));
         info!("{settings} {configs}");
         let cluster = SimCluster::new(&[1, 2, 3, 4], controllers, 0, &settings);

@@ -4,6 +4,7 @@ pub(super) mod damaged_logs;
 pub(super) mod elections;
 pub(super) mod epoch_starts;
 pub(super) mod history;
+pub(super) mod power_failure;
 mod steps;
 pub(super) mod stray_deletion;
 pub(super) mod strays;

@@ -25,6 +25,8 @@ use crate::violation::{check, within};
 
 /// A dedicated controller, so that any number of brokers may be down.
 pub(super) const CONTROLLER: &[u8] = &[9];
+/// The config of a topic that is not durable.
+pub(super) const OPT_OUT: &str = "flush.messages=1000000";
 /// Within this time, a broker flushes what it has appended.
 pub(super) const FLUSH_TIME: Duration = Duration::from_millis(1500);
 

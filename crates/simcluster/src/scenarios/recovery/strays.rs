@@ -49,7 +49,7 @@ async fn a_newer_backup_brings_back_a_topic_whose_name_was_reused() -> Result<()
 async fn a_stray_log_with_a_torn_write_is_truncated_when_it_returns() -> Result<()> {
     let cluster = SimCluster::start_with_roles(&[1], &[1], "").await;
     let older = cluster.backup().await?;
-    let orders = TrackedTopic::create(&cluster, "orders", &[1], "").await?;
+    let orders = TrackedTopic::create(&cluster, "orders", &[1], super::steps::OPT_OUT).await?;
     let newer = cluster.backup().await?;
     orders.produce(2).await?;
     sleep(FLUSH_TIME).await;

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use storage::disk::Disk as _;
 use tokio::time::sleep;
 
-use super::steps::{CONTROLLER, check_offline, start_in_order};
+use super::steps::{CONTROLLER, OPT_OUT, check_offline, start_in_order};
 use crate::cluster::SimCluster;
 use crate::node::{LOG_DIR, SimulatedNode};
 use crate::topic::TrackedTopic;
@@ -31,7 +31,7 @@ async fn a_full_disk_before_a_power_cut_is_no_lost_disk() -> Result<()> {
 
 /// The second start of broker 1 follows a kill, so only the file can show the power cut.
 async fn a_full_disk_does_not_hide_the_loss_of_unflushed_records() -> Result<()> {
-    let (cluster, orders) = start("").await?;
+    let (cluster, orders) = start(OPT_OUT).await?;
     cluster.nodes.iter().for_each(SimulatedNode::cut_power);
     start_in_order(&cluster, &[2, 1]).await;
     add_broker_while_full(&cluster).await;

@@ -144,7 +144,7 @@ impl DamageTopicPlan {
         let flush = if self.is_durable {
             "flush.messages=1"
         } else {
-            ""
+            "flush.messages=1000000"
         };
         format!(
             "min.insync.replicas={} cleanup.policy={policy} internal.segment.bytes={} {flush}",

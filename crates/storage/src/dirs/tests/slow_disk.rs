@@ -168,30 +168,6 @@ fn what_a_sync_of_the_file_system_has_covered_is_not_written_back_again() {
 }
 
 #[test]
-fn logs_that_were_written_back_together_still_need_their_syncs() {
-    let bench = Bench::new();
-    let dirs = one(&bench);
-    let logs = logs_with_new_records(&bench, &dirs, 3);
-    write_back_together(logs.iter());
-    logs[0].lock().flush().unwrap();
-    let recovery_points: Vec<_> = logs.iter().map(|it| it.lock().recovery_point()).collect();
-    assert_eq!(recovery_points, [2, 1, 1]);
-}
-
-#[test]
-fn no_log_is_synced_after_a_failed_writeback_of_its_group() {
-    for skipped_calls in 0..6 {
-        let bench = Bench::new();
-        let dirs = one(&bench);
-        let logs = logs_with_new_records(&bench, &dirs, 3);
-        let fault = DiskFault::Errno(EIO);
-        (bench.disk).plan(Some(DiskOperation::Writeback), skipped_calls, 1, fault);
-        write_back_together(logs.iter());
-        assert!(logs.iter().all(|log| log.lock().flush().is_err()));
-    }
-}
-
-#[test]
 fn only_logs_with_new_records_count_as_recently_written_and_only_for_two_intervals() {
     let bench = Bench::new();
     let dirs = one(&bench);

@@ -16,6 +16,8 @@ pub(super) struct FaultFileContents {
     /// End of the reserved blocks. Neither a kill nor a power cut frees them.
     pub(super) reserved_end: usize,
     pub(super) modified_ms: i64,
+    /// Whether the size was set since the last sync.
+    pub(super) is_resized: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -32,6 +34,16 @@ pub(super) struct FaultDirEntries {
 
 impl FaultFileContents {
     pub(super) fn sync(&mut self) {
+        // A journal is synced after each small write, and copying all of it would be slow.
+        if !std::mem::take(&mut self.is_resized)
+            && self.lost.is_empty()
+            && self.current.len() == self.durable.len()
+        {
+            for (position, bytes) in self.unsynced.drain(..) {
+                write_into(&mut self.durable, position, &bytes);
+            }
+            return;
+        }
         let mut durable = self.current.clone();
         self.put_back_lost(&mut durable);
         self.durable = durable;

@@ -103,7 +103,7 @@ impl DiskFile for FaultFile {
         self.disk.before(DiskOperation::SetLen)?;
         let size = index(size_bytes)?;
         let mut file = self.contents.lock();
-        file.reserved_end = 0;
+        (file.reserved_end, file.is_resized) = (0, true);
         file.current.resize(size, 0);
         file.lost.retain(|lost| *lost < size);
         // Bytes that were cut off do not come back, even if the file grows beyond them again.

@@ -70,6 +70,7 @@ impl Log {
                 .map(|offset| offset.min(recovery_point)),
             unreplayed_from: side.unreplayed_from.or(manifest.state.unreplayed_from),
             is_end_unknown: manifest.state.is_end_unknown,
+            journal_end: manifest.state.journal_end,
             accepted_loss_epoch: manifest.state.accepted_loss_epoch,
             ..LogStateEntry::default()
         };

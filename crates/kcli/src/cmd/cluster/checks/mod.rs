@@ -49,6 +49,7 @@ pub(crate) async fn all(
         boxed(ready(replicas::factors(snapshot))),
         boxed(ready(replicas::min_isr(snapshot))),
         boxed(replicas::unclean(admin, snapshot)),
+        boxed(replicas::durability(admin, snapshot)),
         boxed(ready(replicas::racks(snapshot))),
         boxed(ready(replicas::leaders(snapshot))),
         boxed(ready(replicas::spread(snapshot))),

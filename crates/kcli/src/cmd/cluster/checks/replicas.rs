@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::Admin;
+use client::admin::ConfigEntry;
 use client::metadata::Topic;
+use config::topic::FLUSH_MESSAGES;
 use inspect::ClusterSnapshot;
 use inspect::PartitionHealth;
+use inspect::RAUDAL_VERSION;
 use tokio::time::timeout;
 
 use super::finding::{DoctorFinding, some};
@@ -144,43 +147,78 @@ fn remedy_of_stiff(topic: &str, factor: usize) -> String {
 pub(super) async fn unclean(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "unclean elections";
     const KEY: &str = "unclean.leader.election.enable";
+    let ok = "unclean leader election is disabled for all topics";
+    let warn = |topics: String, first: &str| {
+        let message = format!(
+            "unclean leader election is enabled for {topics}: acknowledged records can be lost"
+        );
+        DoctorFinding::warn(
+            CHECK,
+            message,
+            format!("kcli config set topic/{first} {KEY}=false"),
+        )
+    };
+    vec![check_topic_config(admin, snapshot, (CHECK, ok), (KEY, "false"), warn).await]
+}
+
+/// Lists the topics that opt out of durability. In Kafka, that is the default.
+pub(super) async fn durability(admin: &Admin, snapshot: &ClusterSnapshot) -> Option<DoctorFinding> {
+    const CHECK: &str = "durability";
+    let versions = admin.api_versions(None).await;
+    if versions.is_ok_and(|versions| !versions.finalized_features.contains_key(RAUDAL_VERSION)) {
+        return None;
+    }
+    let ok = "all topics sync records before they acknowledge them";
+    let warn = |topics: String, first: &str| {
+        let message = format!(
+            "{FLUSH_MESSAGES} is above 1 for {topics}: a power failure of all replicas loses acknowledged records"
+        );
+        DoctorFinding::warn(
+            CHECK,
+            message,
+            format!("kcli config set topic/{first} {FLUSH_MESSAGES}=1"),
+        )
+    };
+    Some(check_topic_config(admin, snapshot, (CHECK, ok), (FLUSH_MESSAGES, "1"), warn).await)
+}
+
+/// Checks that every topic has the safe value of a key. `warn` gets the list of the others, and the first of them.
+async fn check_topic_config(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+    (check, ok): (&'static str, &'static str),
+    (key, safe_value): (&str, &str),
+    warn: impl FnOnce(String, &str) -> DoctorFinding,
+) -> DoctorFinding {
     let names: Vec<String> = topics(snapshot)
         .map(|topic| topic.name.to_string())
         .collect();
-    let Ok(configs) = admin.topic_configs(&names, &[KEY]).await else {
-        return vec![DoctorFinding::unknown(
-            CHECK,
-            "the topic configs could not be read",
-        )];
+    let Ok(configs) = admin.topic_configs(&names, &[key]).await else {
+        return DoctorFinding::unknown(check, "the topic configs could not be read");
     };
     let unseen_count = configs
         .iter()
         .filter(|(_, configs)| configs.is_err())
         .count();
-    let is_on = |configs: Vec<client::admin::ConfigEntry>| {
-        configs
-            .iter()
-            .any(|c| c.name == KEY && c.value.as_deref() == Some("true"))
+    let is_unsafe = |entry: &ConfigEntry| {
+        entry.name == key
+            && entry
+                .value
+                .as_deref()
+                .is_some_and(|value| value != safe_value)
     };
-    let on = configs
+    let unsafe_topics: Vec<String> = configs
         .into_iter()
-        .filter_map(|(name, configs)| is_on(configs.ok()?).then_some(name));
-    let on: Vec<String> = on.collect();
-    vec![match on.first() {
+        .filter_map(|(name, configs)| configs.ok()?.iter().any(is_unsafe).then_some(name))
+        .collect();
+    match unsafe_topics.first() {
         None if unseen_count > 0 => DoctorFinding::unknown(
-            CHECK,
+            check,
             format!("the configs of {unseen_count} topics could not be read"),
         ),
-        None => DoctorFinding::ok(CHECK, "unclean leader election is disabled for all topics"),
-        Some(first) => DoctorFinding::warn(
-            CHECK,
-            format!(
-                "unclean leader election is enabled for {}: acknowledged records can be lost",
-                some(&on)
-            ),
-            format!("kcli config set topic/{first} {KEY}=false"),
-        ),
-    }]
+        None => DoctorFinding::ok(check, ok),
+        Some(first) => warn(some(&unsafe_topics), first),
+    }
 }
 
 /// Whether a partition has all its replicas on one rack.

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use futures_util::future::join_all;
 use lab::cluster::{ProcessIdentity, ProcessState, SavedCluster};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tokio_util::sync::CancellationToken;
@@ -173,6 +174,38 @@ impl FaultInjector {
         Ok(())
     }
 
+    /// Checks that the method can cut the power of these nodes.
+    pub(super) async fn prepare_power_cut(&mut self, ids: &[i32]) -> Result {
+        match self.kind {
+            FaultMethod::Dev if self.args.command.is_none() => Ok(()),
+            FaultMethod::Gcloud if self.args.command.is_none() => self.prepare_reset(ids).await,
+            _ => Err(CommandFailure::usage("a power cut needs --method gcloud or a cluster of `kcli dev`, and cannot be used with --command")
+                .hint("elsewhere, run `kcli drill kill --method manual`, and switch the machines off yourself")),
+        }
+    }
+
+    /// Cuts the power of these nodes at once.
+    ///
+    /// # Errors
+    /// That has failed for a node. The others may be down.
+    pub(super) async fn cut_power(&self, ids: &[i32]) -> Result {
+        let cut = async |id: i32| match &self.cluster {
+            Some(cluster) => lab::drill::cut_power(cluster.node(id)?)
+                .await
+                .map_err(|error| {
+                    CommandFailure::failed(format!("cannot cut the power of node {id}: {error}"))
+                        .hint("other nodes may be down; `kcli dev start` starts them")
+                }),
+            None => run(&self.machines.reset_words(id), COMMAND_MAX)
+                .await
+                .map(drop),
+        };
+        join_all(ids.iter().map(|id| cut(*id)))
+            .await
+            .into_iter()
+            .collect()
+    }
+
     /// With `--method kubectl`, finds and verifies the pods of these nodes.
     ///
     /// # Errors
@@ -252,6 +285,9 @@ impl FaultInjector {
     /// Describes the strike, for the plan.
     pub(super) fn plan(&self, id: i32, mode: FaultMode) -> String {
         match self.kind {
+            FaultMethod::Dev if mode == FaultMode::Reset => {
+                "it discards its unsynced records and is killed".to_owned()
+            }
             FaultMethod::Dev => format!("kcli dev {} {id}", dev_verb(mode)),
             FaultMethod::Signal => {
                 let pid = self.args.pid.unwrap_or_default();

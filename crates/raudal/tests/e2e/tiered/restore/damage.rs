@@ -9,6 +9,11 @@ use tiering::queries::RemoteBrokerStatus;
 use tiering::restore_queries::WRITE_RESTORE_POINTS_SUBJECT;
 
 use super::clients::begin;
+use client::admin::Election;
+use tokio::runtime::Runtime;
+use types::TopicPartition;
+
+use super::deleted_topics::anonymous;
 use super::records::{COPIED, put};
 use super::{SETTINGS, assert_has, new_dir, restore, url};
 use crate::share_delivery::member::eventually;
@@ -192,6 +197,18 @@ fn a_take_over_does_not_accept_the_loss_of_a_segment() {
         .wait_for("restoring the log from the bucket before leading");
     node.await_lockout("0.log");
     fs::write(first, contents).expect("written");
+    // The killed broker may have had records beyond those of the bucket, which only an operator can give up.
+    let (runtime, jobs) = (
+        Runtime::new().expect("a runtime"),
+        [TopicPartition::new("jobs", 0)],
+    );
+    let admin = runtime.block_on(anonymous(&node));
+    eventually(|| {
+        let mut elected = runtime
+            .block_on(admin.elect_leaders(Election::Unclean, Some(&jobs)))
+            .ok()?;
+        elected.pop()?.1.ok()
+    });
     assert_eq!(node.restored_values("jobs"), ["a", "b"]);
 }
 

@@ -1,4 +1,4 @@
-//! Checksummed frames in an append-only file.
+//! Checksummed frames, of which the manifest and the journal consist.
 //!
 //! ```text
 //!  file    | magic 8 | salt 8 | frame | frame | …
@@ -12,19 +12,19 @@ use bytes::{Buf, BufMut};
 use types::{crc32c, crc32c_append};
 
 const MAGIC: [u8; 8] = *b"RAUDAL\0\x01";
-const FILE_HEADER_LEN: usize = 16;
-pub(super) const FRAME_HEADER_LEN: usize = 12;
+pub(crate) const FILE_HEADER_LEN: usize = 16;
+pub(crate) const FRAME_HEADER_LEN: usize = 12;
 
 /// The end of a file's valid frames.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct FrameChain {
-    pub(super) size_bytes: u64,
+pub(crate) struct FrameChain {
+    pub(crate) size_bytes: u64,
     crc: u32,
 }
 
 /// What follows the valid frames of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum FramesEnd {
+pub(crate) enum FramesEnd {
     Nothing,
     IncompleteFrame,
     InvalidBytes,
@@ -32,7 +32,7 @@ pub(super) enum FramesEnd {
 
 impl FrameChain {
     /// Appends the header of a new file to `out`.
-    pub(super) fn begin(salt: u64, out: &mut Vec<u8>) -> Self {
+    pub(crate) fn begin(salt: u64, out: &mut Vec<u8>) -> Self {
         let header = [MAGIC, salt.to_be_bytes()].concat();
         out.put_slice(&header);
         Self {
@@ -41,8 +41,13 @@ impl FrameChain {
         }
     }
 
+    /// The salt in the header with which these bytes begin.
+    pub(crate) fn salt_of(bytes: &[u8]) -> Option<u64> {
+        bytes.strip_prefix(&MAGIC)?.try_get_u64().ok()
+    }
+
     /// Appends the next frame to `out`.
-    pub(super) fn push(&mut self, payload: &[u8], out: &mut Vec<u8>) {
+    pub(crate) fn push(&mut self, payload: &[u8], out: &mut Vec<u8>) {
         let length = u32::try_from(payload.len()).expect("an entry is smaller than 4 GiB");
         *self = self.after(payload);
         out.put_u32(length);
@@ -59,7 +64,7 @@ impl FrameChain {
     }
 
     /// Passes the payload of each valid frame to `accept`, which returns whether it is well-formed.
-    pub(super) fn read(
+    pub(crate) fn read(
         mut bytes: &[u8],
         mut accept: impl FnMut(&[u8]) -> bool,
     ) -> (Self, FramesEnd) {

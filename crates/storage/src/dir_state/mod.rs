@@ -1,5 +1,7 @@
 //! The state of a log directory: online or offline.
 
+pub(crate) mod journal;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -9,6 +11,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use types::TopicPartition;
 
+use self::journal::DirJournal;
 use crate::disk::Disk;
 use crate::files::boot_id;
 use crate::free_space::FreeSpaceTracker;
@@ -38,6 +41,7 @@ struct Inner {
     /// The disk with the file `boot-id`; `None` for a log that is opened without its directory.
     disk: Option<Arc<dyn Disk>>,
     manifest: Manifest,
+    journal: DirJournal,
     loss: LostWrites,
     /// Held while `boot-id` is written.
     boot_id_file: Mutex<()>,
@@ -87,11 +91,11 @@ impl DirState {
                 reason: Mutex::new(None),
                 disk,
                 manifest,
+                journal: DirJournal::default(),
                 loss: LostWrites::default(),
                 boot_id_file: Mutex::default(),
                 folders: Folders::default(),
                 noted: Mutex::default(),
-
                 is_checkpoint_due: AtomicBool::new(false),
                 sync_pacer: SyncPacer::default(),
                 free_space: FreeSpaceTracker::default(),
@@ -111,6 +115,14 @@ impl DirState {
 
     pub(crate) fn manifest(&self) -> &Manifest {
         &self.inner.manifest
+    }
+
+    pub(crate) fn journal(&self) -> &DirJournal {
+        &self.inner.journal
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.inner, &other.inner)
     }
 
     /// Writes the manifest's entries so that they survive a kill, and returns their count.
