@@ -252,6 +252,10 @@ bench-cost: build ## the bytes between three zones, beside Kafka; FILTER=bucket 
 faults: quick ## the outages of real clients while one node is sick; FILTER=isolated (user namespaces, nft, strace; tests/faults/README.md)
 	tests/faults/run target/quick $(FILTER)
 
+.PHONY: power
+power: quick ## power cuts of all nodes under transactions, on real ext4 and XFS (root, loop devices, xfsprogs)
+	"$$(tests/tools confluent-kafka)/python" tests/power/run target/quick
+
 .PHONY: upgrade
 upgrade: server ## upgrades a cluster of the latest release node by node under load, rolls it back, upgrades it again, and migrates an older one
 	$(CARGO) build --locked --workspace --bin kcli --examples
