@@ -175,6 +175,10 @@ impl History {
                 dirs.housekeep(self.now_ms, &no_high_watermark);
             }
             Kill => {
+                // Until a removal is written, a start that still wants the log rightly reports it as lost.
+                for dir in dirs.dirs.iter().filter(|_| end == 0) {
+                    dir.state().write_manifest().ok()?;
+                }
                 self.bench.disk.release_locks();
                 self.dirs = start_in(&self.bench, &PATHS).ok()?;
                 (self.dirs.status().iter().all(|dir| dir.offline.is_none())
