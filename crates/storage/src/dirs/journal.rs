@@ -98,7 +98,7 @@ impl LogDirs {
 }
 
 /// Voids the journal's entries of closed logs, so that no replay creates their folders again. Durable on return, unless the disk is full:
-/// a deletion has to go on then, and a replay leaves at worst a stray.
+/// a deletion must continue then, and a replay leaves at worst a stray.
 pub(super) fn fence<'a>(
     dir: &LogDirectory,
     names: impl IntoIterator<Item = &'a TopicPartition>,
