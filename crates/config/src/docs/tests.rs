@@ -87,6 +87,7 @@ const FOLLOWED: &[&str] = &[
     "raudal.demotion.enable",
     "raudal.producer.ids.max",
     "raudal.remote.topic.default.enable",
+    "raudal.restore.cleanup.suspended",
     "raudal.scrub.bytes.per.second",
     "raudal.stray.delete.delay.ms",
     "raudal.topic.policy.max.partitions",

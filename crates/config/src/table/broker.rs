@@ -299,6 +299,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     long("raudal.replica.stall.time.max.ms").default("900").at_least(1),
     int("raudal.request.threads").default("0").between(0, 1024),
     int("raudal.request.threads.busy.percent").default("70").between(0, 100),
+    boolean("raudal.restore.cleanup.suspended").default("false").cluster_wide(),
     long("raudal.safe.shutdown.timeout.ms").default("0").at_least(0),
     string("raudal.sasl.oauthbearer.allowed.users"),
     string("raudal.sasl.oauthbearer.groups.claim.name"),
