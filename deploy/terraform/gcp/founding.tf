@@ -9,8 +9,13 @@ resource "google_storage_bucket" "state" {
   public_access_prevention    = "enforced"
   force_destroy               = true
 
+  # See bucket_access.tf.
+  timeouts {
+    create = "10m"
+  }
+
   lifecycle {
-    ignore_changes = [location]
+    ignore_changes = [location, timeouts]
   }
 }
 

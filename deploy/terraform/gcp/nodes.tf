@@ -152,6 +152,7 @@ resource "google_compute_instance" "node" {
     google_dns_record_set.node,
     google_project_iam_member.ops_agent,
     google_secret_manager_secret_iam_member.node,
+    google_storage_bucket_iam_binding.readers,
     google_storage_bucket_iam_member.package,
     google_storage_bucket_iam_member.state,
     google_storage_bucket_iam_member.tiered,

@@ -25,10 +25,15 @@ resource "google_storage_bucket" "tiered" {
     retention_duration_seconds = 7 * 24 * 3600
   }
 
+  # See bucket_access.tf.
+  timeouts {
+    create = "10m"
+  }
+
   # Soft-deleted objects are billed, so an existing bucket keeps its policy. The region is unknown while the subnetwork is
   # being replaced, which would replace the bucket too.
   lifecycle {
-    ignore_changes = [soft_delete_policy, location]
+    ignore_changes = [soft_delete_policy, location, timeouts]
   }
 }
 

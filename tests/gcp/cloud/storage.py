@@ -8,6 +8,15 @@ from .store import ApiError, Resource, Store
 
 WRITERS = {"roles/storage.objectUser"}
 READERS = WRITERS | {"roles/storage.objectViewer"}
+# What Google grants on a new bucket with uniform bucket-level access.
+DEFAULT_POLICY = {
+    "etag": "CAE=",
+    "bindings": [
+        {"role": f"roles/storage.legacy{kind}{role}", "members": [f"{group}:my-project" for group in groups]}
+        for kind in ("Bucket", "Object")
+        for role, groups in (("Owner", ["projectEditor", "projectOwner"]), ("Reader", ["projectViewer"]))
+    ],
+}
 
 
 def handle(store: Store, caller: str, method: str, path: str, query: dict[str, str], body: Resource) -> Resource:
@@ -20,7 +29,7 @@ def handle(store: Store, caller: str, method: str, path: str, query: dict[str, s
         return {"items": items} if items else {}
     iam.require_owner(caller)
     if path == "b":
-        own = {"id": body["name"], "projectNumber": "1", "location": body["location"].upper()}
+        own = {"id": body["name"], "projectNumber": "1", "location": body["location"].upper(), "policy": DEFAULT_POLICY}
         return store.create(f"b/{body['name']}", body | own)
     if path == f"{bucket}/anywhereCaches":
         return {}
