@@ -78,6 +78,11 @@ class ManifestTests(unittest.TestCase):
         self.assertEqual(pods({}), pods({"replicas": 3, "topics": [], "brokerConfigs": {"min.insync.replicas": 2}}))
         self.assertNotEqual(pods({}), pods({"config": {"num.partitions": 2}}))
 
+    def test_one_controller_does_not_limit_topics_to_one_replica(self):
+        for controllers, factors in (1, set()), (3, {"3"}), (5, {"3"}):
+            text = template(json.dumps({"replicas": 5, "controllers": {"replicas": controllers}}))
+            self.assertEqual(set(re.findall(r"default\.replication\.factor=(\d+)", text)), factors)
+
     def test_a_release_name_that_yaml_would_read_as_a_boolean_stays_text(self):
         self.assertNotRegex(template(json.dumps(EVERYTHING), "off"), r"(: |- |\[)off(\n|, |}|\])")
 

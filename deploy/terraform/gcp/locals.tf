@@ -57,7 +57,7 @@ locals {
       nodes     = join(";", [for id in local.ids : "User:node-${id}"])
       logins    = var.logins
       settings = merge(
-        { "default.replication.factor" = local.replicas },
+        local.replicas > 1 ? { "default.replication.factor" = local.replicas } : {},
         contains(node.roles, "broker") ? {
           "replica.selector.class"        = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
           "raudal.client.rack.dns.enable" = "true"

@@ -61,7 +61,7 @@ controller.listener.names: {{ join "," $controllerNames }}
 listener.security.protocol.map: {{ join "," $protocols }}
 http.listeners: {{ include "raudal.httpListeners" (list $sets 9644) }}
 {{ if and (rest $sets) (not $.Values.auth.enabled) }}http.allow.plaintext: true{{ end }}
-default.replication.factor: {{ min 3 $.Values.controllers.replicas }}
+{{ if gt (int $.Values.controllers.replicas) 1 }}default.replication.factor: 3{{ end }}
 raudal.balance.mode: auto
 raudal.quorum.auto.replace.enable: true
 raudal.safe.shutdown.timeout.ms: {{ mul $.Values.safeShutdownSeconds 1000 }}
