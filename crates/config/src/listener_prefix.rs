@@ -62,6 +62,16 @@ pub(crate) fn speaking(
     meant.map(str::to_lowercase).collect()
 }
 
+/// Whether a listener with this name exists. A file that nodes with different roles share may configure a listener that
+/// is only in the protocol map.
+pub(crate) fn is_declared(properties: &Properties, listener: &str) -> bool {
+    let protocols = properties.get("listener.security.protocol.map");
+    speaking(properties, |_| true).contains(&listener.to_lowercase())
+        || items(protocols.unwrap_or_default())
+            .filter_map(protocol_entry)
+            .any(|(mapped, _)| mapped.eq_ignore_ascii_case(listener))
+}
+
 /// Splits an entry of `listener.security.protocol.map` into the listener's name and its protocol.
 pub(crate) fn protocol_entry(entry: &str) -> Option<(&str, &str)> {
     let (name, protocol) = entry.rsplit_once(':')?;

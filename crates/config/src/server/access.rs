@@ -3,6 +3,8 @@
 use security::Principal;
 use security::acl::AuthorizerConfig;
 
+use super::ServerConfig;
+use super::listen::{LISTENERS, PROTOCOLS};
 use super::listeners::{ListenerProtocol, NodeListeners};
 use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
@@ -66,6 +68,32 @@ pub(super) fn read(
         policy.super_users.insert(principal);
     }
     Ok(Some(policy))
+}
+
+/// Rejects a `PLAINTEXT` controller listener that other machines can reach, unless the policy admits anonymous callers
+/// anyway. It accepts any caller as a node, even if this node is the only voter, and so bypasses the authorizer.
+pub(super) fn check_controller_listeners(config: &ServerConfig) -> Result<(), StartupProblem> {
+    let excludes_anonymous = config.access.as_ref().is_some_and(|policy| {
+        !policy.allows_without_acl && !policy.super_users.contains(&Principal::anonymous())
+    });
+    let open = config.listeners.controller.iter().find(|listener| {
+        listener.protocol == ListenerProtocol::Plaintext && !listener.bind.is_loopback()
+    });
+    let Some(listener) = open.filter(|_| excludes_anonymous) else {
+        return Ok(());
+    };
+    let reason = format!(
+        "controller listener {} uses PLAINTEXT, so anyone who can reach it could join the cluster \
+         as a node and bypass the authorizer",
+        listener.name
+    );
+    let remedy = format!(
+        "on a single node, bind it to localhost; in a cluster, use SSL or SASL_SSL for it in \
+         {PROTOCOLS} (docs/network.md); or add User:ANONYMOUS to {SUPER_USERS}, which also gives \
+         full access to unauthenticated clients on every other listener"
+    );
+    let text = config.properties.get(LISTENERS);
+    Err(StartupProblem::new(LISTENERS, text, reason, remedy))
 }
 
 /// Checks that nodes show who they are on listeners with TLS. With an authorizer, no other caller may speak as a node

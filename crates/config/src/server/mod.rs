@@ -16,6 +16,7 @@ mod listen;
 mod listeners;
 mod memory;
 pub(crate) mod missing_quorum;
+mod misspelled;
 mod node_logins;
 mod oidc;
 mod quorum;
@@ -169,7 +170,11 @@ impl ServerConfig {
     pub fn new(properties: Properties, context: &StartupContext) -> Result<Self, StartupProblems> {
         let secrets = ResolvedSecrets::of(&properties);
         let given = properties.clone();
-        match build::build(properties, context) {
+        let built = build::build(properties, context).and_then(|config| {
+            access::check_controller_listeners(&config)?;
+            Ok(config)
+        });
+        match built {
             Ok(mut config) => {
                 let warnings = config.warnings.iter_mut();
                 warnings.for_each(|warning| secrets.hide_in_warning(warning));

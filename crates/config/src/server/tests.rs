@@ -408,6 +408,45 @@ fn nodes_show_a_certificate_where_there_is_an_authorizer() {
 }
 
 #[test]
+fn a_reachable_plaintext_controller_listener_does_not_bypass_the_authorizer() {
+    let node = "process.roles=broker,controller\nnode.id=1\nlog.dirs=/d\ncontroller.listener.names=C\n\
+                listeners=PLAINTEXT://h:1,C://:3\nsuper.users=User:admin\n\
+                authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
+    for quorum in [
+        "",
+        "controller.quorum.voters=1@h:3",
+        "controller.quorum.voters=1@h:3,2@i:3,3@j:3",
+        "controller.quorum.bootstrap.servers=h:3",
+    ] {
+        for change in [
+            "",
+            "listeners=PLAINTEXT://h:1,C://10.0.0.1:3",
+            "controller.listener.names=TLS,C\nlisteners=PLAINTEXT://h:1,TLS://h:3,C://h:4\n\
+             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,TLS:SSL,C:PLAINTEXT\nssl.client.auth=required",
+        ] {
+            let error = complaint(&format!("{node}{quorum}\n{change}"));
+            assert!(error.contains("listener C uses PLAINTEXT"), "{error}");
+        }
+        for change in [
+            "listeners=PLAINTEXT://h:1,C://localhost:3",
+            "super.users=User:admin;User:ANONYMOUS",
+            "allow.everyone.if.no.acl.found=true",
+            "authorizer.class.name=",
+        ] {
+            config(&format!("{node}{quorum}\n{change}"));
+        }
+    }
+    let cluster = format!("{node}controller.quorum.voters=1@h:3\n");
+    complaint(&format!(
+        "{cluster}process.roles=controller\nlisteners=C://:3"
+    ));
+    config(&format!(
+        "{cluster}process.roles=broker\nnode.id=2\nlisteners=PLAINTEXT://h:1"
+    ));
+    config("authorizer.class.name=kafka.security.authorizer.AclAuthorizer");
+}
+
+#[test]
 fn a_controller_listens_as_nodes_call_it() {
     let refused = build(
         "process.roles=controller\nnode.id=1\nlog.dirs=/d\ncontroller.listener.names=LOCKED,PLAIN\n\

@@ -2,11 +2,11 @@
 
 use security::jaas::JaasEntry;
 
+use super::misspelled;
 use crate::docs::has_effect;
 use crate::key::{ConfigKey, ConfigKeyScope};
 use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
-use crate::value::items;
 use crate::{listener_prefix, sasl, security_keys, table, tls};
 
 /// An unknown key with one of these prefixes is a misspelled restriction, or one of a later version.
@@ -27,11 +27,14 @@ pub(super) fn check(properties: &Properties) -> Vec<StartupProblem> {
     let set = properties
         .iter()
         .filter(|(_, text)| !text.trim().is_empty());
-    set.filter_map(|(name, text)| match broker_key(name) {
-        Some("sasl.jaas.config") => check_jaas(name, text, properties),
-        Some(key) if has_own_prefix(key) => check_listener(name, text, properties),
-        Some(key) => check_class(name, key, text, properties),
-        None => check_unknown(name, properties),
+    set.filter_map(|(name, text)| {
+        let problem = match broker_key(name) {
+            Some("sasl.jaas.config") => check_jaas(name, text, properties),
+            Some(key) if has_own_prefix(key) => check_listener(name, text, properties),
+            Some(key) => check_class(name, key, text, properties),
+            None => check_unknown(name, properties),
+        };
+        problem.or_else(|| misspelled::check(name, text, properties))
     })
     .collect()
 }
@@ -119,14 +122,9 @@ fn has_own_prefix(key: &str) -> bool {
     OWN_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
 }
 
-/// A file that nodes with different roles share may configure a listener that is only in the protocol map.
 fn check_listener(name: &str, text: &str, properties: &Properties) -> Option<StartupProblem> {
     let listener = listener_prefix::split(name)?.0.to_lowercase();
-    let protocols = properties.get("listener.security.protocol.map");
-    let is_known = listener_prefix::speaking(properties, |_| true).contains(&listener)
-        || items(protocols.unwrap_or_default())
-            .filter_map(listener_prefix::protocol_entry)
-            .any(|(mapped, _)| mapped.eq_ignore_ascii_case(&listener));
+    let is_known = listener_prefix::is_declared(properties, &listener);
     let reason = format!("no listener is named {listener}, so this restriction would be ignored");
     (!is_known)
         .then(|| StartupProblem::new(name, Some(text), reason, "correct the listener's name"))
