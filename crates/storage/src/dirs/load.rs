@@ -111,8 +111,9 @@ impl LogDirs {
             }
         });
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
-            if dir.shutdown().is_lossy() {
-                // A start that was interrupted may have removed the snapshots of lost records without a sync.
+            if dir.shutdown() != LastShutdown::Clean {
+                // Acknowledged records may lie beyond the recovery point, and a leader hides them until it knows that they are
+                // durable. Also, an interrupted start may have removed the snapshots of lost records without a sync.
                 flush(dir, &self.logs_in(dir));
             }
             // The entries of a log that does not open would keep all later files of the journal from being recycled.

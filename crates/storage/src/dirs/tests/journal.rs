@@ -16,11 +16,17 @@ fn long_segments() -> LogConfig {
     }
 }
 
-/// Opens the directories as at level 15, and gives them a journal.
-fn start_in(bench: &Bench, paths: &[&str]) -> Result<LogDirs, Error> {
+/// Opens the directories as at level 15.
+fn start_without_housekeeping(bench: &Bench, paths: &[&str]) -> Result<LogDirs, Error> {
     let dirs = bench.try_open(options(paths))?;
     dirs.set_rollback_possible(false);
     dirs.load(&|_, _| LoadDecision::Open(long_segments()));
+    Ok(dirs)
+}
+
+/// Also gives them a journal.
+fn start_in(bench: &Bench, paths: &[&str]) -> Result<LogDirs, Error> {
+    let dirs = start_without_housekeeping(bench, paths)?;
     dirs.dirs
         .iter()
         .for_each(|dir| dir.state().journal().request());
@@ -72,6 +78,15 @@ fn change(bench: &Bench, path: &str, change: impl FnOnce(&mut Vec<u8>)) {
     let mut bytes = bench.disk.contents(Path::new(path)).unwrap();
     change(&mut bytes);
     bench.disk.overwrite(Path::new(path), &bytes);
+}
+
+#[test]
+fn records_that_were_durable_before_a_kill_are_durable_after_the_start() {
+    let (bench, dirs) = three_frames();
+    drop(dirs);
+    let dirs = start_without_housekeeping(&bench, &[DIR]).unwrap();
+    let durable = [0, 1].map(|partition| durable_log(&dirs, partition).lock().durable_offset());
+    assert_eq!(durable, [2, 1]);
 }
 
 #[test]
