@@ -174,6 +174,18 @@ impl RaudalVersion {
         self.0 >= 15
     }
 
+    /// Whether the defaults of the replication factor and of the retention are the safe ones, which need more disk than Kafka's.
+    #[must_use]
+    pub const fn has_safe_topic_defaults(self) -> bool {
+        self.0 >= 15
+    }
+
+    /// Whether that broker's software catches up with the former leader before it takes over a partition.
+    #[must_use]
+    pub fn awaits_former_leaders(broker: &crate::BrokerRegistration) -> bool {
+        (broker.features.get(RAUDAL_VERSION)).is_some_and(|levels| levels.max >= 15)
+    }
+
     /// Whether replay keeps a replica eligible while its broker runs without the replica's log directory.
     pub(crate) const fn awaits_missing_disks(self) -> bool {
         self.0 >= 13

@@ -1,7 +1,7 @@
 //! `Produce` (0): appends record batches as the partitions' leader. Kafka: `ReplicaManager.handleProduceAppend`.
 //!
 //! ```text
-//!  resolve ─► validate_schemas ─► recompress ─► verify_transaction ─► append ─► wait for acks
+//!  resolve ─► validate_schemas ─► recompress ─► verify_transaction ─► await_leader_transfer ─► append ─► wait for acks
 //! ```
 //!
 //! [`resolve`] authorizes each topic and looks up each partition. The [`STAGES`] record their
@@ -12,6 +12,7 @@
 
 mod append;
 mod failure;
+mod leader_transfer;
 mod recompression;
 mod schema_validation;
 mod verification;
@@ -66,12 +67,14 @@ const STAGES: &[ProduceStage] = &[
     schema_validation::validate_schemas,
     recompression::recompress,
     verification::verify_transaction,
+    leader_transfer::await_leader_transfer,
 ];
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: ProduceRequest) -> ServiceReply {
     let needs_stages = ctx.state.core.has_validating_topic()
         || recompression::is_needed(ctx.state)
-        || request.transactional_id.is_some();
+        || request.transactional_id.is_some()
+        || ctx.state.core.leader_transfers.is_pending();
     if !needs_stages {
         // The common case allocates no list: each batch is resolved just before it is appended.
         return append::append(ctx, request, None);

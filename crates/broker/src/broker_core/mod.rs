@@ -28,6 +28,7 @@ use crate::executor::purgatory::Purgatory;
 use crate::executor::workers::WorkerPool;
 use crate::loggers::RuntimeLoggerManager;
 use crate::metadata_cache::cluster_clock::ClusterClock;
+use crate::metadata_cache::leader_transfers::LeaderTransferState;
 use crate::metadata_cache::lease::MetadataLease;
 use crate::metadata_cache::read_barrier::MetadataReadBarrier;
 use crate::metadata_cache::recently_lost::RecentlyLostBrokers;
@@ -86,6 +87,7 @@ pub(crate) struct BrokerCore {
     pub(crate) cluster_clock: Arc<ClusterClock>,
     pub(crate) metadata_cache: Arc<MetadataCache>,
     pub(crate) lease: MetadataLease,
+    pub(crate) leader_transfers: LeaderTransferState,
     pub(crate) read_barrier: MetadataReadBarrier,
     /// One thread at a time acts on what the cluster decided.
     pub(crate) applying: Mutex<()>,
@@ -134,6 +136,7 @@ impl BrokerCore {
             clock: options.clock,
             metadata_cache,
             lease: MetadataLease::default(),
+            leader_transfers: LeaderTransferState::default(),
             read_barrier: MetadataReadBarrier::default(),
             applying: Mutex::default(),
             recently_lost: RecentlyLostBrokers::default(),

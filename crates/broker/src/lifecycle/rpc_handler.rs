@@ -10,7 +10,9 @@ use protocol::messages::read_share_group_state::ReadShareGroupStateRequest;
 use protocol::messages::read_share_group_state_summary::ReadShareGroupStateSummaryRequest;
 use protocol::messages::write_share_group_state::WriteShareGroupStateRequest;
 use protocol::{ApiKey, Message, frame};
-use rpc::proto::requests::v1::{CleanOffsetRequest, RepairFetchRequest, StrayLogsRequest};
+use rpc::proto::requests::v1::{
+    CleanOffsetRequest, LeaderTransferRequest, RepairFetchRequest, StrayLogsRequest,
+};
 use rpc::requests::{
     CallOrigin, IncarnationToken, InterBrokerHandler, InterBrokerRequest, InterBrokerResponse,
     PrivateRequest,
@@ -86,6 +88,9 @@ impl InterBrokerHandler for BrokerRpcHandler {
                         ready(clean_offsets::serve(&state.replication, &query))
                     })
                 }
+                LeaderTransferRequest::API_KEY => serve_private(request, |transfer| {
+                    state.core.leader_transfers.serve(transfer)
+                }),
                 schema_registry::API_KEY => {
                     Box::pin(schema_registry::for_broker(Arc::clone(state), request.body))
                 }

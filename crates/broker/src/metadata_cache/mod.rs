@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster_clock;
 pub(crate) mod configs;
+pub(crate) mod leader_transfers;
 pub(crate) mod lease;
 pub(crate) mod read_barrier;
 pub(crate) mod recently_lost;

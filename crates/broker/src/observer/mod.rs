@@ -11,6 +11,7 @@
 mod active_partitions;
 mod apply;
 mod guard;
+mod leader_transfer;
 pub(crate) mod load;
 mod read_ahead;
 mod retry_failed;
@@ -28,6 +29,7 @@ use crate::error::BrokerError;
 use crate::executor::workers::run_blocking;
 use crate::lifecycle::heartbeat::BrokerLifecycleState;
 use crate::state::BrokerState;
+use leader_transfer::PlannedTransfers;
 
 /// Up to so many records and partitions, a replay takes a millisecond or two, and is done on a thread that serves clients.
 const SMALL_REPLAY_MAX: usize = 2000;
@@ -90,6 +92,7 @@ impl BrokerMetadataObserver {
                 unapplied = self.apply(delta).await?;
             }
             self.state.core.metadata_cache.set_read_ahead(None);
+            self.state.core.leader_transfers.end();
         }
     }
 
@@ -156,14 +159,20 @@ impl BrokerMetadataObserver {
         // One record about a broker may change all its partitions.
         let work = records.len() + self.image.partition_count();
         let (state, before) = (Arc::clone(&self.state), self.image.clone());
-        let replaying = move || match is_snapshot {
-            false => replay_entry(&state, &before, offset, &records),
-            true => replay_snapshot(&state, &before, offset, &records),
+        let replaying = move || {
+            let (image, delta) = if is_snapshot {
+                replay_snapshot(&state, &before, offset, &records)?
+            } else {
+                replay_entry(&state, &before, offset, &records)?
+            };
+            let transfers = PlannedTransfers::between(&state.core, (&before, &image), &delta);
+            Ok::<_, BrokerError>((image, delta, transfers))
         };
-        let (image, delta) = match work <= SMALL_REPLAY_MAX {
+        let (image, delta, transfers) = match work <= SMALL_REPLAY_MAX {
             true => replaying()?,
             false => run_blocking(replaying).await??,
         };
+        transfers.prepare(&self.state.core, offset).await;
         self.image = image;
         Ok(Some(delta))
     }

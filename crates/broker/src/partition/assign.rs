@@ -195,6 +195,7 @@ impl Partition {
         state.on_left(&former);
         if !matches!(former, ReplicaRole::Leader(_)) {
             state.election = Some((Instant::now(), log_end_offset));
+            state.early_acks.end_offset = log_end_offset;
         }
         state.tail.begin(log_end_offset);
         self.on_unsynced(state, log_end_offset, durable_offset);

@@ -31,6 +31,7 @@ mod flush;
 mod follower;
 mod health;
 mod leader;
+mod leader_transfer;
 mod lost_ranges;
 pub(crate) mod map;
 mod mirror;
@@ -62,6 +63,7 @@ use types::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use disk_space::DiskSpace;
 use disk_work::{DurableLogStart, PartitionSyncState};
 use failed_partitions::FailedPartitions;
+use leader_transfer::EarlyAcks;
 use stable::LastStableOffsetWatchers;
 use state_lock::{PartitionStateGuard, PartitionStateLock};
 use storage::OffsetRanges;
@@ -129,6 +131,7 @@ struct State {
     /// Notified when the high watermark moves. Set only for the partitions of coordinators.
     listener: Option<Arc<dyn HighWatermarkListener>>,
     acks: AckQueue,
+    early_acks: EarlyAcks,
     syncs: PartitionSyncState,
     watchers: FetchWatchers,
     stable_watchers: LastStableOffsetWatchers,
@@ -194,6 +197,7 @@ impl Partition {
             election: None,
             listener: None,
             acks: AckQueue::default(),
+            early_acks: EarlyAcks::default(),
             syncs,
             watchers: FetchWatchers::default(),
             stable_watchers: LastStableOffsetWatchers::new(Arc::clone(&log)),

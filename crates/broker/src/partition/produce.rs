@@ -170,6 +170,9 @@ impl Partition {
         if needs_all && leading.leader.is_below_min_isr() {
             return Err(PartitionAppendError::TooFewInSync);
         }
+        if !needs_all && leader_epoch < state.early_acks.from_epoch {
+            return Err(PartitionAppendError::NotLeader);
+        }
         let (info, log_end_offset, durable_offset) = {
             let mut log = self.log.lock();
             // A marker that ends nothing must not move a mirror's log end. It still waits for the high watermark,
@@ -203,6 +206,9 @@ impl Partition {
         }
         let effects = state.effects(moved, wakes);
         let end_offset = info.last_offset + 1;
+        if !needs_all {
+            state.early_acks.end_offset = log_end_offset;
+        }
         let is_committed = end_offset <= state.replica.high_watermark();
         let is_counted = state.is_counted(end_offset);
         self.on_unsynced(&mut state, log_end_offset, durable_offset);

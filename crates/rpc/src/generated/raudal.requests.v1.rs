@@ -194,6 +194,16 @@ pub mod clean_offset_response {
         pub generation: u64,
     }
 }
+/// API key 32103. Sent before the caller takes over partitions that the callee leads. The response comes once the callee has stopped
+/// acknowledging records with acks=1 for them, and the new leaders have those that it did acknowledge.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LeaderTransferRequest {
+    /// The metadata entry that changes the leaders.
+    #[prost(int64, tag = "1")]
+    pub metadata_offset: i64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LeaderTransferResponse {}
 /// Why an answer has no body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

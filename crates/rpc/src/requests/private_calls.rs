@@ -5,8 +5,8 @@ use prost::Message;
 
 use super::model::InterBrokerRequest;
 use crate::proto::requests::v1::{
-    CleanOffsetRequest, CleanOffsetResponse, RepairFetchRequest, RepairFetchResponse,
-    StrayLogsRequest, StrayLogsResponse,
+    CleanOffsetRequest, CleanOffsetResponse, LeaderTransferRequest, LeaderTransferResponse,
+    RepairFetchRequest, RepairFetchResponse, StrayLogsRequest, StrayLogsResponse,
 };
 
 /// Messages change by gaining fields, so there is only one version.
@@ -58,4 +58,9 @@ impl PrivateRequest for StrayLogsRequest {
 impl PrivateRequest for CleanOffsetRequest {
     const API_KEY: i16 = 32_102;
     type Response = CleanOffsetResponse;
+}
+
+impl PrivateRequest for LeaderTransferRequest {
+    const API_KEY: i16 = 32_103;
+    type Response = LeaderTransferResponse;
 }
