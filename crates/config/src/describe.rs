@@ -39,7 +39,15 @@ pub struct DescribedConfig {
 impl DescribedConfig {
     /// Shows [`FORMER_FLUSH_MESSAGES`] as the default, if this is one of its keys.
     pub fn use_former_flush_default(&mut self) {
-        if [FLUSH_MESSAGES, BROKER_FLUSH_MESSAGES].contains(&self.name.as_str()) {
+        self.replace_default(
+            &[FLUSH_MESSAGES, BROKER_FLUSH_MESSAGES],
+            &FORMER_FLUSH_MESSAGES,
+        );
+    }
+
+    /// Shows another default than the table's, if this is one of these keys.
+    pub fn replace_default(&mut self, keys: &[&str], default: &dyn std::fmt::Display) {
+        if keys.contains(&self.name.as_str()) {
             let synonyms = self
                 .synonyms
                 .iter_mut()
@@ -48,7 +56,7 @@ impl DescribedConfig {
                 .chain([(self.source, &mut self.value)])
                 .filter(|(source, _)| *source == ValueSource::Default)
             {
-                *value = Some(FORMER_FLUSH_MESSAGES.to_string());
+                *value = Some(default.to_string());
             }
         }
     }

@@ -117,6 +117,8 @@ pub struct TopicConfig {
     pub retention_bytes: Option<i64>,
     /// Old segments are deleted after this time; `None` means no limit.
     pub retention_ms: Option<i64>,
+    /// Whether a record's age counts from its write at the earliest, which it does while no key sets `retention_ms`.
+    pub ages_from_write: bool,
     /// Size at which a new segment begins.
     pub segment_bytes: i32,
     /// Largest size of a segment's index files.
@@ -138,6 +140,12 @@ impl TopicConfig {
         self.min_insync_replicas_set
             .unwrap_or_else(|| default_min_insync_replicas(factor))
             .clamp(1, factor)
+    }
+
+    /// Lets neither retention nor compaction remove a record.
+    pub const fn suspend_cleanup(&mut self) {
+        (self.retention_ms, self.retention_bytes) = (None, None);
+        (self.min_compaction_lag_ms, self.max_compaction_lag_ms) = (i64::MAX, i64::MAX);
     }
 }
 
@@ -206,6 +214,7 @@ pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
         remote: RemoteTopicConfig::read(&read),
         retention_bytes: limit(read.long("retention.bytes")),
         retention_ms: limit(read.long("retention.ms")),
+        ages_from_write: !is_set(layers, "retention.ms"),
         segment_bytes: read.segment_bytes(),
         segment_index_bytes: read.int("segment.index.bytes"),
         segment_jitter_ms: read.long("segment.jitter.ms"),
@@ -217,12 +226,12 @@ pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
 /// Whether the topic or the broker sets [`FLUSH_MESSAGES`].
 #[must_use]
 pub fn has_flush_messages(layers: &ConfigLayers<'_>) -> bool {
-    layers
-        .set_value(
-            ConfigKeyScope::Topic,
-            TopicConfigReader::key(FLUSH_MESSAGES),
-        )
-        .is_some()
+    is_set(layers, FLUSH_MESSAGES)
+}
+
+fn is_set(layers: &ConfigLayers<'_>, name: &str) -> bool {
+    let key = TopicConfigReader::key(name);
+    layers.set_value(ConfigKeyScope::Topic, key).is_some()
 }
 
 /// Checks all overrides of one topic together. [`check_remote`] checks those of tiered storage.

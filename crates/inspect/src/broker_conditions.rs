@@ -63,6 +63,9 @@ pub struct BrokerCondition {
     /// Certificates that expire soon, and CRL files that are unusable or have expired.
     #[serde(default)]
     tls_warnings: Vec<String>,
+    /// Whether retention and compaction wait for the confirmation of restored configs.
+    #[serde(default)]
+    is_cleanup_suspended: bool,
     /// The producer IDs that the broker holds, and their limit.
     pub producer_ids: Option<ProducerIdUsage>,
     /// The stray logs on the broker's disks.
@@ -179,6 +182,20 @@ pub(crate) fn unreported_voters(snapshot: &ClusterSnapshot) -> impl Iterator<Ite
         let why = "its version does not report them";
         UncheckedReport::new(*id, "wrongly configured voters", why).reason()
     })
+}
+
+/// A warning for as long as a metadata restore keeps the restored topics from shrinking.
+pub(crate) fn suspended_cleanup(snapshot: &ClusterSnapshot) -> Option<HealthReason> {
+    let message = "retention and compaction are suspended since the metadata restore, so the restored topics keep growing";
+    let remedy = "check that their retention and cleanup.policy are current, and then run \
+        `kcli config unset broker/default raudal.restore.cleanup.suspended`";
+    let mut conditions = snapshot.conditions.values();
+    conditions
+        .any(|condition| condition.is_cleanup_suspended)
+        .then(|| HealthReason {
+            remedy: Some(remedy.to_owned()),
+            ..HealthReason::new("cleanupSuspended", message.to_owned())
+        })
 }
 
 /// The report with the newest metadata. A broker that is cut off does not learn that it is demoted or fenced.

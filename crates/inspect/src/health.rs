@@ -104,6 +104,7 @@ impl ClusterHealth {
         warnings.extend(stalled_links::shared_addresses(snapshot));
         warnings.extend(broker_conditions::blocked_share_groups(snapshot));
         warnings.extend(broker_conditions::tls_files(snapshot));
+        warnings.extend(broker_conditions::suspended_cleanup(snapshot));
         warnings.extend(crate::unknown_topics::warnings(snapshot));
         reasons.extend(reasons::summary(snapshot, now_ms));
         let partitions = snapshot.partitions();

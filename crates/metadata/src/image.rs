@@ -450,6 +450,12 @@ impl MetadataImage {
 
 /// Who may log in, and who may do what.
 impl MetadataImage {
+    /// Whether both images share their SCRAM credentials and delegation tokens. Equal copies may count as different.
+    #[must_use]
+    pub fn shares_credentials_with(&self, other: &Self) -> bool {
+        self.scram.ptr_eq(&other.scram) && self.tokens.ptr_eq(&other.tokens)
+    }
+
     /// This image with the ACLs, SCRAM credentials, delegation tokens and quotas of `newer`. The result is not the state at
     /// any offset, so it must not be hashed, stored or replayed on.
     #[must_use]

@@ -36,6 +36,7 @@ mod record;
 pub mod recovery;
 mod remote;
 pub mod replay;
+mod replication_factor;
 mod restore;
 mod snapshot;
 mod tiered;
@@ -61,7 +62,8 @@ pub use manifest_counts::ManifestCounts;
 pub use record::v1;
 pub use record::{Kind, MetadataRecord};
 pub use replay::{ReplayError, ReplayErrorKind, replay, replay_more};
-pub use restore::{CounterExhaustedError, relocated, restored};
+pub use replication_factor::AUTOMATIC_REPLICATION_FACTOR_MAX;
+pub use restore::{CounterExhaustedError, RESTORE_SUSPENDS_CLEANUP, relocated, restored};
 pub use snapshot::{snapshot, snapshot_records};
 pub use tiered::{
     DeletedRemoteTopic, PurgeStage, RemoteGeneration, RemoteObjectId, RestoredEnd, TieredState,

@@ -1,7 +1,7 @@
 //! Adjusts a backup's metadata when a new controller quorum is restored from it.
 //!
 //! The lost cluster kept running after the backup: it elected leaders, registered brokers and
-//! allocated producer ids that the backup lacks. So two parts of a backup cannot be used as they
+//! allocated producer ids that the backup lacks. So three parts of a backup cannot be used as they
 //! are:
 //!
 //! - **Counters that only grow** begin beyond whatever the lost cluster can have reached. They are set by the clock: no
@@ -9,6 +9,7 @@
 //!   without a common epoch, too, whether it was taken before the first restore or after it.
 //! - **Leaders and ISRs** are unknown. The brokers report their logs, and [`crate::recovery`]
 //!   elects the leaders.
+//! - **Configs** may delete records that later ones kept, so [`RESTORE_SUSPENDS_CLEANUP`] is set until an operator removes it.
 
 mod bucket;
 
@@ -17,10 +18,13 @@ use std::sync::Arc;
 use types::{BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, TimestampMs, Uuid};
 
 use crate::{
-    ActiveController, BrokerRegistration, MetadataImage, MetadataOffset, PartitionRegistration,
-    TopicImage,
+    ActiveController, BrokerRegistration, ConfigResourceType, MetadataImage, MetadataOffset,
+    PartitionRegistration, TopicImage,
 };
 pub use bucket::relocated;
+
+/// The broker config that keeps retention and compaction away from [restored](TopicImage::may_be_restored) topics.
+pub const RESTORE_SUSPENDS_CLEANUP: &str = "raudal.restore.cleanup.suspended";
 
 /// Where the clock of 32-bit counters begins: 2026-01-01. They count its seconds, which lasts until 2094.
 const CLOCK_BEGINS_MS: TimestampMs = 1_767_225_600_000;
@@ -77,6 +81,9 @@ pub fn restored(
         }
         image.topics.insert(*id, topic);
     }
+    let brokers = image.configs.entry(ConfigResourceType::Broker).or_default();
+    let defaults = brokers.entry("".into()).or_default();
+    defaults.set(RESTORE_SUSPENDS_CLEANUP.into(), Some("true".into()));
     Ok(image)
 }
 
@@ -169,6 +176,15 @@ impl BrokerRegistration {
     }
 }
 
+impl TopicImage {
+    /// Whether the topic comes from a backup, and was not created since.
+    #[must_use]
+    pub fn may_be_restored(&self) -> bool {
+        self.partition(0)
+            .is_some_and(|first| first.may_be_restored())
+    }
+}
+
 impl PartitionRegistration {
     /// Whether the leader epoch is as high as a restore sets it. Elections alone hardly ever get that far.
     #[must_use]
@@ -246,7 +262,8 @@ mod tests {
         assert_eq!(restored.cluster_id(), backup.cluster_id());
         let (then, now) = (backup.topic("t"), restored.topic("t"));
         assert_eq!(then.map(TopicImage::id), now.map(TopicImage::id));
-        assert_eq!(restored.configs, backup.configs);
+        let topics = ConfigResourceType::Topic;
+        assert_eq!(restored.configs.get(&topics), backup.configs.get(&topics));
         assert_eq!(restored.acls, backup.acls);
         assert_eq!(restored.scram, backup.scram);
         assert_eq!(restored.tokens, backup.tokens);

@@ -18,6 +18,8 @@ pub struct LogConfig {
     pub index_interval_bytes: u64,
     /// `retention.ms`: segments whose newest record is older are deleted.
     pub retention_ms: Option<i64>,
+    /// Whether `retention_ms` counts from a segment's last write, if that is later than its newest record.
+    pub ages_from_write: bool,
     /// `retention.bytes`: the oldest segments beyond this size are deleted.
     pub retention_bytes: Option<u64>,
     /// Whether old records are in a bucket. The log then applies no retention by time or size, and deletes segments as
@@ -59,6 +61,7 @@ impl Default for LogConfig {
             segment_index_bytes: 10 << 20,
             index_interval_bytes: 4096,
             retention_ms: Some(WEEK_MS),
+            ages_from_write: false,
             retention_bytes: None,
             is_tiered: false,
             is_durable: false,

@@ -1,6 +1,7 @@
 //! `DescribeConfigs` (32): every key of a resource, its value, and where the value comes from.
 
 use config::describe::{self, DescribedConfig, DescribedSynonym};
+use config::topic::default_min_insync_replicas;
 use config::{ConfigKeyScope, ConfigLayers, Properties, ValueSource};
 use metadata::{ConfigResourceType, MetadataImage};
 use net::server::ServiceReply;
@@ -190,9 +191,20 @@ impl ConfigDescriber<'_> {
                 .flat_map(|set| set.iter().map(|(key, _)| &**key))
         };
         let names_set: Vec<&str> = names(&id).chain(names("")).collect();
-        self.with_layers(ConfigResourceType::Broker, "", |layers| {
+        let mut entries = self.with_layers(ConfigResourceType::Broker, "", |layers| {
             describe::broker(layers, names_set.iter().copied())
-        })
+        });
+        if self.file.get("default.replication.factor").is_none() {
+            let factor = i32::try_from(self.image.default_replication_factor()).unwrap_or(1);
+            for entry in &mut entries {
+                entry.replace_default(&["default.replication.factor"], &factor);
+                entry.replace_default(
+                    &["min.insync.replicas"],
+                    &default_min_insync_replicas(factor),
+                );
+            }
+        }
+        entries
     }
 
     fn all_brokers(&self) -> Vec<DescribedConfig> {

@@ -2,9 +2,9 @@
 
 use config::server::ServerConfig;
 use config::topic::TopicConfig;
-use config::{ConfigLayers, Properties, topic};
+use config::{ConfigLayers, ConfigValue, Properties, topic};
 use metadata::feature::RaudalVersion;
-use metadata::{ConfigResourceType, MetadataImage};
+use metadata::{ConfigResourceType, MetadataImage, RESTORE_SUSPENDS_CLEANUP, TopicImage};
 use types::InternalTopic;
 use types::NodeId;
 
@@ -16,14 +16,25 @@ pub(crate) fn of_topic(config: &ServerConfig, image: &MetadataImage, name: &str)
         name,
         |layers| {
             let mut effective = topic::effective(layers);
-            if !RaudalVersion::of(image).is_durable_by_default()
-                && !topic::has_flush_messages(layers)
-            {
+            let version = RaudalVersion::of(image);
+            if !version.is_durable_by_default() && !topic::has_flush_messages(layers) {
                 effective.flush_messages = topic::FORMER_FLUSH_MESSAGES;
+            }
+            effective.ages_from_write &= version.has_safe_topic_defaults();
+            if is_cleanup_suspended(layers)
+                && InternalTopic::named(name).is_none()
+                && image.topic(name).is_some_and(TopicImage::may_be_restored)
+            {
+                effective.suspend_cleanup();
             }
             effective
         },
     )
+}
+
+/// Whether the configs of a metadata restore still await their confirmation.
+pub(crate) fn is_cleanup_suspended(layers: &ConfigLayers<'_>) -> bool {
+    layers.broker_value(RESTORE_SUSPENDS_CLEANUP) == Some(ConfigValue::Boolean(true))
 }
 
 /// Reads the sources of a topic's configuration on the broker with this file and ID.

@@ -122,6 +122,7 @@ fn log_config(config: &TopicConfig, producer_id_expiration: Duration) -> LogConf
         segment_index_bytes: unsigned(config.segment_index_bytes.into()),
         index_interval_bytes: unsigned(config.index_interval_bytes.into()),
         retention_ms: config.retention_ms.filter(|_| has_retention),
+        ages_from_write: config.ages_from_write,
         retention_bytes: config
             .retention_bytes
             .filter(|_| has_retention)

@@ -6,11 +6,15 @@ use std::sync::Arc;
 use metadata::TieredState;
 use protocol::records::BatchHeader;
 use replication::ReplicaRole;
-use storage::{Log, LogReader, ReadError};
+use storage::{Log, LogReader, ReadError, SegmentTimes};
 use tiering::{ElectedLog, LocalLogView, LocalSegment, LogRepair, RetentionLimits, log_repair};
 use types::{LeaderEpoch, NodeId, Offset, TimestampMs};
 
 use super::{FollowPartitionError, FollowerConnection, Partition};
+
+/// A replica that has caught up wrote its records late. Their timestamps stay in the bucket's manifest, because a restore reports
+/// by them up to when a partition is complete.
+const LATE_WRITE_MS_MAX: TimestampMs = 3_600_000;
 
 /// A leader's log at one moment.
 #[derive(Debug)]
@@ -27,11 +31,21 @@ fn local_view(
     now_ms: TimestampMs,
 ) -> Result<LocalLogView, storage::Error> {
     let summaries = log.segment_summaries()?;
+    let ages_from_write = log.config().ages_from_write;
+    let newest_ms = |times: SegmentTimes| {
+        let (by_records, by_write) = (times.newest(now_ms), times.aged_from_write().newest(now_ms));
+        let is_backdated = by_write.saturating_sub(by_records) > LATE_WRITE_MS_MAX;
+        if ages_from_write && is_backdated {
+            by_write
+        } else {
+            by_records
+        }
+    };
     let segments = summaries.iter().map(|summary| LocalSegment {
         base_offset: summary.base_offset,
         end_offset: summary.end_offset,
         bytes: summary.bytes,
-        newest_ms: summary.times.newest(now_ms),
+        newest_ms: newest_ms(summary.times),
     });
     Ok(LocalLogView {
         start_offset: log.log_start_offset(),

@@ -43,7 +43,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("remote.log.delete.on.disable", "Must be true to disable remote.storage.enable, which deletes the topic's records from the bucket. On __consumer_offsets, __share_group_state and _schemas, it turns off the automatic copy."),
     ("remote.storage.enable", "Whether closed segments are uploaded to the bucket (tiered storage). A compacted topic is copied for a restore, and keeps its whole log on disk."),
     ("retention.bytes", "The size of a partition above which its oldest segments are deleted. -1 means no size limit."),
-    ("retention.ms", "The retention time. A segment is deleted when its newest record is older than this. -1 means no time limit."),
+    ("retention.ms", "The retention time. A segment is deleted when its newest record is older than this. -1 means no time limit. While neither this key nor a broker default is set, a record's age counts from its write at the earliest (from level 15 of raudal.version)."),
     ("segment.bytes", "The size at which the active segment is closed and a new one is rolled. Retention applies to closed segments."),
     ("segment.index.bytes", "The maximum size of a segment's offset index. A new segment is rolled when the index is full."),
     ("segment.jitter.ms", "The maximum random time that is subtracted from segment.ms, so that segments do not all roll at once."),

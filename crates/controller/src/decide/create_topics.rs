@@ -14,7 +14,7 @@ use types::{NodeId, PartitionIndex, TopicId, is_internal_topic};
 use super::effective::topic_configs;
 use super::fields::{id_bytes, new_uuid};
 use super::placement::{self, ReplicaAssignmentError};
-use super::topic_name::INTERNAL_REPLICATION_FACTOR;
+
 use super::{
     ControllerResult, ControllerSettings, ResultsByTopic, TopicNameError, check_topic_name,
     tiered_configs, topic_policy,
@@ -277,7 +277,10 @@ fn automatic(
         -1 if is_internal_topic(&topic.name) => {
             internal_replication_factor(image, &topic.name).map_err(CreateTopicError::Placement)?
         }
-        -1 => usize::try_from(settings.default_replication_factor).unwrap_or(0),
+        -1 => match settings.default_replication_factor {
+            Some(factor) => usize::try_from(factor).unwrap_or(0),
+            None => image.default_replication_factor(),
+        },
         factor => usize::try_from(factor).unwrap_or(0),
     };
     if factor == 0 {
@@ -289,16 +292,14 @@ fn automatic(
         .map_err(CreateTopicError::Placement)
 }
 
-/// A small cluster starts with fewer replicas, and adds more as brokers join. Brokers that are down count, because fewer
-/// replicas would also lower `min.insync.replicas`.
+/// A small cluster starts with fewer replicas, and adds more as brokers join.
 fn internal_replication_factor(
     image: &MetadataImage,
     topic: &str,
 ) -> Result<usize, ReplicaAssignmentError> {
-    let usable = || image.brokers().filter(|broker| !broker.is_cordoned());
-    let staying = usable().filter(|broker| !image.is_leaving(broker.id));
-    let factor = staying.count().clamp(1, INTERNAL_REPLICATION_FACTOR);
-    let live = usable().filter(|broker| broker.is_live()).count();
+    let factor = image.automatic_replication_factor();
+    let usable = image.brokers().filter(|broker| !broker.is_cordoned());
+    let live = usable.filter(|broker| broker.is_live()).count();
     let min_isr = image.min_insync_replicas(topic, factor);
     // The topic would accept no writes until particular brokers return, which may be gone for good.
     if live < min_isr {

@@ -1,6 +1,6 @@
 //! `AlterUserScramCredentials`: sets and deletes SCRAM credentials.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::Str;
@@ -11,6 +11,7 @@ use security::sasl::Hash;
 use security::sasl::scram::{ITERATIONS_MAX, ITERATIONS_MIN, StoredScramCredential};
 
 use super::ControllerResult;
+use super::tokens::remove_tokens_of;
 
 /// How many users one request can change.
 const USERS_MAX: usize = 10_000;
@@ -72,7 +73,20 @@ pub fn alter_scram(
         };
         results.insert(user.clone(), result);
     }
-    let records: Vec<MetadataRecord> = results.values().flatten().cloned().collect();
+    let mut records: Vec<MetadataRecord> = results.values().flatten().cloned().collect();
+    // A delegation token would keep the access of a user who has lost the last credential.
+    let has_one_credential = |user: &str| {
+        let has = |hash| image.scram_credential(hash, user).is_some();
+        has(Hash::Sha256) != has(Hash::Sha512)
+    };
+    let deleted_users: BTreeSet<&str> = (request.deletions.iter())
+        .filter(|deletion| results.get(&deletion.name).is_some_and(Result::is_ok))
+        .map(|deletion| &*deletion.name)
+        .filter(|user| has_one_credential(user))
+        .collect();
+    if !deleted_users.is_empty() {
+        records.extend(remove_tokens_of(image, &deleted_users));
+    }
     let results = results.into_iter();
     ControllerResult {
         records,

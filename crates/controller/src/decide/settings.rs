@@ -8,8 +8,8 @@ use security::sasl::scram::StoredScramCredential;
 pub struct ControllerSettings {
     /// `num.partitions`: the number of partitions of a topic that is created without one.
     pub num_partitions: i32,
-    /// `default.replication.factor`: the number of replicas of a topic that is created without one.
-    pub default_replication_factor: i16,
+    /// `default.replication.factor`, if it is set: the number of replicas of a topic that is created without one.
+    pub default_replication_factor: Option<i16>,
     /// `delete.topic.enable`.
     pub delete_topic_enable: bool,
     /// How many partitions one request can create. Kafka's limit is 10,000.
@@ -48,7 +48,8 @@ impl ControllerSettings {
         let quotas = &server.mutation_quotas;
         Self {
             num_partitions: server.topics.num_partitions,
-            default_replication_factor: i16::try_from(factor).unwrap_or(i16::MAX),
+            default_replication_factor: (server.properties.get("default.replication.factor"))
+                .map(|_| i16::try_from(factor).unwrap_or(i16::MAX)),
             delete_topic_enable: server.topics.delete_topic_enable,
             partitions_per_request_max: Self::PARTITIONS_PER_REQUEST_MAX,
             elections: server.elections.clone(),

@@ -304,7 +304,7 @@ pub(crate) fn nodes(ids: &[i32]) -> Vec<NodeId> {
 pub(crate) fn settings() -> ControllerSettings {
     ControllerSettings {
         num_partitions: 1,
-        default_replication_factor: 1,
+        default_replication_factor: Some(1),
         delete_topic_enable: true,
         partitions_per_request_max: ControllerSettings::PARTITIONS_PER_REQUEST_MAX,
         elections: elections(),

@@ -1,5 +1,6 @@
 //! Delegation tokens: passwords with which clients log in as another user, for a while.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -181,6 +182,17 @@ pub fn expire_token(
 pub fn remove_expired_tokens(image: &MetadataImage, now_ms: TimestampMs) -> Vec<MetadataRecord> {
     let expired = image.tokens().filter(|token| token.has_expired(now_ms));
     expired.map(|token| removal(token)).collect()
+}
+
+/// The records that remove the tokens of these owners.
+pub(super) fn remove_tokens_of(
+    image: &MetadataImage,
+    owners: &BTreeSet<&str>,
+) -> Vec<MetadataRecord> {
+    let owned = image
+        .tokens()
+        .filter(|token| owners.contains(token.owner.name()));
+    owned.map(|token| removal(token)).collect()
 }
 
 fn changed(

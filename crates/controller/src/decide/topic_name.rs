@@ -45,9 +45,6 @@ pub fn check_topic_name(name: &str) -> Result<(), TopicNameError> {
     Ok(())
 }
 
-/// The number of replicas of an internal topic, once there are enough brokers.
-pub(super) const INTERNAL_REPLICATION_FACTOR: usize = 3;
-
 /// The name as it appears in an error message: shortened if it is very long.
 fn shortened(name: &str) -> String {
     const SHOWN_CHARS: usize = LEN_MAX + 1;

@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use metadata::{
-    ConfigResourceType, MetadataImage, MetadataRecord, PartitionRegistration, TopicImage, derive,
+    AUTOMATIC_REPLICATION_FACTOR_MAX, ConfigResourceType, MetadataImage, MetadataRecord,
+    PartitionRegistration, TopicImage, derive,
 };
 use types::{
     NodeId, OFFSETS_TOPIC, PartitionIndex, SCHEMAS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC,
@@ -16,7 +17,7 @@ use super::partition_change::with_accepted_loss;
 use super::partition_change::{change, unclean_change};
 use super::placement;
 use super::reassignments::{completed, grown, settle_elr, with_replicas};
-use super::topic_name::INTERNAL_REPLICATION_FACTOR;
+
 use super::{ControllerSettings, DamagedReplicas, LogReports};
 
 /// How many partitions one round changes at most. The next round continues.
@@ -112,12 +113,12 @@ pub fn grow_internal_topics(
                 settle_elr(image, topic.name(), &mut next);
                 records.extend(change(topic.id(), index, partition, &next));
             }
-            let is_small = partition.replicas.len() < INTERNAL_REPLICATION_FACTOR;
+            let is_small = partition.replicas.len() < AUTOMATIC_REPLICATION_FACTOR_MAX;
             // Without a leader, there is no replica to copy from.
             if !is_small || partition.is_reassigning() || !partition.is_online() {
                 continue;
             }
-            let wanted = INTERNAL_REPLICATION_FACTOR - partition.replicas.len();
+            let wanted = AUTOMATIC_REPLICATION_FACTOR_MAX - partition.replicas.len();
             let more = placement::more_replicas(image, &partition.replicas, wanted, random);
             if !more.is_empty() {
                 let next = grown(image, partition, &more);
@@ -140,7 +141,7 @@ fn end_stalled_growth(
     // An operator's reassignment is pinned.
     let is_growing = partition.is_reassigning()
         && partition.removing_replicas.is_empty()
-        && partition.replicas.len() <= INTERNAL_REPLICATION_FACTOR
+        && partition.replicas.len() <= AUTOMATIC_REPLICATION_FACTOR_MAX
         && !partition.is_pinned;
     let can_catch_up = |id: &NodeId| {
         !partition.isr.contains(id)

@@ -160,7 +160,7 @@ pub(super) fn client(controllers: &[(i32, PeerConnector)]) -> ControllerClient {
 fn settings() -> ControllerSettings {
     ControllerSettings {
         num_partitions: 1,
-        default_replication_factor: 1,
+        default_replication_factor: Some(1),
         delete_topic_enable: true,
         partitions_per_request_max: ControllerSettings::PARTITIONS_PER_REQUEST_MAX,
         elections: crate::decide::testing::elections(),

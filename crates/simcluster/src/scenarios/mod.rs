@@ -28,6 +28,7 @@ mod quorum;
 mod recovery;
 mod repair;
 mod replicas;
+mod safe_defaults;
 mod shares;
 mod stale_metadata;
 mod startup;
@@ -63,6 +64,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         repair::ALL,
         outages::ALL,
         replicas::ALL,
+        safe_defaults::ALL,
         stale_metadata::ALL,
         startup::ALL,
         groups::ALL,

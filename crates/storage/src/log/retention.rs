@@ -61,6 +61,15 @@ impl SegmentTimes {
         now.expiry_ms.saturating_sub(self.newest(now.cluster_ms)) > retention_ms
     }
 
+    /// The same times, if no record counts as older than its write.
+    #[must_use]
+    pub fn aged_from_write(self) -> Self {
+        Self {
+            largest_timestamp: self.largest_timestamp.max(Some(self.modified)),
+            ..self
+        }
+    }
+
     /// The largest timestamp. If that is far in the future, the time of the last write instead, because a single such
     /// record must not keep the segment for ever (KAFKA-18929). Otherwise the timestamp counts, because the clock may
     /// have been behind at the last write.
@@ -260,7 +269,10 @@ impl Log {
             .map_or(Offset::MAX, |lost| lost.start);
         let mut failed = None;
         let count = self.count_while(|i, segment| match SegmentTimes::of(segment) {
-            Ok(times) => {
+            Ok(mut times) => {
+                if self.config.ages_from_write {
+                    times = times.aged_from_write();
+                }
                 times.are_older_than(limit_ms, now)
                     && self.end_of(i) <= high_watermark.min(lost_from)
             }

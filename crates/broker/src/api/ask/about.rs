@@ -6,6 +6,7 @@ use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde_json::{Value, json};
 
 use super::{Asking, share_blocked};
+use crate::metadata_cache::configs::is_cleanup_suspended;
 use crate::peers::address_of;
 
 /// Every client may know where else it can open the console: it needs that when a broker dies.
@@ -63,6 +64,7 @@ fn condition(asking: &Asking) -> Value {
         "tlsWarnings": net::tls::file_warnings(state.core.clock.wall_ms()),
         "producerIds": producer_ids(asking),
         "strayLogs": stray_logs(asking),
+        "isCleanupSuspended": state.core.with_broker_layers(&image, is_cleanup_suspended),
         "quorumConfig": quorum_config(&state.core.config.quorum),
     })
 }

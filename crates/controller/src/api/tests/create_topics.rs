@@ -143,7 +143,7 @@ fn every_version_says_that_a_topic_was_created() {
 fn counts_of_minus_one_are_the_controllers_defaults() {
     let mut cluster = Cluster::of(3);
     cluster.settings.num_partitions = 6;
-    cluster.settings.default_replication_factor = 2;
+    cluster.settings.default_replication_factor = Some(2);
     let response = cluster.ask(7, &request(vec![topic("t", -1, -1)]));
     let result = only(&response);
     assert_eq!((result.num_partitions, result.replication_factor), (6, 2));

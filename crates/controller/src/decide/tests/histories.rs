@@ -82,7 +82,7 @@ proptest! {
     ) {
         let mut cluster = Cluster::of(3);
         cluster.settings.num_partitions = 2;
-        cluster.settings.default_replication_factor = 2;
+        cluster.settings.default_replication_factor = Some(2);
         let mut epochs = Epochs::default();
         for entry in requests.chunks(per_entry) {
             let before = cluster.image.clone();

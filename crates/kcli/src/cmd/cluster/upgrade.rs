@@ -32,6 +32,9 @@ const DURABLE_SINCE: i16 = 15;
 const DURABILITY_NOTE: &str = "from raudal.version 15 on, records are synced to disk before they are acknowledged, which adds about one disk \
     write to their latency, and each log directory gets a journal of up to 128 MiB. To keep the former behaviour, set flush.messages above 1 on \
     a topic, or log.flush.interval.messages on the brokers; internal topics follow only their own flush.messages";
+const DEFAULTS_NOTE: &str = "two more defaults of raudal.version 15 can need more disk. Without default.replication.factor, a new topic gets one \
+    replica for each broker, up to 3. Without a retention time, a record is kept for seven days after its write, even if its timestamp is older. \
+    To keep the former behaviour, set default.replication.factor=1 and log.retention.hours=168";
 /// Kafka's upgrade type that never lowers a level.
 const UPGRADE: i8 = 1;
 /// How long one broker may take to say what it supports.
@@ -77,6 +80,7 @@ pub(super) async fn run(context: &CommandContext) -> Result {
     };
     if steps.iter().any(|step| step.reaches(DURABLE_SINCE)) {
         context.remark(&format!("note: {DURABILITY_NOTE}"));
+        context.remark(&format!("note: {DEFAULTS_NOTE}"));
     }
     if context.is_dry_run {
         return items::finish(context, "FEATURE", &all("would be upgraded"));

@@ -5,7 +5,7 @@ pub(super) mod elections;
 pub(super) mod epoch_starts;
 pub(super) mod history;
 pub(super) mod power_failure;
-mod steps;
+pub(super) mod steps;
 pub(super) mod stray_deletion;
 pub(super) mod strays;
 pub(super) mod unwritable_state;

@@ -108,7 +108,7 @@ pub(super) async fn delete_before(topic: &TrackedTopic, start: Offset) -> Result
 }
 
 /// Waits for a leader that lists the offset.
-pub(super) async fn list_offset(guarantee: &str, topic: &TrackedTopic, spec: OffsetSpec) -> Offset {
+pub(crate) async fn list_offset(guarantee: &str, topic: &TrackedTopic, spec: OffsetSpec) -> Offset {
     within(guarantee, 30, async || {
         let listed = topic
             .admin

@@ -66,6 +66,20 @@ fn an_idle_log_is_emptied_in_the_end_and_keeps_its_offsets() {
 }
 
 #[test]
+fn old_records_can_age_from_their_write_also_after_a_restart() {
+    let mut bench = Bench::new();
+    bench.config.retention_ms = Some(HOUR_MS);
+    bench.config.ages_from_write = true;
+    let mut log = bench.create();
+    let past = NOW_MS - 1000 * HOUR_MS;
+    log.append_as_leader(&[batch_at(1, past)], EPOCH).unwrap();
+    assert_eq!(delete(&mut log, 1, NOW_MS + HOUR_MS), []);
+    let mut log = bench.reopen(log);
+    assert_eq!(delete(&mut log, 1, NOW_MS + HOUR_MS), []);
+    assert_eq!(delete(&mut log, 1, NOW_MS + HOUR_MS + 1), [0]);
+}
+
+#[test]
 fn a_record_from_the_future_does_not_pin_its_segment() {
     let mut bench = Bench::new();
     bench.config.retention_ms = Some(HOUR_MS);
