@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::ops::Range;
 
+use coordinator::IdleGroupEviction;
 use events::{Author, Event, EventCode, EventSubject, Severity, bounded_name};
 use registry::{SubjectChange, SubjectChangeKind};
 use serde_json::{Value, json};
@@ -70,6 +71,17 @@ pub(crate) fn share_state_lost(partition: &TopicPartition, group: &str, offset: 
         &message,
         details,
     )
+}
+
+pub(crate) fn offsets_evicted(eviction: &IdleGroupEviction) -> Event {
+    let (group, count) = (bounded_name(&eviction.group), eviction.offset_count);
+    let message = format!(
+        "{count} offsets of this idle group were deleted because of \
+         raudal.offsets.idle.groups.max; its consumers will start at auto.offset.reset"
+    );
+    let details = json!({ "count": count, "idleSince": eviction.idle_since_ms });
+    let about = EventSubject::Other("group", &group);
+    Event::new(EventCode::OffsetsEvicted, about, message, details)
 }
 
 /// A follower has dropped the records from `to` up to `from` (exclusive).

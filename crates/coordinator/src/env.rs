@@ -1,10 +1,11 @@
 //! The inputs and outputs of a group's decision.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metadata::MetadataImage;
 use protocol::Str;
-use types::{Offset, PartitionIndex, TopicId, Uuid};
+use types::{Offset, PartitionIndex, TimestampMs, TopicId, Uuid};
 
 use crate::record::{GroupId, GroupRecord};
 use crate::request::GroupResponse;
@@ -89,6 +90,8 @@ pub struct CoordinatorResult {
     pub(crate) answers: Vec<(GroupId, RequestId, GroupResponse)>,
     /// They start once the batch is committed.
     pub(crate) operations: Vec<ShareStateOperation>,
+    /// They start once the batch is appended. If a report waited for the commit, a failover could lose it.
+    pub(crate) actions: Vec<GroupShardAction>,
 }
 
 impl CoordinatorResult {
@@ -101,6 +104,29 @@ impl CoordinatorResult {
     pub fn answer(&mut self, group: &GroupId, token: RequestId, answer: GroupResponse) {
         self.answers.push((Arc::clone(group), token, answer));
     }
+}
+
+/// What a [`GroupShard`](crate::GroupShard) leaves to the broker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum GroupShardAction {
+    /// Call the share coordinator.
+    ShareState(ShareStateOperation),
+    /// Request the log start offsets of these partitions from their leaders, and pass those that arrive to
+    /// [`GroupShard::on_log_start_offsets`](crate::GroupShard::on_log_start_offsets).
+    FetchLogStartOffsets(BTreeSet<(TopicId, PartitionIndex)>),
+    /// Report the eviction to the operator.
+    ReportEviction(IdleGroupEviction),
+}
+
+/// Offsets of an idle group were deleted because of `raudal.offsets.idle.groups.max`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IdleGroupEviction {
+    /// The group.
+    pub group: GroupId,
+    /// When it last had a member or a commit.
+    pub idle_since_ms: TimestampMs,
+    /// The number of deleted offsets.
+    pub offset_count: usize,
 }
 
 /// Calls to the share coordinator that the broker makes for a [`GroupShard`](crate::GroupShard), while it holds the lease of

@@ -48,10 +48,11 @@ pub mod transaction;
 pub use by_topic::by_topic;
 pub use env::{
     CommitterIdentity, CoordinatorResult, DescribableTopics, GroupCall, GroupCaller,
-    GroupEnvironment, ShareStateOperation, ShareStateOperationKind,
+    GroupEnvironment, GroupShardAction, IdleGroupEviction, ShareStateOperation,
+    ShareStateOperationKind,
 };
 pub use group::{CoordinatedGroup, GroupEmptiness};
-pub use offsets::{GroupOffsetPosition, OffsetMetadataManager};
+pub use offsets::{GroupOffsetPosition, LogStartOffsets, OffsetMetadataManager};
 pub use partitioner::{GroupPartitioner, OFFSETS_TOPIC};
 pub use record::{
     ConsumerGroupPart, GroupId, GroupRecord, ReplayMode, ShareGroupPart, StreamsGroupPart,

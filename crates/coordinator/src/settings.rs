@@ -146,6 +146,9 @@ pub struct GroupCoordinatorConfig {
     pub commit_timeout: Duration,
     /// `offsets.retention.minutes`.
     pub offsets_retention: Duration,
+    /// `raudal.offsets.idle.groups.max`. `None` if `offsets.retention.minutes` is set: offsets then expire even if they
+    /// are within the log.
+    pub idle_groups_max: Option<usize>,
     /// `offsets.retention.check.interval.ms`.
     pub offsets_retention_check_interval: Duration,
     /// Largest batch, in bytes, that one step may write. Larger ones are refused before they are decided.
@@ -182,6 +185,7 @@ impl Default for GroupCoordinatorConfig {
             offset_metadata_max_bytes: 4096,
             commit_timeout: Duration::from_secs(5),
             offsets_retention: Duration::from_hours(24 * 7),
+            idle_groups_max: None,
             offsets_retention_check_interval: Duration::from_mins(10),
             batch_bytes_max: 16 * 1024 * 1024,
             pause_grace: Duration::from_secs(5),

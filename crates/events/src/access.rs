@@ -39,9 +39,7 @@ fn may_see(authorizer: Authorizer<'_>, event: &Event) -> bool {
         EventSubject::Topic(name) | EventSubject::Partition(name, _) => {
             authorizer.authorize(operation, ResourceKind::Topic, name)
         }
-        EventSubject::Other("group", name) => {
-            authorizer.authorize(operation, ResourceKind::Group, name)
-        }
+        EventSubject::Other("group", name) => authorize_if_named(ResourceKind::Group, Some(name)),
         EventSubject::Other("subject", _) => {
             let topic = event.details.get("topic").and_then(|topic| topic.as_str());
             authorize_if_named(ResourceKind::Topic, topic)

@@ -88,6 +88,7 @@ codes! {
     LogSetAside "logSetAside" Warning false "A broker set aside a corrupt log, or one of which it is not a replica.";
     LogTruncated "logTruncated" Warning false "A follower truncated its log to match the leader's.";
     LogsRecovered "logsRecovered" Warning false "A broker recovered its logs after an unclean shutdown.";
+    OffsetsEvicted "offsetsEvicted" Warning false "The committed offsets of an idle group were deleted, because there were too many idle groups.";
     PartitionsAdded "partitionsAdded" Info true "Partitions were added to a topic.";
     QuotaChanged "quotaChanged" Info true "A quota was set, changed or removed.";
     ReassignmentStarted "reassignmentStarted" Info true "A partition reassignment started.";

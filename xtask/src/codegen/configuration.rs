@@ -149,7 +149,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         &["errors.deadletterqueue.", "group.share.", "share."],
     ),
     ("Streams groups", &["group.streams."]),
-    ("Consumer groups", &["group.", "offset"]),
+    ("Consumer groups", &["group.", "offset", "raudal.offsets."]),
     ("Transactions", &["transaction"]),
     (
         "Topic creation and topic defaults",
@@ -183,10 +183,26 @@ const GROUPS: &[(&str, &[&str])] = &[
 ];
 
 /// Defaults that are no fixed value.
-const COMPUTED: &[(&str, &str)] = &[(
-    "min.insync.replicas",
-    "half the replication factor, rounded up",
-)];
+const COMPUTED: &[(&str, &str)] = &[
+    (
+        "default.replication.factor",
+        "the number of brokers, up to 3",
+    ),
+    ("log.dir", "as for `log.dirs`"),
+    ("log.dirs", "depends on the properties file"),
+    (
+        "min.insync.replicas",
+        "half the replication factor, rounded up",
+    ),
+    (
+        "offsets.retention.minutes",
+        "7 days, and longer within the log",
+    ),
+    (
+        "raudal.auto.create.cluster.enable",
+        "only if all voters are empty",
+    ),
+];
 
 /// The text of the page.
 pub(super) fn page() -> Result<String> {

@@ -68,6 +68,7 @@ export default {
     `${each(name, count)}: a broker that is not a replica set its log aside as stray`,
   logTruncated: (name, count) => `${each(name, count)}: a follower truncated its log to match the leader’s`,
   logsRecovered: name => `Broker ${name} recovered its logs after an unclean shutdown`,
+  offsetsEvicted: name => `The offsets of idle group ${name} were deleted`,
   partitionsAdded: (name, _, it) => `${name}: partitions ${it.before} → ${it.after}`,
   quotaChanged: change,
   reassignmentStarted: (name, count) => `Reassignment started for ${each(name, count)}`,

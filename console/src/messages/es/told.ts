@@ -66,6 +66,7 @@ const es: Record<keyof typeof en, Tell> = {
   logTruncated: (name, count) =>
     `${each(name, count)}: una réplica trunca su log para igualarlo al del líder`,
   logsRecovered: name => `El broker ${name} recupera sus logs tras una caída`,
+  offsetsEvicted: name => `Se borran los offsets del grupo inactivo ${name}`,
   partitionsAdded: (name, _, it) => `${name}: particiones ${it.before} → ${it.after}`,
   quotaChanged: change,
   reassignmentStarted: (name, count) => `Empieza la reasignación de ${each(name, count)}`,

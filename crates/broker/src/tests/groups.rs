@@ -1,6 +1,7 @@
 //! Groups on one broker. The test is the controller, the other replicas and the clients.
 
 mod duress;
+mod idle;
 mod lag;
 mod moving;
 mod wrong_clock;

@@ -32,7 +32,7 @@ async fn list_offsets(
     client.call(&request, version).await.topics[0].partitions[0].clone()
 }
 
-async fn delete_records(client: &Client, topic: &str, offset: i64) -> (i16, i64) {
+pub(super) async fn delete_records(client: &Client, topic: &str, offset: i64) -> (i16, i64) {
     let request = DeleteRecordsRequest {
         topics: vec![DeleteRecordsTopic {
             name: topic.into(),

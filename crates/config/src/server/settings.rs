@@ -330,8 +330,10 @@ settings! {
         offsets_commit_timeout: Duration = "offsets.commit.timeout.ms",
         /// Bytes per read while a partition of the topic is loaded.
         offsets_load_buffer_size: i32 = "offsets.load.buffer.size",
-        /// How long the offsets of a group without members are kept.
+        /// How long the offsets of a group without members are kept. Unless the key is set, this is a minimum.
         offsets_retention_minutes: i64 = "offsets.retention.minutes",
+        /// The groups of one partition of the topic that keep offsets for longer.
+        idle_groups_max: i32 = "raudal.offsets.idle.groups.max",
         /// Time between two checks for expired offsets.
         offsets_retention_check_interval: Duration = "offsets.retention.check.interval.ms",
         /// Partitions of the topic. Used only when the topic is created.

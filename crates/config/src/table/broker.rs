@@ -267,6 +267,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     int("raudal.metrics.offsets.max").default("10000").at_least(0),
     int("raudal.metrics.partitions.max").default("10000").at_least(0),
     int("raudal.metrics.topics.max").default("1000").at_least(0),
+    int("raudal.offsets.idle.groups.max").default("200").at_least(0),
     string("raudal.otel.endpoint"),
     password("raudal.otel.headers"),
     int("raudal.otel.interval.ms").default("60000").at_least(100),

@@ -12,12 +12,13 @@
 //! Invariants:
 //!
 //! - An offset belongs to one creation of its topic: another topic of the same name does not inherit it.
-//! - Of a topic that is gone, or whose group has been empty for as long as offsets are retained, it is
-//!   swept away (see [`sweep`]); not of a topic that members read.
+//! - The [`sweep`] deletes it if its topic is gone or it has expired, but never while members read the topic.
+//! - Without `offsets.retention.minutes`, it expires only below the log start offset, or by an eviction that is reported.
 
 mod commit;
 mod committed;
 mod delete;
+mod expiry;
 mod fetch;
 mod pending;
 mod sweep;
@@ -36,7 +37,9 @@ use protocol::records::Outcome;
 use types::{Offset, PartitionIndex, ProducerId, TimestampMs, TopicId};
 
 pub(crate) use self::committed::OffsetAndMetadata;
+pub use self::expiry::LogStartOffsets;
 use self::pending::PendingTxnOffsets;
+use self::sweep::SweepProgress;
 pub(crate) use self::sweep::timer as sweep_timer;
 use crate::record::{GroupId, GroupRecord};
 
@@ -65,8 +68,9 @@ pub struct OffsetMetadataManager {
     /// Without empty maps inside.
     groups: BTreeMap<GroupId, Topics>,
     pending: PendingTxnOffsets,
-    /// Where the sweep that is under way goes on: with the first group after this one. Soft state.
-    swept: Option<GroupId>,
+    sweep: SweepProgress,
+    /// For the next periodic sweep. Not stored.
+    pub(crate) log_starts: LogStartOffsets,
     /// When the next periodic sweep is due. An earlier one, after a topic was deleted, leaves empty groups alone.
     pub(crate) periodic_sweep_at: std::time::Duration,
 }

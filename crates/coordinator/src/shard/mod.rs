@@ -24,11 +24,12 @@ use types::{ErrorCode, Offset, PartitionIndex, ProducerIdAndEpoch};
 use self::dispatch::{GroupState, with_group};
 use self::shard_record::ShardRecord;
 use crate::env::{
-    CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment, ShareStateOperation,
+    CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment, GroupShardAction,
+    ShareStateOperation,
 };
 use crate::group::CoordinatedGroup;
 use crate::handover::HandoverCompleteRecord;
-use crate::offsets::{self, OffsetMetadataManager};
+use crate::offsets::{self, LogStartOffsets, OffsetMetadataManager};
 use crate::partitioner::{GroupPartitioner, OFFSETS_TOPIC};
 use crate::record::{GroupId, GroupRecord, ReplayMode};
 use crate::records::CoordinatorRecordError;
@@ -89,7 +90,7 @@ impl CoordinatorShard for GroupShard {
 
     type Request<'a> = (&'a GroupCaller, &'a GroupRequest);
     type Response = GroupResponse;
-    type Action<'a> = ShareStateOperation;
+    type Action<'a> = GroupShardAction;
     type Settings = GroupCoordinatorConfig;
 
     fn partition_for(image: &MetadataImage, group_id: &str) -> Option<PartitionIndex> {
@@ -266,7 +267,7 @@ impl CoordinatorShard for GroupShard {
     ) -> Result<(), AppendFailed> {
         let is_committed = |(offset, _): &mut (Offset, _)| *offset <= high_watermark;
         while let Some((_, operation)) = self.operations.pop_front_if(is_committed) {
-            step.writer.perform(operation);
+            step.writer.perform(GroupShardAction::ShareState(operation));
         }
         Ok(())
     }
@@ -381,6 +382,9 @@ impl GroupShard {
         for operation in out.operations {
             self.operations.push_back((self.written_to, operation));
         }
+        for action in out.actions {
+            step.writer.perform(action);
+        }
         records.for_each(|record| self.apply(record, ReplayMode::Live));
         for (group, id, response) in out.answers {
             step.respond(&group, id, response);
@@ -426,6 +430,11 @@ impl GroupShard {
         {
             step.on_written(&group, end_offset);
         }
+    }
+
+    /// The result of [`GroupShardAction::FetchLogStartOffsets`].
+    pub fn on_log_start_offsets(&mut self, log_starts: LogStartOffsets) {
+        self.offsets.log_starts = log_starts;
     }
 
     /// Whether the operation's group still waits for its result.

@@ -7,8 +7,7 @@ use coordinator::runtime::{
     ShardRuntime,
 };
 use coordinator::{
-    GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard,
-    ShareStateOperation,
+    GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard, GroupShardAction,
 };
 use divan::counter::ItemsCount;
 use divan::{Bencher, bench};
@@ -60,7 +59,7 @@ impl PartitionWriter<GroupShard> for CountingWriter {
         unreachable!("no append fails");
     }
 
-    fn perform(&mut self, _: ShareStateOperation) {
+    fn perform(&mut self, _: GroupShardAction) {
         unreachable!("there is no share group");
     }
 }

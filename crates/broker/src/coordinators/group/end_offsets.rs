@@ -1,4 +1,4 @@
-//! Fetches the high watermarks or log start offsets of partitions from their leaders, for share groups.
+//! Fetches the high watermarks or log start offsets of partitions from their leaders.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -29,13 +29,12 @@ pub(super) async fn fetch(
     fetch_at(state, partitions, LATEST).await
 }
 
-/// The log start offset, if the leader responds with it.
-pub(super) async fn fetch_start(
+/// The log start offsets of the partitions whose leaders respond with one.
+pub(super) async fn fetch_starts(
     state: &BrokerCoordinators,
-    partition: (TopicId, PartitionIndex),
-) -> Option<Offset> {
-    let mut offsets = fetch_at(state, std::iter::once(partition), EARLIEST).await;
-    offsets.remove(&partition)
+    partitions: impl Iterator<Item = (TopicId, PartitionIndex)>,
+) -> HashMap<(TopicId, PartitionIndex), Offset> {
+    fetch_at(state, partitions, EARLIEST).await
 }
 
 async fn fetch_at(

@@ -1,5 +1,6 @@
 //! The group coordinator: [`GroupShard`] on the [`CoordinatorRuntime`], for `__consumer_offsets`.
 
+mod actions;
 pub(crate) mod end_offsets;
 mod moving;
 mod settings;
@@ -20,8 +21,8 @@ use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{Semaphore, oneshot};
 use types::{ErrorCode, LeaderEpoch, PartitionIndex};
 
+use self::actions::GroupActionQueue;
 pub(crate) use self::moving::MovedGroupsService;
-use self::share_operations::ShareOperationQueue;
 use super::runtime::{CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
 use crate::broker_core::BrokerCore;
 use crate::partition::{Partition, PartitionAppendInfo, VerificationGuard};
@@ -78,23 +79,21 @@ pub(crate) struct GroupCoordinator {
     pub(crate) runtime: Arc<CoordinatorRuntime<GroupShard>>,
     /// Held while moved groups are read for another partition.
     handing_over: Arc<Semaphore>,
-    share_operations: Arc<ShareOperationQueue>,
+    actions: Arc<GroupActionQueue>,
 }
 
 impl GroupCoordinator {
     pub(crate) fn new(core: &Arc<BrokerCore>) -> Arc<Self> {
-        let share_operations = Arc::<ShareOperationQueue>::default();
-        let queue = Arc::clone(&share_operations);
+        let actions = Arc::<GroupActionQueue>::default();
+        let queue = Arc::clone(&actions);
         let hooks = CoordinatorHooks::<GroupShard> {
-            perform: Some(Box::new(move |shard, operation| {
-                queue.push(shard, operation);
-            })),
+            perform: Some(Box::new(move |shard, action| queue.push(shard, action))),
             reconfigure: |config, image, delta| {
                 settings::are_concerned(delta).then(|| settings::of(config, image))
             },
             tasks: &[
                 |state| Box::pin(state.groups.copy_moved()),
-                |state| Box::pin(share_operations::run(state)),
+                |state| Box::pin(actions::run(state)),
             ],
             ..CoordinatorHooks::default()
         };
@@ -102,7 +101,7 @@ impl GroupCoordinator {
         Arc::new(Self {
             runtime: CoordinatorRuntime::new(core, topic(&core.config), settings, hooks),
             handing_over: Arc::new(Semaphore::new(1)),
-            share_operations,
+            actions,
         })
     }
 

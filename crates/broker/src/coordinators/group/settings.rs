@@ -82,6 +82,8 @@ pub(super) fn of_file(config: &ServerConfig) -> GroupCoordinatorConfig {
         offset_metadata_max_bytes: count(offsets.offset_metadata_max_bytes),
         commit_timeout: offsets.offsets_commit_timeout,
         offsets_retention: Duration::from_secs(minutes.saturating_mul(60)),
+        idle_groups_max: (config.properties.get("offsets.retention.minutes").is_none())
+            .then(|| count(offsets.idle_groups_max)),
         offsets_retention_check_interval: offsets.offsets_retention_check_interval,
         has_authorizer: config.access.is_some(),
         ..GroupCoordinatorConfig::default()

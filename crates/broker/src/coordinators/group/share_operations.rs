@@ -3,20 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::{GroupShard, ShareStateOperation, ShareStateOperationKind};
-use futures_util::StreamExt as _;
-use futures_util::stream::{self, FuturesUnordered};
-use parking_lot::Mutex;
+use coordinator::{ShareStateOperation, ShareStateOperationKind};
+use futures_util::{StreamExt as _, stream};
 use protocol::messages::read_share_group_state_summary::PartitionResult;
 use rpc::transport::should_log;
-use tokio::sync::Notify;
 use tokio::time::sleep;
 use tracing::warn;
 use types::{ErrorCode, Offset, SharePartitionKey, TopicPartition};
 
+use super::actions::GroupShardHandle;
 use super::end_offsets;
 use crate::coordinators::BrokerCoordinators;
-use crate::coordinators::runtime::ShardHandle;
 use crate::coordinators::share_state::persister;
 use crate::local_events;
 
@@ -25,42 +22,7 @@ pub(super) const CALLS_MAX: usize = 256;
 /// How often a running operation checks that this broker is still its group's coordinator.
 const LEASE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-type GroupShardHandle = ShardHandle<GroupShard>;
-
-/// The operations that shards have left to the coordinator's task. A group has one at a time, besides a verification.
-#[derive(Debug, Default)]
-pub(super) struct ShareOperationQueue {
-    /// No other lock is taken under this one.
-    queued: Mutex<Vec<(Arc<GroupShardHandle>, ShareStateOperation)>>,
-    is_filled: Notify,
-}
-
-impl ShareOperationQueue {
-    pub(super) fn push(&self, shard: &GroupShardHandle, operation: ShareStateOperation) {
-        let entry = shard.shared().map(|shard| (shard, operation));
-        self.queued.lock().extend(entry);
-        self.is_filled.notify_one();
-    }
-}
-
-/// Never returns. The next coordinator repeats the operations that are running when the future is dropped.
-pub(super) async fn run(state: &Arc<BrokerCoordinators>) {
-    let queue = &state.groups.share_operations;
-    let mut running = FuturesUnordered::new();
-    loop {
-        tokio::select! {
-            () = queue.is_filled.notified() => {
-                let queued = std::mem::take(&mut *queue.queued.lock());
-                for (shard, operation) in queued {
-                    running.push(perform(state, shard, operation));
-                }
-            }
-            Some(()) = running.next() => {}
-        }
-    }
-}
-
-async fn perform(
+pub(super) async fn perform(
     state: &Arc<BrokerCoordinators>,
     shard: Arc<GroupShardHandle>,
     operation: ShareStateOperation,
@@ -165,8 +127,9 @@ impl ShareOperationTask<'_> {
     /// Recreates lost state at the log start offset, or at `fallback` if that is unknown.
     async fn recreate(self, key: &SharePartitionKey, fallback: Offset) -> Result<(), ErrorCode> {
         let state = self.state;
-        let log_start = end_offsets::fetch_start(state, (key.topic_id, key.partition)).await;
-        let start_offset = log_start.unwrap_or(fallback);
+        let partition = std::iter::once((key.topic_id, key.partition));
+        let log_starts = end_offsets::fetch_starts(state, partition).await;
+        let start_offset = log_starts.into_values().next().unwrap_or(fallback);
         self.check_lease()?;
         // State epoch 0 replaces nothing, so a stale summary or a concurrent reset is harmless.
         persister::initialize(state, key, 0, start_offset).await?;

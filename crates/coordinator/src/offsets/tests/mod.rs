@@ -5,5 +5,6 @@ mod commit;
 mod delete;
 mod fetch;
 mod histories;
+mod idle_groups;
 mod sweep;
 mod world;

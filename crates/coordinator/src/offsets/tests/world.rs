@@ -4,7 +4,9 @@
 //! they have them. A record of the log is `g: t-0 = 5`, a tombstone `g: t-0 †`, and a record of a group
 //! `g: group` or `g: group †`. A partition's error is `t-0 ! 12`, that of a whole answer `! 69`.
 
+use std::cell::RefCell;
 use std::fmt::Write;
+use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -25,6 +27,8 @@ use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchReque
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use types::{TopicId, Uuid};
 
+use crate::env::{GroupShardAction, IdleGroupEviction};
+use crate::offsets::LogStartOffsets;
 use crate::record::GroupRecord;
 use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::ShardContext;
@@ -50,6 +54,10 @@ pub(super) struct World {
     /// How much of it was shown.
     shown: usize,
     asked: u64,
+    /// What the leaders report. A partition that is missing has no leader.
+    pub(super) log_starts: LogStartOffsets,
+    pub(super) evictions: Vec<IdleGroupEviction>,
+    actions: Rc<RefCell<Vec<GroupShardAction>>>,
 }
 
 impl World {
@@ -67,7 +75,12 @@ impl World {
             log: Vec::new(),
             shown: 0,
             asked: 0,
+            log_starts: LogStartOffsets::new(),
+            evictions: Vec::new(),
+            actions: Rc::default(),
         };
+        let actions = Rc::clone(&world.actions);
+        world.owner.partition.perform = Box::new(move |action| actions.borrow_mut().push(action));
         world.fail_over();
         world.create("t", 1);
         world.create("u", 2);
@@ -133,9 +146,30 @@ impl World {
             self.owner
                 .run(&at, |runtime, log, cx| runtime.on_timer(log, cx));
             most = most.max(self.commit_appended());
+            for action in self.actions.take() {
+                self.perform(action);
+            }
         }
         self.now = until;
         most
+    }
+
+    fn perform(&mut self, action: GroupShardAction) {
+        match action {
+            GroupShardAction::ShareState(_) => {}
+            GroupShardAction::ReportEviction(eviction) => self.evictions.push(eviction),
+            GroupShardAction::FetchLogStartOffsets(partitions) => {
+                let mut log_starts = self.log_starts.clone();
+                log_starts.retain(|partition, _| partitions.contains(partition));
+                let at = context(self.now, &self.image, &self.settings);
+                self.owner.run(&at, |runtime, log, cx| {
+                    runtime.execute(log, cx, |shard, _| {
+                        shard.on_log_start_offsets(log_starts);
+                        Ok(())
+                    });
+                });
+            }
+        }
     }
 
     pub(super) fn ask(&mut self, version: i16, request: &GroupRequest) -> GroupResponse {

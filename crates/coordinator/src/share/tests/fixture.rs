@@ -62,8 +62,11 @@ impl Fixture {
             client: 0,
         };
         let operations = Rc::clone(&fixture.operations);
-        fixture.owner.partition.perform =
-            Box::new(move |operation| operations.borrow_mut().push(operation));
+        fixture.owner.partition.perform = Box::new(move |action| {
+            if let crate::GroupShardAction::ShareState(operation) = action {
+                operations.borrow_mut().push(operation);
+            }
+        });
         fixture.fail_over();
         fixture
     }
