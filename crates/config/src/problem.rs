@@ -77,7 +77,8 @@ pub struct StartupWarning {
 }
 
 impl StartupWarning {
-    pub(crate) fn new(key: &str, message: impl Into<String>) -> Self {
+    /// A warning about a key.
+    pub fn new(key: &str, message: impl Into<String>) -> Self {
         Self {
             key: key.to_owned(),
             message: message.into(),

@@ -11,7 +11,7 @@ use crate::settings;
 
 /// Reads the configuration and prints the warnings that a start would log.
 pub(crate) fn run(args: &CheckConfigArgs) -> Result<(), FatalError> {
-    let config = settings::load(Some(&args.file), &args.overrides.overrides)?;
+    let config = settings::load_for_check(&args.file, &args.overrides.overrides)?;
     if args.strict {
         reject_invalid_settings(&config)?;
     }

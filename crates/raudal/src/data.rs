@@ -9,6 +9,7 @@ mod last_start;
 mod mounts;
 mod remedy;
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -23,6 +24,7 @@ use types::{DirectoryId, SystemClock, Uuid};
 
 use crate::cluster_id;
 use crate::failure::FatalError;
+use crate::file_modes;
 use crate::first_users;
 use crate::initial_voters;
 use crate::voter_join;
@@ -193,6 +195,21 @@ impl DataDirectories {
             deps: unopened.deps.clone(),
             last_start: unopened.last_start.clone(),
         })
+    }
+
+    /// Takes the access to the directories away from other users. This follows their opening, so that a directory which
+    /// the node refuses stays unchanged.
+    pub(crate) async fn restrict_access(&self) -> Result<(), FatalError> {
+        let all = [&self.log_dirs, &self.metadata_dirs].map(Arc::clone);
+        blocking(move || {
+            let statuses = all.iter().flat_map(|dirs| dirs.status());
+            let online = statuses.filter(|status| status.offline.is_none());
+            for path in online.map(|status| status.path).collect::<BTreeSet<_>>() {
+                file_modes::restrict_directory(&path);
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Notes this start for the next one. Returns the version that ran here before: `Some(None)` if it is not known, and

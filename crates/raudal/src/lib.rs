@@ -12,9 +12,11 @@ mod check_config;
 mod cluster_id;
 mod controller_runtime;
 mod data;
+mod default_log_dir;
 mod dev_faults;
 mod embedded_mirror;
 mod failure;
+mod file_modes;
 mod first_users;
 mod format;
 mod host_environment;
@@ -50,6 +52,7 @@ pub use node::simulated::run_simulated_node;
 pub fn main() -> ExitCode {
     let clock = types::SystemClock::new();
     let cli = RaudalArgs::parse();
+    file_modes::restrict_umask();
     let kerberos_file =
         config::jvm_options::kerberos_config_file(&host_environment::HostEnvironment);
     let prepared = kerberos_file.map_or(Ok(()), |path| {

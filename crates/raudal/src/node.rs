@@ -95,6 +95,7 @@ async fn run_for(
             supervisor,
         );
         let node = Box::pin(node).await?;
+        node.directories.restrict_access().await?;
         Ok::<_, FatalError>((node, http, crls.follow().await))
     };
     let (mut node, http, saving_crls) = tokio::select! {

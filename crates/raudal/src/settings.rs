@@ -2,17 +2,37 @@
 
 use std::path::Path;
 
-use config::server::{ServerConfig, StartupContext, StartupProblem, StartupProblems};
+use config::server::{
+    ServerConfig, StartupContext, StartupProblem, StartupProblems, StartupWarning,
+};
 use config::{Properties, jaas_file, jvm_options, providers};
 
+use crate::default_log_dir;
 use crate::failure::FatalError;
 use crate::host_environment::{self, HostEnvironment};
 use crate::inter_node;
 
-/// Reads and checks the configuration. A later source overrides an earlier one: file, `KAFKA_*` variables,
-/// `--override`. Then placeholders are replaced, and listeners without users get those of a JAAS file or of a container's
-/// variables.
+/// Reads and checks the configuration of a command that uses the node's data.
 pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerConfig, FatalError> {
+    // Without a file, the operator has chosen the place by starting the node there.
+    read_config(file, overrides, file.is_some())
+}
+
+/// As [`load`], but an unsafe default of `log.dirs` is only a warning, because the file may be a draft for another place.
+pub(crate) fn load_for_check(
+    file: &Path,
+    overrides: &[String],
+) -> Result<ServerConfig, FatalError> {
+    read_config(Some(file), overrides, false)
+}
+
+/// A later source overrides an earlier one: file, `KAFKA_*` variables, `--override`. Then placeholders are replaced, and
+/// listeners without users get those of a JAAS file or of a container's variables.
+fn read_config(
+    file: Option<&Path>,
+    overrides: &[String],
+    needs_safe_log_dir: bool,
+) -> Result<ServerConfig, FatalError> {
     let mut properties = match file {
         Some(path) => read(path)?,
         None => Properties::new(),
@@ -46,6 +66,7 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
             properties.set(key.trim(), value);
         }
     }
+    let log_dir = default_log_dir::apply(&mut properties, file);
     let context = StartupContext {
         host_name: host_name(),
         has_file: file.is_some(),
@@ -53,6 +74,12 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
     let mut config = ServerConfig::new(properties, &context).map_err(wrong)?;
     jvm_options::check_server(&config, &HostEnvironment).map_err(wrong)?;
     broker::check_cordoned_log_dirs(&config).map_err(FatalError::Config)?;
+    if let Err(reason) = log_dir {
+        if needs_safe_log_dir {
+            return Err(FatalError::Config(format!("log.dirs: {reason}")));
+        }
+        notes.push(StartupWarning::new("log.dirs", reason));
+    }
     config.warnings.extend(notes);
     config.initial_scram_users = scram_users;
     Ok(config)

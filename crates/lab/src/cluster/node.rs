@@ -1,6 +1,8 @@
 //! One node: its roles, its ports, its folder and its process.
 
+use std::fs::DirBuilder;
 use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -166,13 +168,14 @@ impl LabNode {
             .chain(self.service_keys())
     }
 
-    /// Writes the node's `server.properties`.
+    /// Writes the node's `server.properties`, which may contain passwords, into a directory that only this user can read.
     ///
     /// # Errors
     /// The file cannot be written.
     pub fn configure(&self, text: &str) -> Result<()> {
         let home = self.home();
-        std::fs::create_dir_all(home).map_err(|error| Error::file(home, error))?;
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(home);
+        created.map_err(|error| Error::file(home, error))?;
         std::fs::write(&self.config, text).map_err(|error| Error::file(&self.config, error))
     }
 

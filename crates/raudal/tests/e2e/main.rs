@@ -2,6 +2,7 @@
 
 mod adopt;
 mod backup;
+mod data_directories;
 mod delegation;
 mod encrypted;
 mod format;
