@@ -303,6 +303,10 @@ impl web::NodeProcess for Shown {
         Some(self.signs()?.image().offset())
     }
 
+    fn credential_version(&self) -> Option<u64> {
+        Some(self.signs()?.credential_version())
+    }
+
     fn offline_replicas(&self, topic: &str) -> Vec<i32> {
         let Some(image) = self.signs().map(|signs| signs.image()) else {
             return Vec::new();

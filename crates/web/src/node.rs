@@ -36,6 +36,9 @@ pub trait NodeProcess: Debug + Send + Sync + 'static {
     /// A number that changes whenever the cluster metadata changes.
     fn metadata_offset(&self) -> Option<i64>;
 
+    /// A number that changes whenever a user or a password may have changed; `None` until the broker is ready.
+    fn credential_version(&self) -> Option<u64>;
+
     /// The replicas of a topic's offline partitions. Only the node knows them if the user may not describe the topic.
     fn offline_replicas(&self, topic: &str) -> Vec<i32>;
 

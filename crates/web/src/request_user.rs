@@ -189,7 +189,7 @@ pub(crate) async fn logged_in(
     headers: &HeaderMap,
 ) -> Result<Option<Arc<UserSession>>> {
     if let Some(token) = credentials::token(headers, app.node_id())
-        && let Some(session) = app.sessions().by_token(token).await
+        && let Some(session) = app.sessions().by_token(app, token).await
         && matches!(
             app.login_route_from(peer, session.credentials.as_ref()),
             LoginRoute::LogIn(..)

@@ -27,7 +27,7 @@ const VISITS_MAX: usize = 100;
 /// A session ends when it was not used for so long, or is so old.
 const UNUSED_MAX: Duration = Duration::from_mins(30);
 pub(crate) const AGE_MAX: Duration = Duration::from_hours(12);
-/// A user who was deleted, or got another password, is out after this time.
+/// A broker checks a session's credentials again after this time, and a password also whenever the users have changed.
 const CHECK_EVERY: Duration = Duration::from_mins(1);
 /// The number of tokens that brokers validate concurrently.
 const TOKEN_LOGINS_MAX: usize = 32;
@@ -83,6 +83,8 @@ struct Entry {
     began: Instant,
     used: Instant,
     checked: Instant,
+    /// The node's credential version before the last check.
+    checked_version: Option<u64>,
     /// When the user's bearer token expires.
     expires: Option<Instant>,
 }
@@ -102,14 +104,14 @@ impl SessionStore {
         app: &AppState,
         route: &LoginRoute,
     ) -> Result<Arc<UserSession>> {
-        if let Some(session) = self.find(Key::Anonymous).await {
+        if let Some(session) = self.find(app, Key::Anonymous).await {
             return Ok(session);
         }
         let client = route
             .connect(app.config(), app.node(), None)
             .await
             .map_err(|error| app.explain(error))?;
-        Ok(self.keep(Key::Anonymous, UserSession::new(None, &client), None))
+        Ok(self.keep(Key::Anonymous, UserSession::new(None, &client), None, None))
     }
 
     /// The session of a program that presents its credentials with each request.
@@ -129,7 +131,7 @@ impl SessionStore {
                 .next_turn(peer.address, app.clock().monotonic());
             sleep(wait.ok_or(blocked)?).await;
         }
-        let session = match self.find(Key::Credentials(digest)).await {
+        let session = match self.find(app, Key::Credentials(digest)).await {
             Some(session) => session,
             None => {
                 self.log_in(app, peer, credentials, Key::Credentials(digest))
@@ -156,8 +158,8 @@ impl SessionStore {
     }
 
     /// A browser's session, unless it has ended.
-    pub(crate) async fn by_token(&self, token: &str) -> Option<Arc<UserSession>> {
-        self.find(Key::token(token)).await
+    pub(crate) async fn by_token(&self, app: &AppState, token: &str) -> Option<Arc<UserSession>> {
+        self.find(app, Key::token(token)).await
     }
 
     /// Ends a browser's session.
@@ -198,7 +200,7 @@ impl SessionStore {
         let turn = Arc::clone(turn).acquire_owned().await;
         self.check_failures(app, peer, credentials)?;
         // A request with the same credentials may have been before this one.
-        if let Some(session) = self.find(key).await {
+        if let Some(session) = self.find(app, key).await {
             return Ok(session);
         }
         let (app, peer, credentials) = (app.clone(), peer.clone(), credentials.clone());
@@ -219,7 +221,7 @@ impl SessionStore {
         credentials: &HttpCredentials,
         key: Key,
     ) -> Result<Arc<UserSession>> {
-        let method = credentials.method;
+        let (method, version) = (credentials.method, app.node().credential_version());
         let route = app.login_route(Some(credentials));
         let connected = route
             .connect(app.config(), app.node(), Some(credentials))
@@ -279,17 +281,23 @@ impl SessionStore {
             key,
             UserSession::new(Some((user, credentials.clone())), &client),
             lifetime,
+            version,
         ))
     }
 
-    async fn find(&self, key: Key) -> Option<Arc<UserSession>> {
+    async fn find(&self, app: &AppState, key: Key) -> Option<Arc<UserSession>> {
+        let version = app.node().credential_version();
         let (session, is_due) = {
             let mut inside = self.inside.lock();
             let entry = inside.sessions.get_mut(&key).filter(|it| !it.is_over())?;
             entry.used = Instant::now();
+            let credentials = entry.session.credentials.as_ref();
+            let has_password =
+                credentials.is_some_and(|login| login.method == LoginMethod::Password);
             (
                 Arc::clone(&entry.session),
-                entry.checked.elapsed() > CHECK_EVERY,
+                entry.checked.elapsed() > CHECK_EVERY
+                    || (has_password && entry.checked_version != version),
             )
         };
         if is_due && session.user.is_some() {
@@ -299,12 +307,19 @@ impl SessionStore {
             if let Err(Error::LoginRefused { .. }) = again {
                 inside.sessions.remove(&key);
             }
-            inside.sessions.get_mut(&key)?.checked = Instant::now();
+            let entry = inside.sessions.get_mut(&key)?;
+            (entry.checked, entry.checked_version) = (Instant::now(), version);
         }
         Some(session)
     }
 
-    fn keep(&self, key: Key, session: UserSession, lifetime: Option<Duration>) -> Arc<UserSession> {
+    fn keep(
+        &self,
+        key: Key,
+        session: UserSession,
+        lifetime: Option<Duration>,
+        checked_version: Option<u64>,
+    ) -> Arc<UserSession> {
         let (session, now) = (Arc::new(session), Instant::now());
         let mut inside = self.inside.lock();
         if inside.sessions.len() >= VISITS_MAX {
@@ -321,6 +336,7 @@ impl SessionStore {
             began: now,
             used: now,
             checked: now,
+            checked_version,
             expires: lifetime.and_then(|lifetime| now.checked_add(lifetime)),
         };
         inside.sessions.insert(key, entry);

@@ -126,6 +126,8 @@ impl ListenerSecurity {
         let (parts, config, configs) = (self.clone(), Arc::clone(&state.config), wanted.clone());
         let applied =
             run_blocking(move || parts.apply(&config, &configs, connector.as_ref())).await;
+        // The users may have been replaced even if the stores were not.
+        state.metadata_cache.raise_credential_version();
         let listener = &self.listener.name;
         match applied.unwrap_or_else(|error| Err(error.to_string())) {
             Ok(()) => {

@@ -18,12 +18,13 @@ use net::server::SaslAuthenticator;
 use net::tls::TlsConfigError;
 use parking_lot::Mutex;
 use rpc::transport::should_log;
+use security::Principal;
 use security::acl::{Acl, Permission};
 use security::sasl::bearer::BearerIdentity;
 use security::sasl::scram::StoredScramCredential;
 use security::sasl::{
-    AcceptedTicket, AuthenticatedUser, CredentialProvider, Hash, SaslError, SaslMechanism,
-    is_same_secret,
+    AcceptedTicket, AuthenticatedUser, CredentialProvider, Hash, RevocableCredential, SaslError,
+    SaslMechanism, is_same_secret,
 };
 use security::token::TokenInformation;
 use tokio_util::task::AbortOnDropHandle;
@@ -75,6 +76,11 @@ pub(crate) fn gate(
         accounts: Arc::new(Users {
             state: Arc::clone(state),
             passwords,
+            own_user: state
+                .config
+                .node_logins
+                .get(listener)
+                .map(|login| Principal::user(&login.user)),
             secret: random(),
             token_keys: Mutex::default(),
             kerberos: logins.kerberos.clone(),
@@ -152,6 +158,8 @@ impl Issuer {
 struct Users {
     state: Arc<BrokerCore>,
     passwords: PlainUsers,
+    /// The user as which this broker authenticates to the others on this listener.
+    own_user: Option<Principal>,
     /// The seed for the fake SCRAM credentials of unknown users, while the cluster has no real user.
     secret: [u8; 32],
     token_keys: Mutex<TokenKeys>,
@@ -233,10 +241,12 @@ impl CredentialProvider for Users {
         let Some((credential, token)) = known else {
             return (self.unknown(hash, id), None);
         };
+        let expires_ms = token.expires_ms.min(token.expires_at_the_latest_ms);
+        let id = Arc::clone(&token.id);
         let user = AuthenticatedUser {
             principal: token.owner.clone(),
-            expires_ms: Some(token.expires_ms.min(token.expires_at_the_latest_ms)),
-            has_delegation_token: true,
+            expires_ms: Some(expires_ms),
+            credential: Some(RevocableCredential::DelegationToken { id, expires_ms }),
         };
         (credential, Some(user))
     }
@@ -260,6 +270,21 @@ impl CredentialProvider for Users {
     fn kerberos(&self, ticket: &[u8]) -> Result<AcceptedTicket, SaslError> {
         let config = self.kerberos.as_ref().ok_or(SaslError::Invalid)?;
         acceptor(config).accept(ticket, &config.rules)
+    }
+
+    fn is_revoked(&self, credential: &RevocableCredential) -> bool {
+        let image = self.state.image();
+        match credential {
+            RevocableCredential::Plain(user) => !self.passwords.lock().contains_key(user),
+            RevocableCredential::Scram(hash, user) => image.scram_credential(*hash, user).is_none(),
+            RevocableCredential::DelegationToken { id, expires_ms } => image
+                .token(id)
+                .is_none_or(|token| token.expires_ms < *expires_ms),
+        }
+    }
+
+    fn is_own_user(&self, principal: &Principal) -> bool {
+        self.own_user.as_ref() == Some(principal)
     }
 }
 

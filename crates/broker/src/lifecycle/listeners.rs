@@ -123,8 +123,9 @@ pub(crate) fn serve_all(
         state.metrics.listeners.add(&name, server.counters());
         if let Some(logins) = state.core.config.logins.get(&name) {
             let plain_users = Arc::clone(&one.security.plain_users);
-            server =
-                server.with_authenticator(logins::gate(&state.core, &name, logins, plain_users));
+            server = server
+                .with_authenticator(logins::gate(&state.core, &name, logins, plain_users))
+                .with_credential_versions(state.core.metadata_cache.credential_versions());
         } else if let Some(policy) = &state.core.config.access {
             server = server.with_impersonation(policy.super_users.clone());
         }

@@ -76,6 +76,17 @@ impl BrokerLiveness {
         Arc::clone(&self.state.core.image())
     }
 
+    /// A number that changes whenever a user or a delegation token may have changed.
+    #[must_use]
+    pub fn credential_version(&self) -> u64 {
+        *self
+            .state
+            .core
+            .metadata_cache
+            .credential_versions()
+            .borrow()
+    }
+
     /// The node's file, with the security configs that were set for this broker at run time.
     #[must_use]
     pub fn properties(&self) -> config::Properties {

@@ -32,6 +32,8 @@ pub(crate) struct MetadataCache {
     read_ahead: ArcSwapOption<MetadataImage>,
     /// The offset of `image`.
     offset: watch::Sender<MetadataOffset>,
+    /// Raised after the SCRAM credentials, the delegation tokens or a listener's PLAIN users have changed.
+    credential_version: watch::Sender<u64>,
 }
 
 impl Default for MetadataCache {
@@ -39,6 +41,7 @@ impl Default for MetadataCache {
         let empty = Arc::new(MetadataImage::empty());
         Self {
             offset: watch::Sender::new(empty.offset()),
+            credential_version: watch::Sender::new(0),
             applied: Mutex::new(Arc::clone(&empty)),
             image: ArcSwap::new(empty),
             read_ahead: ArcSwapOption::empty(),
@@ -108,10 +111,23 @@ impl MetadataCache {
     }
 
     fn publish_with_newest_access(&self, applied: &Arc<MetadataImage>) {
-        self.image.store(match &*self.read_ahead.load() {
+        let image = match &*self.read_ahead.load() {
             Some(newer) => Arc::new(applied.with_access_of(newer)),
             None => Arc::clone(applied),
-        });
+        };
+        let former = self.image.swap(Arc::clone(&image));
+        if !former.shares_credentials_with(&image) {
+            self.raise_credential_version();
+        }
+    }
+
+    /// Makes the listeners and the HTTP sessions check their credentials again.
+    pub(crate) fn raise_credential_version(&self) {
+        self.credential_version.send_modify(|version| *version += 1);
+    }
+
+    pub(crate) fn credential_versions(&self) -> watch::Receiver<u64> {
+        self.credential_version.subscribe()
     }
 
     /// Wakes the receivers of [`offsets`](Self::offsets), although the offset is the same.
@@ -157,5 +173,6 @@ mod tests {
         assert_eq!(cache.newest().offset(), 0);
         assert_eq!(cache.newest().scram_credentials().count(), 1);
         assert_eq!(*cache.applied(), slow);
+        assert_eq!(*cache.credential_versions().borrow(), 1);
     }
 }

@@ -21,9 +21,9 @@ use tracing::{debug, error, warn};
 use super::connection::{ConnectionExit, ListenerState, ServerConnection};
 use super::open_connections::OpenConnections;
 use super::parked_connections::{ConnectionHistory, ParkedConnection};
-use super::preface::TokenExpiry;
 use super::rejection_log::log_refused_frame;
 use super::sasl_authenticator::SaslAuthenticator;
+use super::sasl_sessions::REVOKED;
 use super::tls_connection::{self, AcceptedConnection};
 use super::{
     CloseReason, ConnectionContext, ConnectionCounts, ConnectionPermit, ListenerCounters,
@@ -62,6 +62,7 @@ pub struct SocketServer<S> {
     tls: Option<Arc<ReloadingTlsAcceptor>>,
     counters: Arc<ListenerCounters>,
     connection_counts: watch::Receiver<ConnectionCounts>,
+    credential_versions: watch::Receiver<u64>,
 }
 
 impl<S> fmt::Debug for SocketServer<S> {
@@ -88,6 +89,7 @@ impl<S: RequestService> SocketServer<S> {
             tls: None,
             counters,
             connection_counts,
+            credential_versions: watch::channel(0).1,
         }
     }
 
@@ -95,6 +97,13 @@ impl<S: RequestService> SocketServer<S> {
     #[must_use]
     pub fn with_connection_counts(mut self, counts: watch::Receiver<ConnectionCounts>) -> Self {
         self.connection_counts = counts;
+        self
+    }
+
+    /// Closes the connections of revoked credentials whenever `versions` changes.
+    #[must_use]
+    pub fn with_credential_versions(mut self, versions: watch::Receiver<u64>) -> Self {
+        self.credential_versions = versions;
         self
     }
 
@@ -152,6 +161,7 @@ impl<S: RequestService> SocketServer<S> {
         let sweep_interval = self.shared.limits.sweep_interval();
         let mut sweep = pin!(sleep(sweep_interval));
         let mut counts = self.connection_counts.clone();
+        let mut credential_versions = self.credential_versions.clone();
         let mut had_room = true;
         loop {
             let max_count = counts.borrow_and_update().max;
@@ -165,6 +175,7 @@ impl<S: RequestService> SocketServer<S> {
             tokio::select! {
                 biased;
                 () = stop.cancelled() => break,
+                Ok(()) = credential_versions.changed() => self.close_revoked(&mut connections),
                 Some(ended) = connections.tasks.join_next_with_id() => {
                     self.on_ended(&mut connections, ended);
                 }
@@ -350,6 +361,10 @@ impl<S: RequestService> SocketServer<S> {
 
     fn on_resting(&self, connections: &mut OpenConnections, resting: ParkedConnection) {
         let ip = resting.ip();
+        // The credential may have been revoked after the connection's task ended.
+        if resting.is_revoked() {
+            return self.on_closed(connections, ip);
+        }
         match connections.resting.insert(resting) {
             Ok(()) => {
                 self.counters.resting.fetch_add(1, Ordering::Relaxed);
@@ -384,7 +399,7 @@ impl<S: RequestService> SocketServer<S> {
         resting: ParkedConnection,
         stop: &CancellationToken,
     ) {
-        let (ip, history) = (resting.ip(), resting.history);
+        let (ip, history) = (resting.ip(), resting.history.clone());
         match resting.resume(&self.name) {
             Ok((stream, context)) => {
                 connections.spawn(ip, self.run(stream, context, history, stop.child_token()));
@@ -410,8 +425,22 @@ impl<S: RequestService> SocketServer<S> {
         then: Instant,
         reason: &CloseReason,
     ) {
-        for resting in connections.resting.take_silent_since(then) {
+        for resting in connections
+            .resting
+            .take_if(|parked| parked.last_traffic <= then)
+        {
             self.on_rest_ended(connections, &resting, reason);
+        }
+    }
+
+    /// Closes the connections whose credentials are revoked. Those with a task close themselves.
+    fn close_revoked(&self, connections: &mut OpenConnections) {
+        if let Some(sasl) = &self.shared.authenticator
+            && self.shared.sessions.revoke(&*sasl.accounts, &self.name)
+        {
+            for resting in connections.resting.take_if(ParkedConnection::is_revoked) {
+                self.on_rest_ended(connections, &resting, &CloseReason::Refused(REVOKED));
+            }
         }
     }
 
@@ -472,13 +501,15 @@ fn hand_over<S: RequestService>(
     handler: &dyn PrefaceHandler,
     stop: CancellationToken,
 ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-    // Without a descriptor the connection ends here.
-    let end = TokenExpiry::new(connection.token_until(), &connection.io).ok()?;
-    let (socket, context) = connection.into_preface();
     let (permit, is_free) = ConnectionPermit::take();
+    // Without a descriptor the connection ends here.
+    let guarding = connection
+        .session_end()
+        .guard(&connection.io, is_free)
+        .ok()?;
+    let (socket, context) = connection.into_preface();
     handler.take_over(socket.map(ServerSocket::Plain), context, permit);
     Some(Box::pin(async move {
-        let guarding = TokenExpiry::guard(end, is_free);
         let _free = stop.run_until_cancelled(guarding).await;
     }))
 }
@@ -575,7 +606,7 @@ mod tests {
             CancellationToken::new(),
         );
         assert!(size_of_val(&task) <= 840, "{}", size_of_val(&task));
-        assert!(size_of::<ParkedConnection>() <= 80);
+        assert!(size_of::<ParkedConnection>() <= 96);
     }
 
     #[tokio::test]

@@ -31,6 +31,7 @@ use super::rejection_log::{RequestPrefix, log_refused_node};
 use super::sasl_authenticator::{
     self, SaslAuthenticator, SaslEvaluation, SaslFrameOutcome, SaslState,
 };
+use super::sasl_sessions::{REVOKED, SaslSession, SaslSessionTable};
 use super::stream::ConnectionStream;
 use super::yield_budget::YieldBudget;
 use super::{
@@ -98,6 +99,7 @@ pub(super) struct ListenerState {
     pub(super) may_rest: bool,
     /// Set on a listener that requires SASL.
     pub(super) authenticator: Option<SaslAuthenticator>,
+    pub(super) sessions: SaslSessionTable,
     /// On a listener without SASL: the principals that may act as another user, and the
     /// authenticator for that.
     pub(super) impersonation: Option<(BTreeSet<Principal>, SaslAuthenticator)>,
@@ -115,6 +117,7 @@ impl ListenerState {
             accepts_preface: false,
             may_rest: true,
             authenticator: None,
+            sessions: SaslSessionTable::default(),
             impersonation: None,
             limits,
         }
@@ -207,7 +210,7 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
         };
         let sasl_state = shared
             .authenticator_of(context.principal.as_deref())
-            .map(|_| Box::default());
+            .map(|_| Box::new(SaslState::new(history.revocation.map(SaslSession::new))));
         Self {
             io,
             context,
@@ -240,6 +243,10 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
                 thread = threads::current_index();
                 self.io.register_with_current_thread();
             }
+            let revoked = Poll::Ready(ConnectionExit::Closed(CloseReason::Refused(REVOKED)));
+            if self.is_revoked(cx) {
+                return revoked;
+            }
             let permit = ready!(queue_state.poll_turn(self.shared.bulk.get(), cx));
             if self.may_read() && stopped.as_mut().poll(cx).is_ready() {
                 self.stage = Stage::Closing(None);
@@ -248,17 +255,16 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
             if let Poll::Ready(end) = self.poll_turns(&mut turn, cx) {
                 return Poll::Ready(end);
             }
+            // The client may have authenticated in this turn.
+            if self.is_revoked(cx) {
+                return revoked;
+            }
             if turn.is_next_large() {
                 queue_state = BulkQueueState::Due;
             }
             self.poll_timer(timer.as_mut(), cx)
         })
         .await
-    }
-
-    /// When the token ends with which the client has logged in, if it has shown one.
-    pub(super) fn token_until(&self) -> Option<Instant> {
-        self.sasl_state.as_ref()?.token_until
     }
 
     /// The socket of an HTTP/2 connection, with the bytes that were already read in front.
@@ -273,6 +279,7 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
         ConnectionHistory {
             is_new: self.stage == Stage::First,
             doublings: self.doublings.saturating_add(1),
+            revocation: self.revocation(),
         }
     }
 

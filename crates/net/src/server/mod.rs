@@ -24,6 +24,7 @@ mod parked_connections;
 mod preface;
 mod rejection_log;
 mod sasl_authenticator;
+mod sasl_sessions;
 mod send_buffer;
 mod service;
 mod socket;

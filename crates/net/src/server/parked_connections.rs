@@ -31,6 +31,7 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::time::Instant;
 
+use super::sasl_sessions::RevocationToken;
 use super::{ConnectionContext, ConnectionEntry};
 
 /// How many connections are woken at once before the listener's task does other work.
@@ -54,13 +55,15 @@ pub(super) struct ParkedConnection {
 }
 
 /// The state of a connection that is kept across parking and resuming.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ConnectionHistory {
     /// Whether nothing has been read yet, so that the client may still send the HTTP/2 preface.
     pub(super) is_new: bool,
     /// How often the idle time before parking has doubled. It doubles each time the connection is
     /// parked, and each time its timer finds it active.
     pub(super) doublings: u8,
+    /// Set if the client's credential can be revoked.
+    pub(super) revocation: Option<RevocationToken>,
 }
 
 impl ConnectionHistory {
@@ -68,6 +71,7 @@ impl ConnectionHistory {
     pub(super) const NEW: Self = Self {
         is_new: true,
         doublings: 0,
+        revocation: None,
     };
 }
 
@@ -75,6 +79,11 @@ impl ParkedConnection {
     /// The client address under which the connection is counted.
     pub(super) fn ip(&self) -> IpAddr {
         self.peer.ip().to_canonical()
+    }
+
+    pub(super) fn is_revoked(&self) -> bool {
+        let revocation = self.history.revocation.as_ref();
+        revocation.is_some_and(|token| token.is_cancelled())
     }
 
     /// The socket and context for a new task. Fails if the runtime cannot watch the socket.
@@ -182,13 +191,16 @@ impl ParkedConnections {
         self.remove(id)
     }
 
-    /// Removes the connections without traffic since `then`.
-    pub(super) fn take_silent_since(&mut self, then: Instant) -> Vec<ParkedConnection> {
+    /// Removes the connections that are to be closed.
+    pub(super) fn take_if(
+        &mut self,
+        is_due: impl Fn(&ParkedConnection) -> bool,
+    ) -> Vec<ParkedConnection> {
         // The caller closes them, and the kernel removes closed sockets from the epoll instance by itself.
-        let silent = self
+        let due = self
             .connections
-            .extract_if(.., |_id, connection| connection.last_traffic <= then);
-        silent.map(|(_id, connection)| connection).collect()
+            .extract_if(.., |_id, connection| is_due(connection));
+        due.map(|(_id, connection)| connection).collect()
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::fmt;
 use std::io::{self, IoSlice};
-use std::os::fd::{AsFd as _, OwnedFd};
+use std::os::fd::AsFd as _;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -12,8 +12,9 @@ use rustix::net::Shutdown;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep_until};
 
+use super::sasl_sessions::RevocationToken;
 use super::{ConnectionContext, ServerSocket};
 
 /// The first four bytes of an HTTP/2 connection.
@@ -48,39 +49,44 @@ impl ConnectionPermit {
     }
 }
 
-/// Closes a connection that was handed over when the token with which it authenticated expires.
-pub(super) struct TokenExpiry {
-    at: Instant,
-    /// A duplicate of the descriptor, because the handler owns the socket.
-    socket: OwnedFd,
+/// What ends the SASL session of a connection that was handed over.
+pub(super) struct SessionEnd {
+    /// When the client's token expires.
+    pub(super) expiry: Option<Instant>,
+    pub(super) revocation: Option<RevocationToken>,
 }
 
-impl TokenExpiry {
-    /// `None` without a token, whose clients stay as long as they are connected.
+impl SessionEnd {
+    /// Returns a future that closes the socket when the session ends. It completes once the handler has dropped its
+    /// [`ConnectionPermit`].
     ///
     /// # Errors
     /// No file descriptor is left.
-    pub(super) fn new(at: Option<Instant>, socket: &TcpStream) -> io::Result<Option<Self>> {
-        let socket = || socket.as_fd().try_clone_to_owned();
-        at.map(|at| {
-            Ok(Self {
-                at,
-                socket: socket()?,
-            })
-        })
-        .transpose()
-    }
-
-    /// Waits until the handler has dropped its [`ConnectionPermit`].
-    pub(super) async fn guard(end: Option<Self>, mut is_free: oneshot::Receiver<()>) {
-        if let Some(Self { at, socket }) = end {
-            if timeout_at(at, &mut is_free).await.is_ok() {
-                return;
+    pub(super) fn guard(
+        self,
+        socket: &TcpStream,
+        mut is_free: oneshot::Receiver<()>,
+    ) -> io::Result<impl Future<Output = ()> + Send + use<>> {
+        // A duplicate of the descriptor, because the handler owns the socket.
+        let can_end = self.expiry.is_some() || self.revocation.is_some();
+        let socket = can_end
+            .then(|| socket.as_fd().try_clone_to_owned())
+            .transpose()?;
+        Ok(async move {
+            if let Some(socket) = socket {
+                let revocation = self.revocation.unwrap_or_default();
+                let expiry = sleep_until(self.expiry.unwrap_or_else(Instant::now));
+                tokio::select! {
+                    biased;
+                    _free = &mut is_free => return,
+                    () = revocation.cancelled() => {}
+                    () = expiry, if self.expiry.is_some() => {}
+                }
+                // The client may have closed it just now.
+                let _closed = rustix::net::shutdown(&socket, Shutdown::Both);
             }
-            // The client may have closed it just now.
-            let _closed = rustix::net::shutdown(&socket, Shutdown::Both);
-        }
-        let _free = is_free.await;
+            let _free = is_free.await;
+        })
     }
 }
 

@@ -28,6 +28,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use types::{Clock as _, ErrorCode, SystemClock};
 
+use super::sasl_sessions::SaslSession;
 use crate::kerberos::run_with_permit;
 
 /// The steps of GSSAPI that run at once in this process. The others wait, until their connections time out.
@@ -60,9 +61,19 @@ pub(super) struct SaslState {
     until: Option<Instant>,
     /// When the session expires, if the client authenticated with a token.
     pub(super) token_until: Option<Instant>,
+    /// Set if the client's credential can be revoked.
+    pub(super) session: Option<SaslSession>,
 }
 
 impl SaslState {
+    /// The state of a new connection, or of one that was parked during this session.
+    pub(super) fn new(session: Option<SaslSession>) -> Self {
+        Self {
+            session,
+            ..Self::default()
+        }
+    }
+
     /// Whether the next frame is a message of the mechanism, without the header of a request.
     pub(super) fn is_bare(&self) -> bool {
         self.login.as_ref().is_some_and(|attempt| attempt.is_bare)

@@ -28,6 +28,7 @@ mod handed_over;
 mod reassignment;
 mod regions;
 mod resting;
+mod revoked_credentials;
 
 /// The first byte of a frame says what the service does; the rest is the response.
 #[derive(Default)]

@@ -13,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 use super::accept::log_close;
 use super::connection::{ConnectionExit, ListenerState, ServerConnection};
 use super::parked_connections::{ConnectionHistory, ParkedConnection};
-use super::preface::TokenExpiry;
 use super::rejection_log::{log_refused_frame, log_refused_handshake, log_refused_plain};
 use super::{
     CloseReason, ConnectionContext, ConnectionPermit, PrefaceHandler, RequestService, ServerSocket,
@@ -144,15 +143,14 @@ async fn serve<S: RequestService>(
         }
         (ConnectionExit::Preface, Some(handler)) => {
             let socket = connection.io.get_ref().get_ref().0;
-            let Ok(end) = TokenExpiry::new(connection.token_until(), socket) else {
+            let (permit, is_free) = ConnectionPermit::take();
+            let Ok(guarding) = connection.session_end().guard(socket, is_free) else {
                 return;
             };
             let (stream, context) = connection.into_preface();
-            let (permit, is_free) = ConnectionPermit::take();
             let socket = stream.map(ServerSocket::Encrypted);
             handler.take_over(socket, context, permit);
-            let guarding = TokenExpiry::guard(end, is_free);
-            let _free = stop.run_until_cancelled(guarding).await;
+            let _free = stop.run_until_cancelled(Box::pin(guarding)).await;
             return;
         }
         (ConnectionExit::Preface, None) | (ConnectionExit::Resting, _) => {}

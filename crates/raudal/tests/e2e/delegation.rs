@@ -2,12 +2,15 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use client::admin::{DelegationToken, NewToken, NewTopic};
+use client::admin::{DelegationToken, NewToken, NewTopic, ScramLogin};
 use client::{Address, Admin, Client, Config, Error, Security};
+use security::sasl::Hash;
 use tempfile::TempDir;
+use testkit::{eventually_async, ok_if};
 use types::ErrorCode;
 
-use crate::support::{Server, write};
+use crate::locked::set_on_broker;
+use crate::support::{Server, TIMEOUT, write};
 
 const FILE: &str = "\
 listeners=SASL_PLAINTEXT://localhost:0
@@ -96,4 +99,88 @@ async fn a_token_gives_the_rights_of_its_owner_but_no_other_tokens() {
     admin.expire_token(&token.hmac, None).await.expect("ended");
     let refused = delegate(&server, "SCRAM-SHA-256", &token).await;
     assert!(matches!(refused, Err(Error::LoginRefused { .. })));
+}
+
+/// Waits until the client has lost its connection, and fails to authenticate again.
+async fn until_locked_out(client: &Admin) {
+    eventually_async(TIMEOUT, async || {
+        let error = client.client().all_topics().await.err();
+        ok_if(matches!(error, Some(Error::LoginRefused { .. })), error)
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn deleting_a_user_or_a_token_closes_its_connections_and_a_password_change_does_not() {
+    let dir = TempDir::new().expect("a folder");
+    let server = Server::start(dir.path(), &[write(dir.path(), FILE)]);
+    let log_in = async |mechanism: &str, name: &str| {
+        let module = if mechanism == "PLAIN" {
+            "Plain"
+        } else {
+            "Scram"
+        };
+        let jaas = format!("{module}LoginModule required username={name} password=\"{name}'s\";");
+        connect(&server, mechanism, &jaas).await.expect("logged in")
+    };
+    let admin = log_in("PLAIN", "admin").await;
+    let set_password = async |hash, password| {
+        let login = ScramLogin {
+            hash,
+            iterations: 4096,
+        };
+        admin
+            .set_password("ana", login, password)
+            .await
+            .expect("set");
+    };
+    set_password(Hash::Sha256, "ana's").await;
+    set_password(Hash::Sha512, "ana's").await;
+    let with_sha256 = log_in("SCRAM-SHA-256", "ana").await;
+    let ana = log_in("SCRAM-SHA-512", "ana").await;
+    let eva = log_in("PLAIN", "eva").await;
+    let with_token = async |owner: &Admin| {
+        let wanted = NewToken {
+            owner: None,
+            renewers: Vec::new(),
+            lifetime: None,
+        };
+        let token = owner.create_token(&wanted).await.expect("made");
+        let client = delegate(&server, "SCRAM-SHA-256", &token).await;
+        (client.expect("logged in"), token.hmac)
+    };
+    let (as_ana, _) = with_token(&ana).await;
+    let (as_admin, _) = with_token(&admin).await;
+
+    // A token that expires earlier remains in the metadata until the controller's next sweep.
+    for period in [None, Some(std::time::Duration::from_millis(1))] {
+        let (client, hmac) = with_token(&admin).await;
+        admin.expire_token(&hmac, period).await.expect("expired");
+        until_locked_out(&client).await;
+    }
+
+    set_password(Hash::Sha512, "another").await;
+    admin
+        .delete_credentials(&[("ana", Hash::Sha256)])
+        .await
+        .expect("deleted");
+    until_locked_out(&with_sha256).await;
+    for client in [&ana, &as_ana] {
+        client.client().all_topics().await.expect("still connected");
+    }
+    admin
+        .delete_credentials(&[("ana", Hash::Sha512)])
+        .await
+        .expect("deleted");
+    until_locked_out(&ana).await;
+    until_locked_out(&as_ana).await;
+
+    let key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+    set_on_broker(&admin, key, "PlainLoginModule required user_admin=another;")
+        .await
+        .expect("set");
+    until_locked_out(&eva).await;
+    for client in [&admin, &as_admin] {
+        client.client().all_topics().await.expect("still connected");
+    }
 }

@@ -118,7 +118,9 @@ mod tests {
     use crate::Principal;
     use crate::sasl::bearer::BearerIdentity;
     use crate::sasl::scram::{ITERATIONS_MIN, StoredScramCredential};
-    use crate::sasl::{AuthenticatedUser, CredentialProvider, SaslServer, SaslServerStep};
+    use crate::sasl::{
+        AuthenticatedUser, CredentialProvider, RevocableCredential, SaslServer, SaslServerStep,
+    };
 
     /// Alice's password is `secret`, and so are her tokens. The id of her delegation token is `id`.
     struct OneUser;
@@ -145,7 +147,10 @@ mod tests {
             let token = AuthenticatedUser {
                 principal: Principal::user("alice"),
                 expires_ms: Some(8),
-                has_delegation_token: true,
+                credential: Some(RevocableCredential::DelegationToken {
+                    id: id.into(),
+                    expires_ms: 8,
+                }),
             };
             let credential =
                 StoredScramCredential::new(hash, "secret", b"salt".to_vec(), ITERATIONS_MIN);
@@ -202,7 +207,13 @@ mod tests {
             let alice = AuthenticatedUser {
                 principal: Principal::user("alice"),
                 expires_ms: (mechanism == SaslMechanism::OAuthBearer).then_some(7),
-                has_delegation_token: false,
+                credential: match mechanism {
+                    SaslMechanism::Plain => Some(RevocableCredential::Plain("alice".into())),
+                    SaslMechanism::Scram(hash) => {
+                        Some(RevocableCredential::Scram(hash, "alice".into()))
+                    }
+                    _ => None,
+                },
             };
             assert_eq!(log_in(mechanism, "alice", "secret"), Ok(alice));
             assert_eq!(SaslMechanism::named(mechanism.name()), Some(mechanism));
@@ -226,7 +237,7 @@ mod tests {
             let user = log_in("id", "secret").expect("hers");
             assert_eq!(user.principal, Principal::user("alice"));
             assert_eq!(user.expires_ms, Some(8));
-            assert!(user.has_delegation_token);
+            assert!(user.has_delegation_token());
             assert_eq!(log_in("id", "Secret"), Err(SaslError::Invalid));
             // A user's name is no token, even with the right password.
             assert_eq!(log_in("alice", "secret"), Err(SaslError::Invalid));

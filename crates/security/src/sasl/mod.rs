@@ -14,6 +14,7 @@ mod client;
 mod gssapi;
 mod mechanism;
 mod plain;
+mod revocable_credential;
 pub mod scram;
 mod server;
 
@@ -21,6 +22,7 @@ pub use client::SaslClient;
 pub use gssapi::{AcceptedTicket, GssContext};
 pub use mechanism::{Hash, SaslMechanism};
 pub use plain::is_same_secret;
+pub use revocable_credential::RevocableCredential;
 pub use server::{AuthenticatedUser, CredentialProvider, SaslServer, SaslServerStep};
 
 /// Why an authentication fails.

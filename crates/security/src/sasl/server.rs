@@ -4,7 +4,7 @@ use super::bearer::{self, BearerIdentity};
 use super::gssapi::{self, AcceptedTicket};
 use super::plain::PlainMessage;
 use super::scram::{ScramServerFinal, ScramServerFirst, StoredScramCredential};
-use super::{Hash, SaslError, SaslMechanism};
+use super::{Hash, RevocableCredential, SaslError, SaslMechanism};
 use crate::Principal;
 
 /// Looks up the credentials of a listener's users.
@@ -42,6 +42,16 @@ pub trait CredentialProvider: Send + Sync {
     fn kerberos(&self, _ticket: &[u8]) -> Result<AcceptedTicket, SaslError> {
         Err(SaslError::Invalid)
     }
+
+    /// Whether the sessions that began with `credential` must end.
+    fn is_revoked(&self, _credential: &RevocableCredential) -> bool {
+        false
+    }
+
+    /// Whether this node itself authenticates to other nodes as `principal`.
+    fn is_own_user(&self, _principal: &Principal) -> bool {
+        false
+    }
 }
 
 /// The identity that an authentication has established.
@@ -51,19 +61,28 @@ pub struct AuthenticatedUser {
     pub principal: Principal,
     /// When the credential expires, in milliseconds since the epoch. `None` for a password.
     pub expires_ms: Option<i64>,
-    /// Whether the client used a delegation token. Such a client may not request further tokens,
-    /// which would outlive its own.
-    pub has_delegation_token: bool,
+    /// `None` if the cluster does not manage the credential, such as a Kerberos ticket.
+    pub credential: Option<RevocableCredential>,
 }
 
 impl AuthenticatedUser {
-    /// One whose credential does not end the session.
-    fn user(name: &str) -> Self {
+    /// A user whose credential does not expire.
+    fn user(name: &str, credential: Option<RevocableCredential>) -> Self {
         Self {
             principal: Principal::user(name),
             expires_ms: None,
-            has_delegation_token: false,
+            credential,
         }
+    }
+
+    /// Whether the client used a delegation token. Such a client may not request further tokens,
+    /// which would outlive its own.
+    #[must_use]
+    pub const fn has_delegation_token(&self) -> bool {
+        matches!(
+            self.credential,
+            Some(RevocableCredential::DelegationToken { .. })
+        )
     }
 }
 
@@ -88,7 +107,7 @@ enum State {
 /// Whom a client has named that logs in with SCRAM.
 #[derive(Debug)]
 enum Named {
-    User,
+    User(Hash),
     /// `None` if there is no such token.
     Delegation(Option<AuthenticatedUser>),
 }
@@ -144,14 +163,15 @@ impl SaslServer {
                 if !accounts.has_password(claim.user, claim.password) {
                     return Err(SaslError::Invalid);
                 }
+                let credential = RevocableCredential::Plain(claim.user.to_owned());
                 Ok(SaslServerStep::Done {
-                    visitor: AuthenticatedUser::user(claim.user),
+                    visitor: AuthenticatedUser::user(claim.user, Some(credential)),
                     answer: Vec::new(),
                 })
             }
             State::First(state) => {
                 let hash = state.hash;
-                let mut named = Named::User;
+                let mut named = Named::User(hash);
                 let (state, answer) = state.answer(message, |name, is_token| {
                     if !is_token {
                         return accounts.credential(hash, name);
@@ -168,7 +188,10 @@ impl SaslServer {
             State::Final(state, named) => {
                 let (name, answer) = state.answer(message)?;
                 let visitor = match named {
-                    Named::User => AuthenticatedUser::user(&name),
+                    Named::User(hash) => {
+                        let credential = RevocableCredential::Scram(hash, name.clone());
+                        AuthenticatedUser::user(&name, Some(credential))
+                    }
                     Named::Delegation(visitor) => visitor.ok_or(SaslError::Invalid)?,
                 };
                 Ok(SaslServerStep::Done { visitor, answer })
@@ -193,7 +216,7 @@ impl SaslServer {
             State::GssapiOffered(mut ticket) => {
                 gssapi::check_layers(&mut *ticket.context, message)?;
                 Ok(SaslServerStep::Done {
-                    visitor: AuthenticatedUser::user(&ticket.user),
+                    visitor: AuthenticatedUser::user(&ticket.user, None),
                     answer: Vec::new(),
                 })
             }
@@ -201,7 +224,7 @@ impl SaslServer {
             State::External => match str::from_utf8(message) {
                 Ok("") | Err(_) => Err(SaslError::Malformed("EXTERNAL needs a user name in UTF-8")),
                 Ok(user) => Ok(SaslServerStep::Done {
-                    visitor: AuthenticatedUser::user(user),
+                    visitor: AuthenticatedUser::user(user, None),
                     answer: Vec::new(),
                 }),
             },
@@ -228,7 +251,7 @@ fn validate_bearer(
             visitor: AuthenticatedUser {
                 expires_ms: Some(identity.expires_ms),
                 principal: identity.into_principal(),
-                has_delegation_token: false,
+                credential: None,
             },
             answer: Vec::new(),
         }),

@@ -11,7 +11,8 @@ use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
 
-/// Delete SASL/SCRAM users, so that they can no longer authenticate. Their open connections and their ACLs remain.
+/// Delete SASL/SCRAM users, so that they can no longer authenticate. Their connections are closed, and their delegation
+/// tokens are deleted. Their ACLs remain.
 #[derive(Debug, Args)]
 pub(crate) struct UserDeleteArgs {
     /// The users to delete

@@ -10,8 +10,10 @@ use tokio::time::sleep;
 
 use super::{Pending, ServerConnection, Slot, Stage};
 use crate::server::charges::MemoryCharge;
+use crate::server::preface::SessionEnd;
 use crate::server::rejection_log::{RequestPrefix, log_impersonation, log_refused_login};
 use crate::server::sasl_authenticator::{SaslAuthenticator, SaslFrameOutcome, SaslState};
+use crate::server::sasl_sessions::{REVOKED, RevocationToken};
 use crate::server::stream::ConnectionStream;
 use crate::server::{RequestService, ResponseFrame, ServiceReply};
 
@@ -27,6 +29,36 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
             sasl_state,
             principal,
         ))
+    }
+
+    /// Whether the client's credential is revoked. Otherwise, a revocation will wake the task.
+    pub(super) fn is_revoked(&mut self, cx: &mut Context<'_>) -> bool {
+        let session = self
+            .sasl_state
+            .as_mut()
+            .and_then(|sasl| sasl.session.as_mut());
+        session.is_some_and(|session| session.poll_revoked(cx).is_ready())
+    }
+
+    /// What ends the connection after it is handed over to the handler of HTTP/2.
+    pub(in crate::server) fn session_end(&self) -> SessionEnd {
+        // Deleting the user that all nodes share must not stop replication in the whole cluster.
+        let login = self
+            .shared
+            .authenticator
+            .as_ref()
+            .zip(self.context.principal.as_ref());
+        let is_node = !self.context.has_delegation_token
+            && login.is_some_and(|(sasl, principal)| sasl.accounts.is_own_user(principal));
+        SessionEnd {
+            expiry: self.sasl_state.as_ref().and_then(|sasl| sasl.token_until),
+            revocation: self.revocation().filter(|_| !is_node),
+        }
+    }
+
+    pub(super) fn revocation(&self) -> Option<RevocationToken> {
+        let session = self.sasl_state.as_ref()?.session.as_ref()?;
+        Some(Arc::clone(&session.token))
     }
 
     /// Applies a step of the authentication, and queues its response.
@@ -51,8 +83,21 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
                 ServiceReply::Now(answer.into())
             }
             SaslFrameOutcome::In(answer, user) => {
+                self.context.has_delegation_token = user.has_delegation_token();
+                let session = match user.credential.zip(authenticator) {
+                    Some((credential, sasl)) => {
+                        let session = self.shared.sessions.open(credential, &*sasl.accounts);
+                        if session.is_none() {
+                            return self.queue(ServiceReply::Close(REVOKED), charge);
+                        }
+                        session
+                    }
+                    None => None,
+                };
+                if let Some(sasl_state) = &mut self.sasl_state {
+                    sasl_state.session = session;
+                }
                 counters.logins.fetch_add(1, Ordering::Relaxed);
-                self.context.has_delegation_token = user.has_delegation_token;
                 if self.context.principal.is_none() {
                     self.frames.allow(self.shared.limits.max_frame_bytes);
                     if self.shared.accepts_preface {

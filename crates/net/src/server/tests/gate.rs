@@ -19,7 +19,7 @@ use super::*;
 
 /// The password of each user is their name backwards. A token is `USER[-GROUP]….LIFETIME_MS`.
 #[derive(Debug)]
-struct Backwards;
+pub(super) struct Backwards;
 
 impl CredentialProvider for Backwards {
     fn has_password(&self, user: &str, password: &str) -> bool {
@@ -111,7 +111,7 @@ async fn gssapi_runs_off_the_request_thread_and_holds_back_pipelined_requests() 
     assert!(hasty.is_closed().await);
 }
 
-fn gate() -> SaslAuthenticator {
+pub(super) fn gate() -> SaslAuthenticator {
     SaslAuthenticator {
         mechanisms: vec![
             SaslMechanism::Plain,
@@ -147,21 +147,30 @@ impl Peer {
             .1)
     }
 
-    async fn shake_hands(&mut self, version: i16, mechanism: &str) -> SaslHandshakeResponse {
+    pub(super) async fn shake_hands(
+        &mut self,
+        version: i16,
+        mechanism: &str,
+    ) -> SaslHandshakeResponse {
         let request = SaslHandshakeRequest {
             mechanism: mechanism.into(),
         };
         self.ask(version, request).await.expect("a response")
     }
 
-    async fn show(&mut self, message: Vec<u8>) -> SaslAuthenticateResponse {
+    pub(super) async fn show(&mut self, message: Vec<u8>) -> SaslAuthenticateResponse {
         let request = SaslAuthenticateRequest {
             auth_bytes: message.into(),
         };
         self.ask(2, request).await.expect("a response")
     }
 
-    async fn log_in(&mut self, mechanism: SaslMechanism, user: &str, password: &str) -> i16 {
+    pub(super) async fn log_in(
+        &mut self,
+        mechanism: SaslMechanism,
+        user: &str,
+        password: &str,
+    ) -> i16 {
         assert_eq!(self.shake_hands(1, mechanism.name()).await.error_code, 0);
         let (mut login, mut message) = SaslClient::new(mechanism, user, password, "nonce");
         loop {

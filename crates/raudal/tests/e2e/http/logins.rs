@@ -10,7 +10,7 @@ use security::acl::{Acl, CLUSTER, Host, Operation, ResourceKind};
 use security::sasl::Hash;
 use serde_json::json;
 
-use super::support::{Http, lone};
+use super::support::{Http, SERVICES, lone};
 use crate::locked::{FILE, allow, connect, create};
 use crate::support::{Issuer, Server, TIMEOUT};
 
@@ -135,6 +135,45 @@ async fn users_see_what_their_rules_allow_and_strangers_nothing() {
         204
     );
     assert_eq!(ana.get("/api/v1/partitions").await.status, 401);
+}
+
+#[tokio::test]
+async fn a_deleted_user_loses_the_sessions_on_all_http_ports_with_the_next_request() {
+    let (_dir, server, console) = lone(&format!("{FILE}{SERVICES}"));
+    let admin = furnish(&server).await;
+    let login = json!({ "user": "ana", "password": "ana's" });
+    let answer = console.send("POST", "/api/v1/session", Some(login)).await;
+    let cookie = answer
+        .header("set-cookie")
+        .split(';')
+        .next()
+        .expect("a value");
+    for (http, path) in [
+        (console.with("cookie", cookie), "/api/v1/partitions"),
+        (
+            basic(&Http::named(&server, "schema_registry"), "ana", "ana's"),
+            "/v1/metadata/id",
+        ),
+        (
+            basic(&Http::named(&server, "rest_proxy"), "ana", "ana's"),
+            "/topics",
+        ),
+    ] {
+        assert_eq!(http.get(path).await.status, 200, "{path}");
+        admin
+            .delete_credentials(&[("ana", Hash::Sha512)])
+            .await
+            .expect("deleted");
+        assert_eq!(http.get(path).await.status, 401, "{path}");
+        let login = ScramLogin {
+            hash: Hash::Sha512,
+            iterations: 4096,
+        };
+        admin
+            .set_password("ana", login, "ana's")
+            .await
+            .expect("a user");
+    }
 }
 
 #[tokio::test]

@@ -125,7 +125,7 @@ pub(super) async fn change_password(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Deletes a SASL/SCRAM user, whose ACLs, quotas and open connections remain. Requires `Alter` on the cluster.
+/// Deletes a SASL/SCRAM user with its connections and delegation tokens. Its ACLs and quotas remain. Requires `Alter` on the cluster.
 #[utoipa::path(delete, path = "/users", params(ScramUserParams), responses((status = NO_CONTENT)))]
 pub(super) async fn delete_user(
     user: RequestUser,
