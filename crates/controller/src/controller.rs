@@ -34,9 +34,9 @@ use crate::initial_voters::{
 };
 use crate::liveness::ControllerLiveness;
 use crate::quorum::{
-    AutoJoinPolicy, FileStore, ForeignController, MissingStore, QuorumConfig, QuorumNode,
-    QuorumTiming, ReplacementConfig, ReplacementMarker, SnapshotPolicy, VoterConfig, VoterIdentity,
-    VoterNode,
+    AutoJoinPolicy, ClusterCreationPolicy, FileStore, ForeignController, MissingStore,
+    QuorumConfig, QuorumNode, QuorumTiming, ReplacementConfig, ReplacementMarker, SnapshotPolicy,
+    VoterConfig, VoterIdentity, VoterNode,
 };
 use crate::service::ControlService;
 
@@ -278,6 +278,12 @@ impl Controller {
         self.quorum.is_replacing()
     }
 
+    /// Why this controller, whose metadata directory is empty, creates no cluster; `None` if that does not delay it.
+    #[must_use]
+    pub fn creation_status(&self) -> watch::Receiver<Option<String>> {
+        self.quorum.creation_status()
+    }
+
     /// A function that returns what this controller waits for, or `None` if it has caught up with the metadata log and,
     /// unless it is meant to be an observer, votes.
     pub fn wait_reason_provider(&self) -> impl Fn() -> Option<String> + Send + Sync + use<> {
@@ -450,7 +456,13 @@ fn quorum_config(options: &ControllerOptions) -> QuorumConfig {
         voters: voters(options),
         names_voters: matches!(config.quorum, QuorumVoters::Voters(_))
             && options.initial_voters.is_none(),
-        may_create_cluster: config.metadata_log.auto_create_cluster_enable,
+        creation: match config.properties.get("raudal.auto.create.cluster.enable") {
+            None => ClusterCreationPolicy::AllVoters,
+            Some(_) if config.metadata_log.auto_create_cluster_enable => {
+                ClusterCreationPolicy::Majority
+            }
+            Some(_) => ClusterCreationPolicy::Never,
+        },
         replacement: replacement(config, &options.disk),
         observed: observed(options),
         identity,

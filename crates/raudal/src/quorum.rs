@@ -17,7 +17,7 @@ use rpc::{ControllerClient, TailEvent};
 use storage::LogDeps;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, interval_at, sleep};
 use types::{HostPort, NodeId, Uuid};
@@ -208,14 +208,23 @@ impl NodeQuorum {
         let mut work = std::pin::pin!(work);
         let waiting =
             "waiting until a majority of the controllers is up and can be reached from here";
-        supervisor.status(format!("{waiting}: {}", self.named));
+        let controller = self.controller.as_ref();
+        let mut creation =
+            controller.map_or_else(|| watch::channel(None).1, Controller::creation_status);
         let mut notices = interval_at(Instant::now() + WAIT_NOTICE, NEXT_NOTICES);
         loop {
+            let reason = creation.borrow_and_update().clone();
+            supervisor.status(
+                reason
+                    .clone()
+                    .unwrap_or_else(|| format!("{waiting}: {}", self.named)),
+            );
             tokio::select! {
                 done = &mut work => return Ok(done),
                 failure = self.failed() => return Err(failure),
+                Ok(()) = creation.changed() => {}
                 _ = notices.tick() => {
-                    tracing::warn!(controllers = %self.named, "{waiting}");
+                    tracing::warn!(controllers = %self.named, "{}", reason.as_deref().unwrap_or(waiting));
                 }
             }
         }

@@ -32,8 +32,8 @@ pub(crate) struct QuorumConfig {
     /// Whether `controller.quorum.voters` names them, so that the operator keeps their addresses up to date. Otherwise
     /// they are those that this node was formatted with.
     pub(crate) names_voters: bool,
-    /// `raudal.auto.create.cluster.enable`: whether voters with empty stores may found the quorum.
-    pub(crate) may_create_cluster: bool,
+    /// When voters with empty stores may found the quorum.
+    pub(crate) creation: ClusterCreationPolicy,
     /// `None` unless `raudal.quorum.auto.replace.enable` is set.
     pub(crate) replacement: Option<ReplacementConfig>,
     /// The configured controllers other than `voters`, such as the bootstrap servers.
@@ -48,6 +48,17 @@ pub(crate) struct QuorumConfig {
     pub(crate) dialler: NodeDialler,
     /// Settings of the connections between voters.
     pub(crate) transport: TransportConfig,
+}
+
+/// When voters with empty stores create a cluster: `raudal.auto.create.cluster.enable`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ClusterCreationPolicy {
+    /// The key is `false`.
+    Never,
+    /// The key is not set. An absent voter may hold an existing cluster, so all must respond.
+    AllVoters,
+    /// The key is `true`.
+    Majority,
 }
 
 /// Whether a node that is not a voter asks to become one.

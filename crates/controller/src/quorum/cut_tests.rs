@@ -150,6 +150,20 @@ impl Cluster {
         self.nodes[index] = Some(node);
     }
 
+    /// Kills these nodes, and starts them with new, empty disks.
+    async fn restart_empty(&mut self, indexes: &[usize], creation: ClusterCreationPolicy) {
+        for &index in indexes {
+            self.nodes[index].take().expect("running").kill().await;
+        }
+        for &index in indexes {
+            let config = QuorumConfig {
+                creation,
+                ..self.config(index, directory_id(70 + id(index)))
+            };
+            self.start_node(index, Arc::default(), config).await;
+        }
+    }
+
     fn node(&self, index: usize) -> &Node {
         self.nodes[index].as_ref().expect("running")
     }
@@ -360,6 +374,37 @@ async fn two_empty_disks_do_not_outvote_the_one_that_remembers() {
         assert_eq!(cluster.node(index).term() == 0, is_empty, "{index}");
     }
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn empty_disks_create_no_cluster_while_a_voter_is_absent_unless_the_key_is_true() {
+    for count in [3, 5] {
+        let mut cluster = Cluster::start(count).await;
+        cluster.leader(&[]).await;
+        cluster.cut_off(0, true);
+        let empty: Vec<_> = (1..count).collect();
+        cluster
+            .restart_empty(&empty, ClusterCreationPolicy::AllVoters)
+            .await;
+        for (is_absent, expected) in [
+            (true, format!("waiting for voter 1 at {}: ", address(0))),
+            (false, "controller 1 reports an existing quorum".to_owned()),
+        ] {
+            cluster.cut_off(0, is_absent);
+            sleep(LONG).await;
+            for node in empty.iter().map(|&index| cluster.node(index)) {
+                assert_eq!(node.term(), 0);
+                let reason = node.quorum.wait_reason().expect("waiting");
+                assert!(reason.starts_with(&expected), "{reason}");
+            }
+        }
+        cluster.cut_off(0, true);
+        cluster
+            .restart_empty(&empty, ClusterCreationPolicy::Majority)
+            .await;
+        cluster.leader(&[0]).await;
+        cluster.stop().await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,8 +6,7 @@
 //! empty node asks the others first:
 //!
 //! ```text
-//!   most of the first voters are as new as this node ─▶ found the quorum together, unless one that
-//!                                                       answers remembers an older one
+//!   all of the first voters are as new as this node  ─▶ found the quorum together
 //!   the leader knows this node by another disk       ─▶ wiped: this node stops, or requests a `replacement`
 //!   the leader does not know this node               ─▶ it gets the log, without a vote
 //!   otherwise                                        ─▶ ask again
@@ -16,8 +15,9 @@
 //! and the first leader puts the disks on record before it decides anything. A voter whose disk is not
 //! on record by then gets no entries until it is, so nothing ever rests on a disk that is not on record.
 //!
-//! With `raudal.auto.create.cluster.enable=false` a node founds nothing, and answers like one that remembers an older
-//! quorum, so that nodes without the key do not count it as a founder.
+//! With `raudal.auto.create.cluster.enable=true`, a majority of new voters suffices, unless one that answers remembers an
+//! older quorum. With `false`, a node founds nothing, and answers like one that remembers an older quorum, so that other
+//! nodes do not count it as a founder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,12 +27,12 @@ use metadata::v1::SupportedFeature;
 use metadata::{SecurityProtocol, SupportedLevels};
 use rpc::proto::quorum::v1 as wire;
 use rpc::transport::{PeerConnector, protocol};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 use types::{DirectoryId, ExponentialBackoff, NodeId};
 
 use super::change;
-use super::config::{AutoJoinPolicy, QuorumConfig, VoterConfig};
+use super::config::{AutoJoinPolicy, ClusterCreationPolicy, QuorumConfig, VoterConfig};
 use super::contact::{self, LeaderLoss};
 use super::copies::{self, CallingProcess, CopyVerdict};
 use super::durable::StoreOperation;
@@ -46,6 +46,8 @@ use super::wire::{directory_id_from_wire, log_id_to_wire, optional_log_id};
 
 /// Pause between two rounds of questions.
 pub(super) const ROUND_PAUSE: Duration = Duration::from_millis(100);
+/// A node reports why it creates no cluster after this time, because the voters of a new cluster start one by one.
+const CREATION_NOTICE_DELAY: Duration = Duration::from_secs(2);
 /// How long each way to another node and back may take, for an answer on a new connection.
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(250);
 
@@ -169,7 +171,9 @@ fn is_founding(local: &LocalQuorumNode, membership: &Membership) -> bool {
     match own {
         Some(own) => own.directory_id == DirectoryId::ZERO,
         None => {
-            local.may_create_cluster && !local.is_replacing() && membership.nodes().next().is_none()
+            local.creation != ClusterCreationPolicy::Never
+                && !local.is_replacing()
+                && membership.nodes().next().is_none()
         }
     }
 }
@@ -200,8 +204,8 @@ pub(super) async fn find_out(
 ) -> Result<IntroductionOutcome, QuorumStopReason> {
     let own = local.id();
     let ids: BTreeSet<u64> = voters.iter().map(|v| raft_id(v.node_id)).collect();
-    let all = Membership::new(vec![ids], BTreeMap::<u64, VoterNode>::new());
-    let mut is_told = false;
+    let all = Membership::new(vec![ids.clone()], BTreeMap::<u64, VoterNode>::new());
+    let began = Instant::now();
     let mut hinted = None;
     loop {
         if !local.probation.is_on_probation() {
@@ -220,9 +224,6 @@ pub(super) async fn find_out(
         let mut founders = BTreeSet::from([own]);
         let (mut leader, mut remembers) = (None, None);
         for answer in answers.into_iter().flatten() {
-            if !answer.is_founding {
-                remembers = Some(answer.node_id);
-            }
             if answer.is_voter && answer.known_as == Some(local.identity.directory_id) {
                 // On record with this very disk, which has promised nothing yet.
                 local.probation.confirm();
@@ -234,6 +235,8 @@ pub(super) async fn find_out(
                     .is_none_or(|id| id == DirectoryId::ZERO || id == local.identity.directory_id);
             if may_found {
                 founders.insert(raft_id(answer.node_id));
+            } else {
+                remembers = Some(answer.node_id);
             }
             if answer.is_leader {
                 // Also if the node id has no vote: a disk may be lost again in the middle of its replacement.
@@ -244,37 +247,59 @@ pub(super) async fn find_out(
                 leader = leader.or_else(|| answer.leader.clone());
             }
         }
-        if let Some((_, address)) = leader {
+        let status = if let Some((_, address)) = leader {
             // A quorum that does not count on this node, or has it on record: the leader sends the
             // log.
             let _taken_in = ask(local, &local.peers.to(address), IntroductionWish::Log).await;
+            None
         } else if local.is_replacing() {
             // The marker proves that a quorum existed.
             return Ok(IntroductionOutcome::NeedsReplacement);
-        } else if !local.may_create_cluster {
-            if !std::mem::replace(&mut is_told, true) {
-                tracing::warn!(
-                    "this controller has no metadata log, and raudal.auto.create.cluster.enable=false forbids \
-                     creating a new cluster; it waits for the existing quorum. If a majority of the controllers have \
-                     lost their disks, stop them all and restore a backup with `raudal format --restore`"
-                );
-            }
+        } else if local.creation == ClusterCreationPolicy::Never {
+            Some(CREATION_FORBIDDEN.to_owned())
         } else if let Some(controller) = remembers {
             // However many disks are empty: what it remembers was decided. Its quorum has to come back.
-            if !std::mem::replace(&mut is_told, true) {
-                tracing::warn!(
-                    %controller,
-                    "another controller reports an existing quorum that has no leader; this \
-                     controller has an empty metadata directory and waits for the controllers \
-                     that hold the metadata log"
-                );
-            }
-        } else if is_majority(&all, &founders) {
+            Some(format!(
+                "controller {controller} reports an existing quorum that has no leader; this controller has an \
+                 empty metadata directory and waits for the controllers that hold the metadata log"
+            ))
+        } else if founders.is_superset(&ids)
+            || (local.creation == ClusterCreationPolicy::Majority && is_majority(&all, &founders))
+        {
             local.probation.confirm();
             return Ok(IntroductionOutcome::Found);
+        } else {
+            (local.creation == ClusterCreationPolicy::AllVoters)
+                .then(|| absence_status(voters, &founders))
+        };
+        if began.elapsed() >= CREATION_NOTICE_DELAY && *local.creation_status.borrow() != status {
+            if let Some(status) = &status {
+                tracing::warn!("{status}");
+            }
+            local.creation_status.send_replace(status);
         }
         sleep(ROUND_PAUSE).await;
     }
+}
+
+const CREATION_FORBIDDEN: &str = "this controller has no metadata log, and raudal.auto.create.cluster.enable=false forbids \
+     creating a new cluster; it waits for the existing quorum. If a majority of the controllers have lost their disks, stop \
+     them all and restore a backup with `raudal format --restore`";
+
+/// Names the voters that keep the `founders` from creating a cluster.
+fn absence_status(voters: &[VoterConfig], founders: &BTreeSet<u64>) -> String {
+    let absent = voters
+        .iter()
+        .filter(|voter| !founders.contains(&raft_id(voter.node_id)));
+    let absent: Vec<_> = absent
+        .map(|voter| format!("voter {} at {}", voter.node_id, voter.node.address))
+        .collect();
+    format!(
+        "waiting for {}: this controller has no metadata log, and an absent voter may hold an existing cluster. To \
+         create a new cluster with only a majority of the controllers, set raudal.auto.create.cluster.enable=true on \
+         each of them",
+        absent.join(" and ")
+    )
 }
 
 /// Finds out whether this voter still has all that it ever said it had: a volume or a machine that was set back to a

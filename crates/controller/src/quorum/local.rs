@@ -14,7 +14,7 @@ use types::clock::suspended;
 use types::{DirectoryId, NodeId};
 
 use super::change::MembershipChangeError;
-use super::config::QuorumTiming;
+use super::config::{ClusterCreationPolicy, QuorumTiming};
 use super::contact::LeaderContact;
 use super::copies::CopyDetector;
 use super::durable::{DurableStore, VoterIdentity};
@@ -61,8 +61,9 @@ pub(crate) struct LocalQuorumNode {
     pub(crate) changes: ChangeLock,
     /// The address of this node's controller listener, as others call it.
     pub(crate) own_address: String,
-    /// `raudal.auto.create.cluster.enable`.
-    pub(crate) may_create_cluster: bool,
+    pub(crate) creation: ClusterCreationPolicy,
+    /// Why this node, whose store is empty, creates no cluster; `None` unless it has waited for a while.
+    pub(crate) creation_status: watch::Sender<Option<String>>,
     /// `None` unless `raudal.quorum.auto.replace.enable` is set.
     pub(crate) replacement: Option<ReplacementConfig>,
     pub(crate) replacement_requests: ReplacementRequests,

@@ -75,7 +75,8 @@ mod wire;
 pub(crate) use change::MembershipChangeError;
 pub use config::MissingStore;
 pub(crate) use config::{
-    AutoJoinPolicy, BEAT_INTERVAL, QuorumConfig, QuorumTiming, SnapshotPolicy, VoterConfig,
+    AutoJoinPolicy, BEAT_INTERVAL, ClusterCreationPolicy, QuorumConfig, QuorumTiming,
+    SnapshotPolicy, VoterConfig,
 };
 #[cfg(test)]
 pub(crate) use durable::MemoryStore;

@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout};
 use types::{DirectoryId, NodeId, Uuid};
 
 use super::change::{self, MembershipChangeError};
-use super::config::QuorumConfig;
+use super::config::{ClusterCreationPolicy, QuorumConfig};
 use super::contact::LeaderContact;
 use super::copies::{self, CopyDetector};
 use super::durable::{DurableStore, OpenStoreError, RecoveredStore};
@@ -111,7 +111,7 @@ impl QuorumNode {
         let raft_config = config.to_openraft();
         let id = raft_id(config.identity.node_id);
         let is_pristine = is_pristine(&recovered);
-        if is_pristine && config.is_alone() && !config.may_create_cluster {
+        if is_pristine && config.is_alone() && config.creation == ClusterCreationPolicy::Never {
             return Err(QuorumError::CreationDisabled);
         }
         let stored_voters = stored_voters(&recovered);
@@ -171,7 +171,8 @@ impl QuorumNode {
             exchanged,
             changes: ChangeLock::new(),
             own_address: config.own_address.clone(),
-            may_create_cluster: config.may_create_cluster,
+            creation: config.creation,
+            creation_status: watch::Sender::new(None),
             replacement: config.replacement.clone(),
             replacement_requests: replacement::ReplacementRequests::default(),
             replacement_status: watch::Sender::new(replacement_status),
@@ -552,6 +553,11 @@ impl QuorumNode {
     pub(crate) fn wait_reason(&self) -> Option<String> {
         let is_configured_voter = self.config.names_voters && self.config.may_found();
         readiness::wait_reason(&self.local, is_configured_voter)
+    }
+
+    /// Why this node, whose store is empty, creates no cluster.
+    pub(crate) fn creation_status(&self) -> watch::Receiver<Option<String>> {
+        self.local.creation_status.subscribe()
     }
 
     /// Whether this node has a new disk that has yet to become a voter.

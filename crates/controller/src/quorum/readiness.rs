@@ -28,6 +28,9 @@ pub(super) fn wait_reason(local: &LocalQuorumNode, is_configured_voter: bool) ->
             "waiting to become a voter with a new disk: {status}"
         ));
     }
+    if let Some(status) = &*local.creation_status.borrow() {
+        return Some(status.clone());
+    }
     let is_leader = leading_vote(&local.metrics().borrow()).is_some();
     let (vote, applied) = {
         let metrics = local.raft.metrics();

@@ -69,7 +69,9 @@ pub(super) async fn join(
     let known = config.other_controllers(is_pristine);
     let mut replaces = local.is_replacing();
     if is_pristine && config.may_found() {
-        match introduce::find_out(local, &config.voters).await? {
+        let outcome = introduce::find_out(local, &config.voters).await?;
+        local.creation_status.send_replace(None);
+        match outcome {
             introduce::IntroductionOutcome::Joined => {}
             introduce::IntroductionOutcome::NeedsReplacement => replaces = true,
             introduce::IntroductionOutcome::Found => found(local, &config.voters)

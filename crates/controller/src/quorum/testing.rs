@@ -8,7 +8,8 @@ use rpc::transport::TransportConfig;
 use types::{DirectoryId, NodeId, Uuid};
 
 use super::config::{
-    AutoJoinPolicy, MissingStore, QuorumConfig, QuorumTiming, SnapshotPolicy, VoterConfig,
+    AutoJoinPolicy, ClusterCreationPolicy, MissingStore, QuorumConfig, QuorumTiming,
+    SnapshotPolicy, VoterConfig,
 };
 use super::durable::{StoredSnapshot, VoterIdentity};
 use super::raft_types::{
@@ -79,7 +80,7 @@ pub(crate) fn quorum_config(id: i32, voters: Vec<VoterConfig>) -> QuorumConfig {
         joining: AutoJoinPolicy::Never,
         voters,
         names_voters: true,
-        may_create_cluster: true,
+        creation: ClusterCreationPolicy::AllVoters,
         replacement: None,
         observed: Vec::new(),
         cluster_id: None,

@@ -21,7 +21,7 @@ fn replacing_config(cluster: &Cluster, index: usize, disk: u64) -> QuorumConfig 
             delay: DELAY,
             marker: ReplacementMarker::Memory(Arc::default()),
         }),
-        may_create_cluster: false,
+        creation: ClusterCreationPolicy::Never,
         ..cluster.config(index, directory_id(disk))
     }
 }
@@ -183,7 +183,7 @@ async fn a_disk_that_waits_for_its_replacement_founds_no_cluster_with_another_em
     fixture.kill(fixture.leader).await;
     fixture.lose_disk(lost[1], 78).await;
     for index in lost {
-        fixture.configs[index].may_create_cluster = true;
+        fixture.configs[index].creation = ClusterCreationPolicy::Majority;
         fixture.restart(index).await;
     }
     sleep(DELAY).await;

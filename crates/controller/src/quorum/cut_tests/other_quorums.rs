@@ -37,6 +37,9 @@ async fn a_leader_records_no_disk_of_another_quorum() {
     for disks in [&[1][..], &[1, 12], &[1, 12, 13]] {
         let mut cluster = Cluster::start(3).await;
         cluster.cut_off(0, true);
+        cluster
+            .restart_empty(&[1, 2], ClusterCreationPolicy::Majority)
+            .await;
         let leader = cluster.leader(&[0]).await;
         cluster.restart(0, store_with_voters(disks)).await;
         cluster.links[leader][0].cut(false);

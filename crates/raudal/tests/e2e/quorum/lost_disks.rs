@@ -9,7 +9,7 @@ use crate::support::{Client, Server, raudal, run, write};
 const WAITING: &str = "this controller has a new disk and is waiting to become a voter";
 const REPLACED: &str = "this controller is a voter with its new disk";
 
-fn configure(nodes: &Nodes, line: &str) {
+pub(super) fn configure(nodes: &Nodes, line: &str) {
     for node in &nodes.0 {
         let text = std::fs::read_to_string(node.dir.path().join("server.properties"));
         write(

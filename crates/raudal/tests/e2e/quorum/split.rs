@@ -6,10 +6,12 @@ use std::process::{Child, Command, Stdio};
 use protocol::Str;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 
+use super::lost_disks::configure;
 use super::{Node, Nodes, ids, until};
 use crate::support::{Client, Server, raudal, run, write};
 
 const FORBID: &str = "raudal.auto.create.cluster.enable=false";
+const ALLOW_MAJORITY: &str = "raudal.auto.create.cluster.enable=true";
 
 /// A node that is not expected to become ready. Killed when dropped.
 pub(super) struct WaitingNode(Child);
@@ -134,6 +136,7 @@ fn a_lone_voter_keeps_its_log_beside_another_cluster_with_the_same_id() {
     let own_file =
         std::fs::read_to_string(lone.dir.path().join("server.properties")).expect("written");
     nodes.configure_static();
+    configure(&nodes, ALLOW_MAJORITY);
     let others: Vec<Server> = std::thread::scope(|scope| {
         let cluster_id = cluster_id.as_str().expect("a text");
         let starts = [1, 2]
@@ -182,6 +185,23 @@ fn a_node_that_waits_for_a_voter_of_another_cluster_says_so() {
     ];
     assert!(run(nodes.0[1].dir.path(), &args).status.success());
     WaitingNode::start(&nodes.0[1], &[], "a controller belongs to another cluster");
+}
+
+#[test]
+fn empty_controllers_name_the_absent_voter_and_create_the_cluster_when_it_arrives_empty() {
+    let nodes = Nodes::new(3);
+    nodes.configure_static();
+    let absent = format!(
+        "waiting for voter 3 at 127.0.0.1:{}: this controller has no metadata log, and an absent voter may hold an \
+         existing cluster. To create a new cluster with only a majority of the controllers, set {ALLOW_MAJORITY}",
+        nodes.0[2].ports.1
+    );
+    let _first = WaitingNode::start(&nodes.0[0], &[], "waiting for voter 2");
+    let _second = WaitingNode::start(&nodes.0[1], &[], &absent);
+    let third = nodes.0[2].start();
+    until(&Client::connect(third.port()), |quorum| {
+        ids(&quorum.current_voters) == [1, 2, 3]
+    });
 }
 
 #[test]
