@@ -263,7 +263,9 @@ fn read_advertised(
                 );
                 warnings.push(StartupWarning::new(ADVERTISED, message));
             }
-            advertised.push(advertise(listener, endpoint, host_name));
+            let address = advertise(listener, endpoint, host_name);
+            warnings.extend(unreachable_warning(listener, &address.endpoint));
+            advertised.push(address);
         }
         check_advertised(text, broker, &advertised)?;
     }
@@ -283,6 +285,20 @@ fn read_advertised(
         }
     }
     Ok(advertised)
+}
+
+/// The packaged file binds loopback, so changing only `advertised.listeners` does not admit other machines. It is no error,
+/// because a local proxy may forward the advertised address.
+fn unreachable_warning(listener: &ListenerConfig, advertised: &HostPort) -> Option<StartupWarning> {
+    let ListenerConfig { name, bind, .. } = listener;
+    (bind.is_loopback() && !advertised.is_loopback()).then(|| {
+        let message = format!(
+            "{name} advertises {advertised}, but listens only on {bind}, which other machines cannot reach; to accept \
+             their connections, change it to {name}://:{}",
+            bind.port
+        );
+        StartupWarning::new(LISTENERS, message)
+    })
 }
 
 /// A wildcard address is replaced with this machine's name.

@@ -98,6 +98,43 @@ fn the_file_in_deploy_is_fine() {
 }
 
 #[test]
+fn the_packaged_node_listens_on_loopback_and_says_so_if_it_advertises_another_address() {
+    let dir = TempDir::new().expect("a folder");
+    let packaged = include_str!("../../../../deploy/config/server.properties");
+    let check = |line: &str| {
+        let file = write(dir.path(), &format!("{packaged}{line}\n"));
+        let output = run(dir.path(), &["check-config", file]);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    };
+    let said = check("");
+    assert!(!said.contains("other machines"), "{said}");
+    let said = check("advertised.listeners=PLAINTEXT://kafka.example:9092");
+    assert!(said.contains("change it to PLAINTEXT://:9092"), "{said}");
+}
+
+#[test]
+fn the_container_examples_publish_ports_only_on_loopback() {
+    let manual = include_str!("../../../../docs/container.md").lines();
+    let commands = manual.filter(|line| line.starts_with("docker run"));
+    let of_manual = commands.flat_map(|line| line.split(" -p ").skip(1));
+    let files = [
+        include_str!("../../../../deploy/compose/compose.yml"),
+        include_str!("../../../../deploy/compose/cluster.yml"),
+    ];
+    let quoted = files
+        .iter()
+        .flat_map(|file| file.split('"').skip(1).step_by(2));
+    let of_compose = quoted.filter(|text| text.ends_with("9092"));
+    let published: Vec<_> = of_manual.chain(of_compose).collect();
+    assert_eq!(published.len(), 5, "{published:?}");
+    assert!(
+        published.iter().all(|port| port.starts_with("127.0.0.1:")),
+        "{published:?}"
+    );
+}
+
+#[test]
 fn a_disk_added_later_gets_an_identity_of_its_own() {
     let dir = TempDir::new().expect("a folder");
     let text = "listeners=PLAINTEXT://localhost:0\nbroker.id=3\nlog.dirs=a";
