@@ -71,6 +71,12 @@ impl FromValue for bool {
     }
 }
 
+impl FromValue for Option<bool> {
+    fn from_value(value: Option<ConfigValue>) -> Self {
+        value.map(|value| bool::from_value(Some(value)))
+    }
+}
+
 /// Milliseconds. Negative values become 0.
 impl FromValue for Duration {
     fn from_value(value: Option<ConfigValue>) -> Self {

@@ -456,12 +456,10 @@ fn quorum_config(options: &ControllerOptions) -> QuorumConfig {
         voters: voters(options),
         names_voters: matches!(config.quorum, QuorumVoters::Voters(_))
             && options.initial_voters.is_none(),
-        creation: match config.properties.get("raudal.auto.create.cluster.enable") {
+        creation: match config.metadata_log.auto_create_cluster_enable {
             None => ClusterCreationPolicy::AllVoters,
-            Some(_) if config.metadata_log.auto_create_cluster_enable => {
-                ClusterCreationPolicy::Majority
-            }
-            Some(_) => ClusterCreationPolicy::Never,
+            Some(true) => ClusterCreationPolicy::Majority,
+            Some(false) => ClusterCreationPolicy::Never,
         },
         replacement: replacement(config, &options.disk),
         observed: observed(options),

@@ -526,7 +526,7 @@ fn own_cluster_id(
     }
     if config.is_sole_voter() {
         // The controller would refuse too, but only after the directories have got a new cluster id.
-        if !config.metadata_log.auto_create_cluster_enable {
+        if config.metadata_log.auto_create_cluster_enable == Some(false) {
             let error = controller::Error::CreationDisabled(config.metadata_log_dir.clone());
             return Err(FatalError::Data(error.to_string()));
         }

@@ -372,8 +372,9 @@ settings! {
         metadata_log_max_record_bytes_between_snapshots: i64 = "metadata.log.max.record.bytes.between.snapshots",
         /// A voter that hears nothing from a leader for about this long starts an election.
         controller_quorum_election_timeout: Duration = "controller.quorum.election.timeout.ms",
-        /// Whether controllers with empty metadata directories may create a new cluster.
-        auto_create_cluster_enable: bool = "raudal.auto.create.cluster.enable",
+        /// Whether controllers with empty metadata directories may create a new cluster. Without a value, they do so only
+        /// if all voters are empty.
+        auto_create_cluster_enable: Option<bool> = "raudal.auto.create.cluster.enable",
         /// Whether a voter that has lost its metadata directory rejoins the quorum automatically.
         quorum_auto_replace_enable: bool = "raudal.quorum.auto.replace.enable",
         /// How long the former directory must have been out of contact before it is replaced.

@@ -244,7 +244,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     int("queued.max.requests").default("500").at_least(1),
     int("quota.window.num").default("11").at_least(1),
     int("quota.window.size.seconds").default("1").at_least(1),
-    boolean("raudal.auto.create.cluster.enable").default("true"),
+    boolean("raudal.auto.create.cluster.enable"),
     boolean("raudal.auto.recovery.enable").default("false"),
     long("raudal.balance.bytes.per.second").default("52428800").at_least(1).cluster_wide(),
     long("raudal.balance.dead.broker.ms").default("1800000").at_least(1000).cluster_wide(),
