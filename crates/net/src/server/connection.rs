@@ -244,7 +244,7 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
                 self.io.register_with_current_thread();
             }
             let revoked = Poll::Ready(ConnectionExit::Closed(CloseReason::Refused(REVOKED)));
-            if self.is_revoked(cx) {
+            if self.poll_revocation(cx) {
                 return revoked;
             }
             let permit = ready!(queue_state.poll_turn(self.shared.bulk.get(), cx));
@@ -256,7 +256,7 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
                 return Poll::Ready(end);
             }
             // The client may have authenticated in this turn.
-            if self.is_revoked(cx) {
+            if self.poll_revocation(cx) {
                 return revoked;
             }
             if turn.is_next_large() {

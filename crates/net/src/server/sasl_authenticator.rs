@@ -63,6 +63,8 @@ pub(super) struct SaslState {
     pub(super) token_until: Option<Instant>,
     /// Set if the client's credential can be revoked.
     pub(super) session: Option<SaslSession>,
+    /// Whether the client's latest request is of an API that can delete users.
+    pub(super) may_be_deleting_user: bool,
 }
 
 impl SaslState {
@@ -171,6 +173,14 @@ impl SaslAuthenticator {
         let key = frame
             .first_chunk()
             .and_then(|key| ApiKey::from_wire(i16::from_be_bytes(*key)));
+        sasl_state.may_be_deleting_user = matches!(
+            key,
+            Some(
+                ApiKey::AlterUserScramCredentials
+                    | ApiKey::AlterConfigs
+                    | ApiKey::IncrementalAlterConfigs
+            )
+        );
         match key {
             Some(ApiKey::SaslHandshake) => match read::<SaslHandshakeRequest>(frame.clone()) {
                 // The service responds as on any listener without SASL.

@@ -184,3 +184,31 @@ async fn deleting_a_user_or_a_token_closes_its_connections_and_a_password_change
         client.client().all_topics().await.expect("still connected");
     }
 }
+
+#[tokio::test]
+async fn a_user_who_deletes_itself_gets_the_response() {
+    let dir = TempDir::new().expect("a folder");
+    let server = Server::start(dir.path(), &[write(dir.path(), FILE)]);
+    let jaas =
+        |module| format!("{module}LoginModule required username=admin password=\"admin's\";");
+    let other = connect(&server, "PLAIN", &jaas("Plain"))
+        .await
+        .expect("logged in");
+    let login = ScramLogin {
+        hash: Hash::Sha512,
+        iterations: 4096,
+    };
+    // The revocation races with the response.
+    for _ in 0..10 {
+        other
+            .set_password("admin", login, "admin's")
+            .await
+            .expect("set");
+        let own = connect(&server, "SCRAM-SHA-512", &jaas("Scram"))
+            .await
+            .expect("logged in");
+        let deleted = own.delete_credentials(&[("admin", Hash::Sha512)]).await;
+        deleted.expect("a response").remove(0).1.expect("deleted");
+        until_locked_out(&own).await;
+    }
+}

@@ -31,13 +31,24 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
         ))
     }
 
-    /// Whether the client's credential is revoked. Otherwise, a revocation will wake the task.
-    pub(super) fn is_revoked(&mut self, cx: &mut Context<'_>) -> bool {
-        let session = self
-            .sasl_state
-            .as_mut()
-            .and_then(|sasl| sasl.session.as_mut());
-        session.is_some_and(|session| session.poll_revoked(cx).is_ready())
+    /// Whether the connection must close at once because its credential is revoked. A later revocation wakes the task.
+    pub(super) fn poll_revocation(&mut self, cx: &mut Context<'_>) -> bool {
+        let may_read = self.may_read();
+        let Some(sasl_state) = &mut self.sasl_state else {
+            return false;
+        };
+        let session = sasl_state.session.as_mut();
+        if session.is_none_or(|session| session.poll_revoked(cx).is_pending()) {
+            return false;
+        }
+        // A user who deletes itself gets that response. Any other request in flight, such as a fetch, gets none.
+        if !(sasl_state.may_be_deleting_user && may_read && self.slots.len() <= 1) {
+            return true;
+        }
+        sasl_state.session = None;
+        self.stage = Stage::Closing(Some(REVOKED));
+        cx.waker().wake_by_ref();
+        false
     }
 
     /// What ends the connection after it is handed over to the handler of HTTP/2.
