@@ -98,9 +98,14 @@ impl fmt::Display for MirrorLink {
 
 /// Whether the cluster can have mirror topics.
 pub(crate) async fn is_supported(side: &AliasedCluster) -> Result<bool> {
+    has_level(side, SINCE_LEVEL).await
+}
+
+/// Whether the cluster is Raudal with at least this level of `raudal.version`.
+pub(crate) async fn has_level(side: &AliasedCluster, needed: i16) -> Result<bool> {
     let versions = side.admin.api_versions(None).await.map_err(side.blame())?;
     let level = versions.finalized_features.get(inspect::RAUDAL_VERSION);
-    Ok(level.is_some_and(|level| *level >= SINCE_LEVEL))
+    Ok(level.is_some_and(|level| *level >= needed))
 }
 
 pub(crate) async fn require_support(side: &AliasedCluster) -> Result<()> {

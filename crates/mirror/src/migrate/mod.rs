@@ -84,7 +84,7 @@ pub(crate) fn rules(source_alias: &str, topics: NameFilter, groups: NameFilter) 
         topics,
         groups,
         configs_excluded: NamePatterns::default(),
-        copies_defaults: false,
+        defaults: crate::settings::TopicDefaultsOrigin::Target,
         copies_heartbeats: false,
         isolation_level: IsolationLevel::ReadCommitted,
         replication_factor: None,

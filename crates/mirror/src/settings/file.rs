@@ -20,7 +20,8 @@ use super::names::{RenamedTopics, ReplicationPolicy};
 pub use super::reader::MirrorKeyError;
 use super::reader::{MirrorConfigReader, MirrorConfigScope};
 use super::{
-    FlowConfig, FlowPolicy, FlowPurpose, MirrorClusterConfig, NameFilter, OwnTopics, unread_keys,
+    FlowConfig, FlowPolicy, FlowPurpose, MirrorClusterConfig, NameFilter, OwnTopics,
+    TopicDefaultsOrigin, unread_keys,
 };
 
 const PACKAGE: &str = "org.apache.kafka.connect.mirror.";
@@ -162,7 +163,11 @@ fn flow(
         topics,
         groups: choice(&keys, "groups", GROUPS_EXCLUDED)?,
         configs_excluded: exclusions(&keys, "config.properties", configs_excluded)?,
-        copies_defaults: keys.either("use.defaults.from", ["target", "source"], false)?,
+        defaults: match keys.maybe_either("use.defaults.from", ["target", "source"])? {
+            Some(true) => TopicDefaultsOrigin::Source,
+            Some(false) => TopicDefaultsOrigin::Target,
+            None => TopicDefaultsOrigin::Unset,
+        },
         copies_heartbeats: keys.switch("heartbeats.replication.enabled", true)?,
         isolation_level: match is_committed {
             true => IsolationLevel::ReadCommitted,

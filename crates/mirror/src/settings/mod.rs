@@ -60,6 +60,15 @@ impl FlowConfig {
     }
 }
 
+/// `use.defaults.from`: which brokers decide the configs that a source topic does not set.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TopicDefaultsOrigin {
+    Source,
+    Target,
+    /// The target's, unless a key that is unset there would delete records that the source keeps.
+    Unset,
+}
+
 /// What a flow copies, and at which intervals. An interval of `None` means never, or only at the
 /// start for topics.
 #[derive(Clone, Debug)]
@@ -71,8 +80,7 @@ pub(crate) struct FlowPolicy {
     pub(crate) topics: NameFilter,
     pub(crate) groups: NameFilter,
     pub(crate) configs_excluded: NamePatterns,
-    /// `use.defaults.from=source`.
-    pub(crate) copies_defaults: bool,
+    pub(crate) defaults: TopicDefaultsOrigin,
     pub(crate) copies_heartbeats: bool,
     pub(crate) isolation_level: IsolationLevel,
     /// `None`: as many replicas as in the source, as far as the target has brokers.

@@ -106,16 +106,24 @@ impl MirrorConfigScope<'_> {
         words: [&str; 2],
         default: bool,
     ) -> Result<bool, MirrorKeyError> {
+        Ok(self.maybe_either(name, words)?.unwrap_or(default))
+    }
+
+    /// Whether the value is the second of the words; `None` if the key is not set.
+    pub(super) fn maybe_either(
+        &self,
+        name: &str,
+        words: [&str; 2],
+    ) -> Result<Option<bool>, MirrorKeyError> {
         let [first, second] = words;
-        let is_second = self.get(name, |text| match text.to_ascii_lowercase() {
+        self.get(name, |text| match text.to_ascii_lowercase() {
             word if word == first => Ok(false),
             word if word == second => Ok(true),
             word if word.contains('#') => Err(format!(
                 "`{text}` is neither {first} nor {second}; a comment needs a line of its own"
             )),
             _ => Err(format!("`{text}` is neither {first} nor {second}")),
-        });
-        Ok(is_second?.unwrap_or(default))
+        })
     }
 
     pub(super) fn switch(&self, name: &str, default: bool) -> Result<bool, MirrorKeyError> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use client::admin::{AlterOp, ConfigEntry, ConfigSource};
 use config::ConfigKeyScope;
 
-use crate::settings::{FlowPolicy, FlowPurpose};
+use crate::settings::{FlowPolicy, FlowPurpose, TopicDefaultsOrigin};
 
 pub(crate) const SIZE_LIMIT: &str = "max.message.bytes";
 /// A migration closes the source's topics with these limits: first to the size of a transaction's marker, then wholly.
@@ -76,6 +76,8 @@ enum Wish<'a> {
     Own(&'a str),
     /// This value, from the topic or from the brokers.
     Effective(&'a str),
+    /// This value, unless the target's brokers set the key.
+    InsteadOfDefault(&'a str),
     /// The value of the target's brokers.
     Default,
     /// Any value.
@@ -105,7 +107,7 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wis
         // The schema ids in a mirror's records belong to the source's registry.
         _ if !is_successor && name.starts_with("confluent.") => Wish::Default,
         ConfigSource::Topic => Wish::Own(value),
-        _ if rules.copies_defaults => Wish::Effective(value),
+        _ if rules.defaults == TopicDefaultsOrigin::Source => Wish::Effective(value),
         _ if is_successor && OF_RECORDS.contains(&name) => Wish::Effective(value),
         _ if is_successor && name == IN_SYNC && value != "1" => Wish::Effective(value),
         ConfigSource::DynamicBroker | ConfigSource::DynamicDefaultBroker if !is_migration => {
@@ -113,8 +115,48 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wis
         }
         // The operator may have set it on the copy. The cut-over removes what the migration itself has set.
         _ if is_migration => Wish::Any,
+        _ if rules.defaults == TopicDefaultsOrigin::Unset && outlasts_default(name, value) => {
+            Wish::InsteadOfDefault(value)
+        }
         _ => Wish::Default,
     }
+}
+
+/// Whether this value keeps records that Kafka's default for the key deletes.
+fn outlasts_default(name: &str, value: &str) -> bool {
+    let limit = |text: &str| {
+        let ms: i64 = text.trim().parse().ok()?;
+        Some(if ms < 0 { i64::MAX } else { ms })
+    };
+    match name {
+        POLICY => !value.contains("delete"),
+        RETENTION_MS | "delete.retention.ms" | "min.compaction.lag.ms" => {
+            let default =
+                config::key(ConfigKeyScope::Topic, name).and_then(|key| key.default_text());
+            limit(value) > default.and_then(limit)
+        }
+        _ => false,
+    }
+}
+
+/// The source's values that a copy needs in place of the defaults, or it would delete records that the source keeps.
+pub(super) fn instead_of_defaults<'a>(
+    source: &'a [ConfigEntry],
+    rules: &FlowPolicy,
+) -> impl Iterator<Item = (&'a str, &'a str)> {
+    source
+        .iter()
+        .filter_map(|entry| match wish(entry, rules, CopyStage::Copying) {
+            Wish::InsteadOfDefault(value) => Some((entry.name.as_str(), value)),
+            _ => None,
+        })
+}
+
+/// Whether neither the topic nor its brokers set the key.
+pub(super) fn is_default(entries: &[ConfigEntry], key: &str) -> bool {
+    entries
+        .iter()
+        .any(|entry| entry.name == key && entry.source == ConfigSource::Default)
 }
 
 /// Whether the copy gets the source's value for this key.
@@ -154,7 +196,8 @@ pub(super) fn at_creation(source: &[ConfigEntry], rules: &FlowPolicy) -> BTreeMa
     let policy = source
         .iter()
         .find(|entry| entry.name == POLICY && is_compacted(source));
-    if let Some(Wish::Effective(value)) = policy.map(|entry| wish(entry, rules, CopyStage::Copying))
+    if let Some(Wish::Effective(value) | Wish::InsteadOfDefault(value)) =
+        policy.map(|entry| wish(entry, rules, CopyStage::Copying))
     {
         configs.insert(POLICY.to_owned(), value.to_owned());
     }
@@ -225,6 +268,9 @@ pub(crate) fn changes(
                 } else {
                     AlterOp::Set(wanted.to_owned())
                 }
+            }
+            Wish::InsteadOfDefault(wanted) if is_own && !is_same(value, wanted) => {
+                AlterOp::Set(wanted.to_owned())
             }
             Wish::Default if is_own => AlterOp::Delete,
             _ => return None,
@@ -389,6 +435,44 @@ mod tests {
             changes((&validated, &validated), &rules, CopyStage::Copying),
             [(VALIDATION[1].to_owned(), AlterOp::Delete)]
         );
+    }
+
+    #[test]
+    fn a_copy_keeps_what_the_sources_brokers_keep_unless_the_targets_defaults_are_chosen() {
+        let rules = |defaults| FlowPolicy {
+            purpose: FlowPurpose::Mirror,
+            defaults,
+            ..migration()
+        };
+        let (unset, target) = (
+            rules(TopicDefaultsOrigin::Unset),
+            rules(TopicDefaultsOrigin::Target),
+        );
+        for (key, value, is_needed) in [
+            (RETENTION_MS, "-1", true),
+            (RETENTION_MS, "604800001", true),
+            (RETENTION_MS, "604800000", false),
+            (RETENTION_BYTES, "100", false),
+            (POLICY, "compact", true),
+            (POLICY, "compact,delete", false),
+            ("delete.retention.ms", "86400001", true),
+            ("min.compaction.lag.ms", "1", true),
+        ] {
+            let source = entries(&[(key, value, StaticBroker)]);
+            let needed = instead_of_defaults(&source, &unset).next();
+            assert_eq!(needed, is_needed.then_some((key, value)), "{key}={value}");
+            assert_eq!(instead_of_defaults(&source, &target).count(), 0);
+        }
+        let source = entries(&[(RETENTION_MS, "-1", StaticBroker)]);
+        let with = |value, origin| {
+            let copy = entries(&[(RETENTION_MS, value, origin)]);
+            changes((&source, &copy), &unset, CopyStage::Copying)
+        };
+        assert_eq!(with("-1", Topic), []);
+        assert_eq!(with("999999999", Topic), [set(RETENTION_MS, "-1")]);
+        assert_eq!(with("5", StaticBroker), []);
+        let compacted = entries(&[(POLICY, "compact", StaticBroker)]);
+        assert_eq!(at_creation(&compacted, &unset)[POLICY], "compact");
     }
 
     #[test]

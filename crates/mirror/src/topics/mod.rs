@@ -328,7 +328,9 @@ pub(crate) async fn prepare(
             }
             let stage = stage.or(topic.target.is_none().then_some(CopyStage::Copying));
             if let Some(stage) = stage.filter(|_| is_copy) {
-                let changes = configs::changes((&here, &there), &pair.rules, stage);
+                let mut changes = configs::changes((&here, &there), &pair.rules, stage);
+                let is_new = topic.target.is_none();
+                changes.extend(retention::extensions(pair, (&here, &there), is_new).await?);
                 alter(pair, flow_state, &topic.remote, changes, &mut there).await?;
             }
             let limit = configs::value(&there, SIZE_LIMIT).and_then(|it| it.parse().ok());

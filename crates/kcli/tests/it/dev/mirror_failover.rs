@@ -13,7 +13,8 @@ pub(crate) fn a_standby_reports_skipped_records_and_ignores_a_source_that_return
     let (source, target) = (Cluster::new(1), Cluster::new(1));
     start(&source, binary, "-c log.retention.hours=720");
     start(&target, binary, "");
-    write_file(&source, &target, SETTINGS);
+    let with_defaults = format!("{SETTINGS}use.defaults.from = target\n");
+    write_file(&source, &target, &with_defaults);
     source.kcli("topic create orders salaries -p 1").ok();
     produce(&source, "orders", 0..10).ok();
     source
@@ -24,12 +25,23 @@ pub(crate) fn a_standby_reports_skipped_records_and_ignores_a_source_that_return
         warning.contains("B keeps orders and 1 more topics for a shorter time"),
         "{warning}"
     );
+    write_file(&source, &target, SETTINGS);
+    let warning = target.kcli("mirror plan mm2").ok().stderr;
+    assert!(!warning.contains("shorter time"), "{warning}");
+    // Unlike `orders`, this copy exists before the mirror starts.
+    target.kcli("topic create salaries -p 1").ok();
 
     let _mirror = BackgroundKcli::start(&target, "mirror run mm2");
     assert_acls_follow_the_source(&source, &target);
     wait_for("a checkpoint", || {
         target.kcli("mirror status mm2 -o json").json()[0]["checkpoints"][0].is_object()
     });
+    for topic in ["orders", "salaries"] {
+        wait_for("the source's retention", || {
+            let line = format!("config get topic/{topic} retention.ms -o json");
+            target.kcli(&line).ok().stdout.contains("2592000000")
+        });
+    }
     target.kcli("topic trim orders -p 0 --before 5 --yes").ok();
     for (line, status) in [
         ("status mm2", 10),
