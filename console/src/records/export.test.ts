@@ -38,6 +38,13 @@ test('text keeps its commas, quotes and lines, and its accents in Excel', () => 
   expect(cells('x', 'es-CO')).toBe('t;1;7;2026-01-02T03:04:05.006Z;;x;');
 });
 
+test('JSON lines of a search that includes aborted transactions are marked', () => {
+  const line = (isCommittedOnly: boolean) =>
+    JSON.parse(toJsonLines('t', [record(null, text('a'))], isCommittedOnly));
+  expect(line(false).transactionOutcome).toBe('unknown');
+  expect(line(true)).not.toHaveProperty('transactionOutcome');
+});
+
 test('JSON lines are what kcli prints', () => {
   const binary: Field = { ...text(''), kind: 'binary', text: 'fffe00', sizeBytes: 3 };
   const lines = toJsonLines('t', [

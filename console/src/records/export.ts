@@ -6,14 +6,16 @@ import { readable, storedBytes } from './record.ts';
 
 /**
  * One record a line, with the fields that `kcli consume -o jsonl` prints, so that `kcli produce` writes the same bytes.
- * What was decoded with a schema is added as `keyJson` and `valueJson`.
+ * What was decoded with a schema is added as `keyJson` and `valueJson`. Unless the search was for committed records,
+ * any record may be aborted, and is marked so that `kcli produce` rejects it.
  */
-export function toJsonLines(topic: string, records: KafkaRecord[]): string {
+export function toJsonLines(topic: string, records: KafkaRecord[], isCommittedOnly = true): string {
+  const outcome = isCommittedOnly ? '' : ',"transactionOutcome":"unknown"';
   const lines = records.map(record => {
     const place = `"topic":${JSON.stringify(topic)},"partition":${record.partition}`;
     const numbers = `"offset":${digits(record, 'offset')},"timestamp":${digits(record, 'timestamp')}`;
     const decoded = decodedMember('key', record.key) + decodedMember('value', record.value);
-    return `{${place},${numbers},${JSON.stringify(jsonContent(record)).slice(1, -1)}${decoded}}\n`;
+    return `{${place},${numbers},${JSON.stringify(jsonContent(record)).slice(1, -1)}${decoded}${outcome}}\n`;
   });
   return lines.join('');
 }

@@ -99,7 +99,9 @@ export function Records({ topic }: { topic: TopicDetail }) {
       const whole = await wholeRecords(topic.name, records);
       if (!whole) throw new ApiError(-1, t.exportTooLarge(EXPORT_MEGABYTES_MAX));
       save(
-        ending === 'csv' ? toCsv(topic.name, whole, language, paths) : toJsonLines(topic.name, whole),
+        ending === 'csv'
+          ? toCsv(topic.name, whole, language, paths)
+          : toJsonLines(topic.name, whole, search.isCommittedOnly),
         ending,
       );
       setExporting('idle');

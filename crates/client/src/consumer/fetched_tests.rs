@@ -4,6 +4,7 @@ use bytes::{Bytes, BytesMut};
 use protocol::records::{BatchBuilder, Compression};
 use types::{ProducerEpoch, ProducerId};
 
+use super::super::outcomes::{FetchedOutcomes, RecordOutcome};
 use super::super::position::FetchPosition;
 use super::*;
 
@@ -35,11 +36,15 @@ fn marker(offset: Offset, producer: i64, outcome: Outcome) -> Batch {
 }
 
 fn fetched(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> CompletedFetch {
+    CompletedFetch::new(TopicPartition::new("t", 0), answer(batches, aborted))
+}
+
+fn answer(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> PartitionFetchResult {
     let mut bytes = BytesMut::new();
     batches
         .iter()
         .for_each(|batch| bytes.extend_from_slice(&batch.bytes));
-    let answer = PartitionFetchResult {
+    PartitionFetchResult {
         log_start_offset: 0,
         topic_id: types::Uuid::ZERO,
         error_code: 0,
@@ -48,8 +53,7 @@ fn fetched(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> CompletedFetc
         preferred_read_replica: -1,
         records: bytes.freeze(),
         aborted,
-    };
-    CompletedFetch::new(TopicPartition::new("t", 0), answer)
+    }
 }
 
 fn read(
@@ -166,4 +170,42 @@ fn a_flipped_bit_is_an_error_unless_checksums_are_off() {
     assert!(matches!(taken, Err(Error::Malformed { .. })));
     config.checks_crc = false;
     assert_eq!(read(&mut fetched(&flipped, vec![]), 0, &config).0, [0]);
+}
+
+#[test]
+fn an_outcome_is_known_only_for_a_fetched_batch_of_the_same_producer() {
+    use RecordOutcome::{Aborted, Committed, Unknown};
+    let outcomes = |offset, answer| {
+        FetchedOutcomes::of(&TopicPartition::new("t", 0), offset, answer).expect("a valid response")
+    };
+    let batches = [
+        data(0, 2, 7),
+        data(2, 1, 8),
+        marker(3, 7, Outcome::Abort),
+        data(6, 1, 7),
+    ];
+    let aborted = vec![AbortedTransaction {
+        producer_id: 7,
+        first_offset: 0,
+    }];
+    let stable = outcomes(0, answer(&batches, aborted)).expect("batches");
+    for (offset, producer, expected) in [
+        (1, 7, Some(Aborted)),
+        (2, 8, Some(Committed)),
+        (6, 7, Some(Committed)),
+        (2, 7, None),
+        (5, 7, None),
+        (7, 7, None),
+    ] {
+        assert_eq!(stable.find(offset, producer), expected, "offset {offset}");
+    }
+
+    let empty = || PartitionFetchResult {
+        last_stable_offset: 50,
+        ..answer(&[], Vec::new())
+    };
+    assert!(outcomes(49, empty()).is_none());
+    let unstable = outcomes(50, empty()).expect("nothing to wait for");
+    assert_eq!(unstable.find(99, 7), Some(Unknown));
+    assert_eq!(unstable.find(100, 7), None);
 }

@@ -127,6 +127,20 @@ impl Client {
         asked: &[SliceRequest],
         config: &ConsumerConfig,
     ) -> Result<(Vec<(TopicPartition, Result<BoundedSlice>)>, Duration)> {
+        let (answers, pause) = self.fetch_answers(node_id, asked, config).await?;
+        let slices = answers.into_iter().map(|(partition, answer)| {
+            let slice = BoundedSlice::of(&partition, answer, config.isolation_level);
+            (partition, slice)
+        });
+        Ok((slices.collect(), pause))
+    }
+
+    pub(super) async fn fetch_answers(
+        &self,
+        node_id: i32,
+        asked: &[SliceRequest],
+        config: &ConsumerConfig,
+    ) -> Result<(Vec<(TopicPartition, PartitionFetchResult)>, Duration)> {
         // The response names topics by id. They are looked up among those asked for, however many the client knows.
         let mut known = wire::TopicNamesById::new();
         let mut to_fetch = Vec::with_capacity(asked.len());
@@ -152,12 +166,7 @@ impl Client {
         let what = || format!("fetch from broker {node_id}");
         Error::check(response.error_code, None, what)?;
         let pause = response.pause();
-        let answers = wire::answers(response, &known).into_iter();
-        let slices = answers.map(|(partition, answer)| {
-            let slice = BoundedSlice::of(&partition, answer, config.isolation_level);
-            (partition, slice)
-        });
-        Ok((slices.collect(), pause))
+        Ok((wire::answers(response, &known), pause))
     }
 }
 

@@ -21,6 +21,8 @@ pub struct ConsumerRecord {
     pub timestamp_ms: TimestampMs,
     /// Whether the broker has set the timestamp, not the producer.
     pub is_log_append_time: bool,
+    /// Whether it was written in a transaction.
+    pub is_transactional: bool,
     /// The key.
     pub key: Option<Bytes>,
     /// The value.
@@ -43,6 +45,7 @@ impl ConsumerRecord {
             leader_epoch: header.partition_leader_epoch.0,
             timestamp_ms: header.timestamp_at(record.timestamp_delta),
             is_log_append_time: header.timestamp_type() == TimestampType::LogAppendTime,
+            is_transactional: header.is_transactional(),
             key: record.key,
             value: record.value,
             headers: record.headers,

@@ -69,6 +69,7 @@ fn record(value: impl Into<Bytes>) -> ConsumerRecord {
         leader_epoch: 0,
         timestamp_ms: 0,
         is_log_append_time: false,
+        is_transactional: false,
         key: None,
         value: Some(value.into()),
         headers: Vec::new(),

@@ -173,6 +173,7 @@ pub(super) mod tests {
             leader_epoch: 0,
             timestamp_ms: 1000,
             is_log_append_time: false,
+            is_transactional: false,
             key: Some(Bytes::from_static(key)),
             value: None,
             headers: Vec::new(),

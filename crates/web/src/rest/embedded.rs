@@ -441,6 +441,7 @@ mod tests {
             leader_epoch: 0,
             timestamp_ms: 0,
             is_log_append_time: false,
+            is_transactional: false,
             key: None,
             value: Some(SchemaId::prefix(1).into()),
             headers: Vec::new(),

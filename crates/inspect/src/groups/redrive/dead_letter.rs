@@ -188,6 +188,7 @@ mod tests {
             leader_epoch: 0,
             timestamp_ms: 0,
             is_log_append_time: false,
+            is_transactional: false,
             key: None,
             value: Some(Bytes::from(value)),
             headers: headers.into(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use client::admin::{AlterOp, ConfigEntry};
+use client::admin::{AlterOp, ConfigEntry, Resource};
 use inspect::config_values::{is_applied, is_set};
 use tokio::time::Instant;
 
@@ -115,7 +115,7 @@ pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) 
     let before = target.describe(&admin, true).await.ok();
     let warnings = match &target {
         ConfigTarget::Resource(resource) => {
-            Box::pin(warnings::of_change(&admin, resource, &ops, context)).await
+            Box::pin(preview(&admin, resource, &ops, context)).await?
         }
         ConfigTarget::Loggers(_) => Vec::new(),
     };
@@ -167,6 +167,26 @@ pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) 
             .with("AFTER", after)
     });
     items::finish(context, "KEY", &items.collect::<Vec<_>>())
+}
+
+/// The warnings to print once the change is accepted. Records are deleted by a default, which the user has not named,
+/// only after a confirmation.
+async fn preview(
+    admin: &Admin,
+    resource: &Resource,
+    ops: &[(String, AlterOp)],
+    context: &CommandContext,
+) -> Result<Vec<String>> {
+    let mut warnings = warnings::of_deleted_records(admin, resource, ops, context).await;
+    let is_unset = ops.iter().any(|(_, op)| *op == AlterOp::Delete);
+    if is_unset && !warnings.is_empty() && !context.is_dry_run {
+        for warning in std::mem::take(&mut warnings) {
+            crate::output::note(&warning);
+        }
+        context.confirm("unset configs that keep records").await?;
+    }
+    warnings.extend(warnings::of_change(admin, resource, ops).await);
+    Ok(warnings)
 }
 
 /// The configs once a broker has applied the changes, or none if they cannot be described. A key that the broker has not

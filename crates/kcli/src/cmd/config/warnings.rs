@@ -17,17 +17,26 @@ const DEAD_LETTER_AUTO_CREATE: &str = "errors.deadletterqueue.auto.create.topics
 /// How many topics a warning names.
 const NAMES_MAX: usize = 10;
 
-/// The warnings about a change that has not been made yet.
-pub(super) async fn of_change(
+/// The warnings about the records that a change may delete. Call it before the change is made.
+pub(super) async fn of_deleted_records(
     admin: &Admin,
     resource: &Resource,
     operations: &[(String, AlterOp)],
     context: &CommandContext,
 ) -> Vec<String> {
-    let mut warnings = match RecordDeletion::of_change(admin, resource, operations).await {
+    match RecordDeletion::of_change(admin, resource, operations).await {
         Ok(deletions) => of_deletions(&deletions, context),
         Err(error) => vec![of_unknown_deletions(&error)],
-    };
+    }
+}
+
+/// The other warnings about a change that has not been made yet.
+pub(super) async fn of_change(
+    admin: &Admin,
+    resource: &Resource,
+    operations: &[(String, AlterOp)],
+) -> Vec<String> {
+    let mut warnings = Vec::new();
     let sets_local_retention = operations
         .iter()
         .any(|(key, operation)| is_local_retention(key) && *operation != AlterOp::Delete);

@@ -1,4 +1,4 @@
-//! Says what transactions mean for an export with `-o jsonl`, which `kcli produce --json-lines` writes as committed records.
+//! Says what transactions mean for an export with `-o jsonl`.
 
 use client::IsolationLevel;
 use client::consumer::SkippedAborts;

@@ -212,6 +212,7 @@ mod tests {
             leader_epoch: 0,
             timestamp_ms: 1000,
             is_log_append_time: false,
+            is_transactional: false,
             key: None,
             value: Some("v".into()),
             headers: vec![

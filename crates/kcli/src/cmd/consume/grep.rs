@@ -63,6 +63,7 @@ mod tests {
             leader_epoch: 0,
             timestamp_ms: 0,
             is_log_append_time: false,
+            is_transactional: false,
             key: Some("es".into()),
             value: Some("Madrid".into()),
             headers: vec![RecordHeader::new("source", Some("test".into()))],

@@ -45,6 +45,7 @@ pub(super) async fn run(
     });
     let (selection, client) = unless_interrupted(connecting, &context.interrupt).await?;
     let isolation_level = settings.consumer.isolation_level;
+    selector.look_up_outcomes(&client, &style, isolation_level);
     let (admin, group) = (
         client::Admin::new(client.clone()),
         settings.group.group_id.clone(),
@@ -97,15 +98,15 @@ async fn print(
 ) -> (usize, Result<bool>) {
     let (mut done_count, mut outcome) = (records.len(), Ok(false));
     for (index, record) in records.iter().enumerate() {
-        let decoded = match selector.select(record).await {
-            Ok(Some(decoded)) => decoded,
+        let annotations = match selector.select(record).await {
+            Ok(Some(annotations)) => annotations,
             Ok(None) => continue,
             Err(failure) => {
                 (done_count, outcome) = (index, Err(failure));
                 break;
             }
         };
-        if let Err(failure) = printer.print(record, &decoded) {
+        if let Err(failure) = printer.print(record, &annotations) {
             return (0, Err(failure));
         }
         if max == Some(printer.printed_count()) {
@@ -301,6 +302,7 @@ mod tests {
             leader_epoch: 0,
             timestamp_ms: 0,
             is_log_append_time: false,
+            is_transactional: false,
             key: None,
             value: Some((offset % 2).to_string().into()),
             headers: vec![],

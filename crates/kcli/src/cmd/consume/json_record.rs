@@ -1,12 +1,16 @@
 //! An event as JSON, in the form that `produce --json-lines` reads.
 
 use bytes::Bytes;
-use client::consumer::ConsumerRecord;
+use client::consumer::{ConsumerRecord, RecordOutcome};
 use inspect::schema_records::{DecodedField, DecodedRecord};
 use schemas::wire::SchemaId;
 use serde_json::{Map, Value, json};
 
 use crate::bytes_text::base64;
+
+/// The field that marks a record which is not known to be committed. The console's export writes it too.
+pub(crate) const TRANSACTION_OUTCOME: &str = "transactionOutcome";
+pub(crate) const ABORTED: &str = "aborted";
 
 /// The JSON object of an event. Bytes that are not UTF-8 are written as base64, with a field that says so.
 pub(crate) fn json(record: &ConsumerRecord) -> Value {
@@ -25,6 +29,15 @@ pub(crate) fn json(record: &ConsumerRecord) -> Value {
     });
     object.insert("headers".to_owned(), headers.collect());
     Value::Object(object)
+}
+
+/// Marks a record that `produce --json-lines` must not write, because it would then be committed.
+pub(super) fn insert_outcome(json: &mut Value, outcome: RecordOutcome) {
+    json[TRANSACTION_OUTCOME] = match outcome {
+        RecordOutcome::Committed => return,
+        RecordOutcome::Aborted => ABORTED.into(),
+        RecordOutcome::Unknown => "unknown".into(),
+    };
 }
 
 /// The text of a record's JSON object, with the key and value that were decoded with a schema. They are inserted as text,
@@ -106,6 +119,7 @@ mod tests {
                 leader_epoch: 0,
                 timestamp_ms,
                 is_log_append_time: false,
+                is_transactional: false,
                 key: key.clone(),
                 value: value.clone(),
                 headers: headers.clone(),

@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 
 use client::consumer::ConsumerRecord;
-use inspect::schema_records::DecodedRecord;
 
 use super::args::RecordPrintStyle;
 use super::decode::DecodedKeyValue;
 use super::json_record;
+use super::selector::RecordAnnotations;
 use crate::bytes_text;
 use crate::failure::Result;
 use crate::output::{OutputDevice, write_stdout_unescaped};
@@ -64,17 +64,22 @@ impl RecordPrinter {
     }
 
     /// Prints an event; it is written at the latest by `flush`.
-    pub(super) fn print(&mut self, record: &ConsumerRecord, decoded: &DecodedRecord) -> Result {
-        self.print_delivery(record, decoded, None)
+    pub(super) fn print(
+        &mut self,
+        record: &ConsumerRecord,
+        annotations: &RecordAnnotations,
+    ) -> Result {
+        self.print_delivery(record, annotations, None)
     }
 
     /// As `print`, with the delivery count that a record has in a share group.
     pub(super) fn print_delivery(
         &mut self,
         record: &ConsumerRecord,
-        decoded: &DecodedRecord,
+        annotations: &RecordAnnotations,
         delivery_count: Option<i16>,
     ) -> Result {
+        let RecordAnnotations { decoded, outcome } = annotations;
         let is_first = self.printed_count == 0;
         self.printed_count += 1;
         let meaning = self
@@ -86,6 +91,7 @@ impl RecordPrinter {
         let record = &*record;
         let json = || {
             let mut json = json_record::json(record);
+            json_record::insert_outcome(&mut json, *outcome);
             if let Some(count) = delivery_count {
                 json["deliveryCount"] = count.into();
             }
@@ -219,7 +225,7 @@ mod tests {
         let mut printer = RecordPrinter::new(style, false);
         printer.device = OutputDevice::Pipe;
         printer
-            .print(record, &DecodedRecord::default())
+            .print(record, &RecordAnnotations::default())
             .expect("buffered");
         String::from_utf8(printer.buffer).expect("UTF-8")
     }
@@ -238,6 +244,7 @@ mod tests {
                 leader_epoch: 0,
                 timestamp_ms: 0,
                 is_log_append_time: false,
+                is_transactional: false,
                 key: produced.key,
                 value: produced.value,
                 headers: produced.headers,

@@ -30,7 +30,7 @@ pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Resul
     let style = consume.style(context.output.format)?;
     let settings = consume.settings(context)?;
     let selector = RecordSelector::new(&consume, &style, context);
-    let selector = unless_interrupted(selector, &context.interrupt).await?;
+    let mut selector = unless_interrupted(selector, &context.interrupt).await?;
     if let Some(name) = &consume.share_group {
         return Box::pin(share::run(
             &consume, name, settings, style, selector, context,
@@ -49,6 +49,7 @@ pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Resul
     });
     let (partitions, client) = unless_interrupted(connecting, &context.interrupt).await?;
     let isolation_level = config.isolation_level;
+    selector.look_up_outcomes(&client, &style, isolation_level);
     let is_to_end = range.to == Some(LogPoint::End);
     let is_export =
         is_to_end && matches!(style, RecordPrintStyle::JsonLines) && consume.max_messages.is_none();
@@ -135,9 +136,9 @@ impl PartitionReader<'_> {
             });
             for record in &records {
                 if self.bounds.contains(record)
-                    && let Some(decoded) = self.selector.select(record).await?
+                    && let Some(annotations) = self.selector.select(record).await?
                 {
-                    self.printer.print(record, &decoded)?;
+                    self.printer.print(record, &annotations)?;
                     if self.max_messages == Some(self.printer.printed_count()) {
                         return Ok(ConsumeEndReason::Done);
                     }

@@ -1,6 +1,7 @@
 //! Decodes records with their schemas, and selects those that `--grep` and `--where` accept.
 
-use client::consumer::ConsumerRecord;
+use client::consumer::{ConsumerRecord, RecordOutcome, RecordOutcomeLookup};
+use client::{Client, IsolationLevel};
 use inspect::schema_records::{DecodedRecord, FieldCondition, RecordDecoder, RecordSide};
 use tokio_util::sync::CancellationToken;
 
@@ -16,10 +17,19 @@ use crate::output::note;
 /// Further records that cannot be decoded are only counted.
 const WARNING_COUNT_MAX: u64 = 10;
 
+/// What is printed with a selected record.
+#[derive(Debug, Default)]
+pub(super) struct RecordAnnotations {
+    pub(super) decoded: DecodedRecord,
+    /// Looked up only for JSON.
+    pub(super) outcome: RecordOutcome,
+}
+
 /// The decoder and the filters of one `kcli consume`.
 #[derive(Debug, Default)]
 pub(super) struct RecordSelector {
     decoder: Option<RecordDecoder<SchemaReader>>,
+    outcomes: Option<RecordOutcomeLookup>,
     grep: Vec<GrepCondition>,
     conditions: Vec<FieldCondition>,
     undecoded_count: u64,
@@ -55,11 +65,24 @@ impl RecordSelector {
             raw_sides: sides.filter(|side| wants_hint && is_raw(side)).collect(),
             interrupt: context.interrupt.clone(),
             decoder,
+            outcomes: None,
             grep: consume.grep.clone(),
             conditions: consume.conditions.clone(),
             undecoded_count: 0,
             is_committing: false,
         })
+    }
+
+    /// Looks up the outcomes of transactions if the output can be imported and can contain aborted records.
+    pub(super) fn look_up_outcomes(
+        &mut self,
+        client: &Client,
+        style: &RecordPrintStyle,
+        isolation_level: IsolationLevel,
+    ) {
+        let is_needed = matches!(style, RecordPrintStyle::JsonLines | RecordPrintStyle::Json)
+            && isolation_level == IsolationLevel::ReadUncommitted;
+        self.outcomes = is_needed.then(|| RecordOutcomeLookup::new(client.clone()));
     }
 
     #[cfg(test)]
@@ -76,11 +99,11 @@ impl RecordSelector {
         self
     }
 
-    /// The decoded key and value of a record; `None` if it is not to be printed.
+    /// `None` if the record is not to be printed.
     pub(super) async fn select(
         &mut self,
         record: &ConsumerRecord,
-    ) -> Result<Option<DecodedRecord>> {
+    ) -> Result<Option<RecordAnnotations>> {
         let decoded = match &mut self.decoder {
             Some(decoder) => unless_interrupted(decoder.decode(record), &self.interrupt).await?,
             None => DecodedRecord::default(),
@@ -118,7 +141,17 @@ impl RecordSelector {
                 "consume it without --grep and --where, or skip it with `kcli group reset`",
             ));
         }
-        Ok(is_selected.then_some(decoded))
+        if !is_selected {
+            return Ok(None);
+        }
+        let outcome = match &mut self.outcomes {
+            Some(lookup) => {
+                let outcome = async { Ok(lookup.outcome(record).await?) };
+                unless_interrupted(outcome, &self.interrupt).await?
+            }
+            None => RecordOutcome::default(),
+        };
+        Ok(Some(RecordAnnotations { decoded, outcome }))
     }
 
     /// Fails if a record could not be decoded, so that a script does not take the output for complete.

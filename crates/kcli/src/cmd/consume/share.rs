@@ -1,7 +1,7 @@
 //! Reading as a member of a share group: acknowledges each record after it has been printed.
 
 use client::share::{AcknowledgeType, AcknowledgementResult, ShareAcquireMode, ShareRecord};
-use client::{Admin, Settings, ShareConfig, ShareConsumer};
+use client::{Admin, IsolationLevel, Settings, ShareConfig, ShareConsumer};
 use tokio::time::Instant;
 use types::TopicPartition;
 
@@ -35,7 +35,7 @@ pub(super) async fn run(
     group: &str,
     settings: Settings,
     style: RecordPrintStyle,
-    selector: RecordSelector,
+    mut selector: RecordSelector,
     context: &CommandContext,
 ) -> Result {
     // A record that is acquired and not printed would use up one of its deliveries.
@@ -53,6 +53,8 @@ pub(super) async fn run(
         for name in &consume.topics {
             topics::find(&client, name).await?;
         }
+        // The isolation level is a config of the group, which a member may not be authorized to describe.
+        selector.look_up_outcomes(&client, &style, IsolationLevel::ReadUncommitted);
         Ok(ShareConsumer::connect(&client, settings.consumer, &config).await?)
     });
     let consumer = unless_interrupted(connecting, &context.interrupt).await?;
@@ -147,14 +149,14 @@ impl ShareMember<'_> {
     async fn print(&mut self, records: &[ShareRecord]) -> Result {
         for acquired in records {
             // Filters are refused with a share group, so every record is selected.
-            let decoded = self
+            let annotations = self
                 .selector
                 .select(&acquired.record)
                 .await?
                 .unwrap_or_default();
             self.printer.print_delivery(
                 &acquired.record,
-                &decoded,
+                &annotations,
                 Some(acquired.delivery_count),
             )?;
         }

@@ -107,6 +107,7 @@ fn event(partition: &TopicPartition, batch: &Batch, record: Record) -> ConsumerR
         leader_epoch: header.partition_leader_epoch.0,
         timestamp_ms: header.timestamp_at(record.timestamp_delta),
         is_log_append_time: header.timestamp_type() == TimestampType::LogAppendTime,
+        is_transactional: header.is_transactional(),
         key: record.key,
         value: record.value,
         headers: record.headers,

@@ -102,6 +102,9 @@ pub(crate) struct ProduceArgs {
     /// 2026-01-31T12:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time_spec::timestamp)]
     timestamp: Option<i64>,
+    /// Also write records whose timestamps are older than the topic's retention, although the broker may delete them within minutes
+    #[arg(long)]
+    allow_expired: bool,
     /// Produce at most this many records per second
     #[arg(long, value_name = "N", value_parser = rate)]
     pub(super) rate: Option<f64>,
@@ -132,6 +135,11 @@ impl ProduceArgs {
 
     pub(super) fn reads_stdin(&self) -> bool {
         self.files.is_empty() || self.files.iter().any(|path| path.as_os_str() == "-")
+    }
+
+    /// Whether records can have timestamps that must be compared with the topic's retention.
+    pub(super) fn checks_expiry(&self) -> bool {
+        (self.json_lines || self.timestamp.is_some()) && !self.allow_expired
     }
 
     pub(super) fn line_format(&self) -> Result<LineFormat> {

@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 
 use super::line::ParsedLine;
 use crate::bytes_text::from_base64;
+use crate::cmd::consume::json_record::{ABORTED, TRANSACTION_OUTCOME};
 use crate::failure::{CommandFailure, Result};
 use crate::nearest::mistyped;
 
@@ -96,7 +97,26 @@ pub(crate) fn parse(line: &[u8]) -> Result<ParsedLine> {
         .map_err(|_error| CommandFailure::failed("not a JSON object").hint(AS_IT_IS))?;
     check_names(&fields)?;
     check_whole(&fields)?;
-    fields_of(&fields).map_err(CommandFailure::failed)
+    Ok(ParsedLine {
+        is_aborted: is_aborted(&fields)?,
+        ..fields_of(&fields).map_err(CommandFailure::failed)?
+    })
+}
+
+/// Fails for a record that may be either committed or aborted.
+fn is_aborted(fields: &Fields<'_>) -> Result<bool> {
+    match read(fields.get(TRANSACTION_OUTCOME), TRANSACTION_OUTCOME) {
+        Ok(Field::Null) => Ok(false),
+        Ok(Field::Text(outcome)) if outcome == ABORTED => Ok(true),
+        _ => Err(CommandFailure::failed(format!(
+            "the record was not known to be committed when it was exported ({TRANSACTION_OUTCOME})"
+        ))
+        .hint("export only committed records, with kcli consume --isolation-level read_committed")
+        .hint(format!(
+            "to import the rest of this export: jq -c 'select(.{TRANSACTION_OUTCOME} == null)' FILE | \
+             kcli produce TOPIC --json-lines"
+        ))),
+    }
 }
 
 fn no_json(line: &[u8], error: &serde_json::Error) -> CommandFailure {
@@ -207,6 +227,7 @@ fn fields_of(fields: &Fields<'_>) -> Result<ParsedLine, String> {
         timestamp_ms: timestamp_ms.filter(|ms| *ms >= 0),
         is_key_decoded: is_json("keyEncoding"),
         is_value_decoded: is_json("valueEncoding"),
+        is_aborted: false,
     })
 }
 

@@ -45,6 +45,8 @@ pub(crate) struct ParsedLine {
     pub(crate) is_key_decoded: bool,
     /// The same for the value.
     pub(crate) is_value_decoded: bool,
+    /// Whether the export has marked the record as one of an aborted transaction.
+    pub(crate) is_aborted: bool,
 }
 
 impl LineFormat {

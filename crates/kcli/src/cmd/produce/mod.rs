@@ -8,6 +8,7 @@
 mod args;
 mod deliveries;
 mod delivery_counts;
+mod expiry;
 mod foreign;
 mod input;
 mod json_line;
@@ -22,9 +23,10 @@ mod transaction_args;
 
 use std::io::IsTerminal as _;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use client::producer::Record;
-use client::{Client, Producer, TransactionalProducer};
+use client::{Admin, Client, Producer, TransactionalProducer};
 use lab::load::SendPacer;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -41,6 +43,7 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 use crate::topics;
 use deliveries::PendingDeliveries;
+use expiry::TimestampExpiry;
 use input::{InputChunk, InputOptions};
 use record_builder::{LineRecordBuilder, too_large};
 use source_lines::SourceLine;
@@ -64,12 +67,20 @@ pub(crate) async fn run(mut produce: ProduceArgs, context: &CommandContext) -> R
     let client = context.client().await?;
     let producer = Producer::new(client.clone(), config.clone())?;
     learn(&producer, &client, &produce.topic).await?;
+    let expiry = if produce.checks_expiry() {
+        let admin = Admin::new(client.clone());
+        Box::pin(TimestampExpiry::of_topic(&admin, &produce.topic)).await
+    } else {
+        TimestampExpiry::Never
+    };
     let events = Arc::new(LineRecordBuilder {
         topic: Arc::from(produce.topic.as_str()),
         format,
         encoders,
         partition_count: client.topic(&produce.topic).await?.partitions.len(),
         request_bytes_max,
+        expiry,
+        aborted_count: AtomicU64::new(0),
         produce,
     });
     // A dry run must not take the transactional id, which fences its producer.
@@ -113,6 +124,7 @@ pub(crate) async fn run(mut produce: ProduceArgs, context: &CommandContext) -> R
     deliveries.settle_all().await?;
     producer.close().await;
     deliveries.summarize(&events.topic);
+    events.remark_on_aborted(context);
     let remedy = deliveries.remedy(next.as_ref());
     // Users who typed the events know which ones they typed.
     let remedy = remedy.filter(|_| !is_prompting);

@@ -109,6 +109,7 @@ mod tests {
 
     use super::*;
     use crate::cmd::produce::args::ProduceArgs;
+    use crate::cmd::produce::expiry::TimestampExpiry;
     use crate::cmd::produce::line::LineFormat;
     use crate::cmd::produce::parse_json_line;
     use crate::cmd::produce::record_builder::LineRecordBuilder;
@@ -178,6 +179,8 @@ mod tests {
                 encoders: encoders_of(schema),
                 partition_count: 1,
                 request_bytes_max: 1000,
+                expiry: TimestampExpiry::Never,
+                aborted_count: 0.into(),
             };
             let record = builder.record(line.into()).ok();
             assert_eq!(

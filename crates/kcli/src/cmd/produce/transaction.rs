@@ -93,6 +93,7 @@ impl<'a> TransactionalWriter<'a> {
             ),
         };
         self.context.remark(&line);
+        self.events.remark_on_aborted(self.context);
         let more = [
             ("result", json!(result)),
             ("transactionalId", json!(self.config.transactional_id)),

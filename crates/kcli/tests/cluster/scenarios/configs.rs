@@ -28,6 +28,24 @@ pub(super) fn set_in_time(cluster: &Cluster, line: &str, undo: impl Fn()) -> Out
     last.expect("it ran at least once")
 }
 
+pub(crate) fn an_unset_that_deletes_records_needs_confirmation(cluster: &Cluster) {
+    for (key, value) in [("retention.ms", "-1"), ("cleanup.policy", "compact")] {
+        let topic = format!("config-unset-{value}");
+        run(
+            cluster,
+            &format!("topic create {topic} -r 1 -c {key}={value}"),
+        )
+        .ok();
+        let resource = format!("topic/{topic}");
+        let line = format!("config unset {resource} {key}");
+        let said = run(cluster, &line).fails(5);
+        assert!(said.contains("deletes records older than 7d"), "{said}");
+        until_value(cluster, &resource, key, value);
+        let changed = run(cluster, &format!("{line} --yes -o json")).json();
+        assert_eq!(changed[0]["result"], "changed");
+    }
+}
+
 pub(crate) fn a_config_is_set_and_unset(cluster: &Cluster) {
     create(cluster, "config-set", 1);
     let changed = set_in_time(

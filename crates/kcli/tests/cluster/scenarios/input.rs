@@ -6,7 +6,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::kcli::{Kcli, Outcome, consume, create, kcli, produce, run};
-use crate::target::Cluster;
+use crate::target::{Cluster, ServerSoftware};
 
 /// A file with this in it, which goes with the folder.
 fn file(bytes: impl AsRef<[u8]>) -> (TempDir, String) {
@@ -175,4 +175,43 @@ pub(crate) fn offsets_are_as_long_as_kafkas(cluster: &Cluster) {
     assert!(refused.contains("the last offset is 2"), "{refused}");
     let last = run(cluster, "consume input-offsets --offset -5000000000 -n 1");
     assert_eq!(last.ok(), "a\n");
+}
+
+pub(crate) fn expired_records_are_rejected_before_they_are_written(cluster: &Cluster) {
+    let lines = "{\"value\":\"new\"}\n{\"value\":\"old\",\"timestamp\":1700000000000}\n";
+    run(
+        cluster,
+        "topic create input-expired -r 1 -c retention.ms=1d",
+    )
+    .ok();
+    for options in [
+        "--json-lines",
+        "--json-lines --transaction",
+        "--json-lines --dry-run",
+        "--timestamp 2023-01-31",
+    ] {
+        let said = produce_file(cluster, &format!("input-expired {options}"), lines).fails(1);
+        assert!(said.contains("already expired"), "{said}");
+        assert!(said.contains("topic/input-expired retention.ms"), "{said}");
+    }
+    assert_eq!(consume(cluster, "input-expired"), "");
+
+    let pipe = Kcli::new(cluster).args(["produce", "input-expired", "--json-lines"]);
+    let said = pipe.input(lines).run().fails(1);
+    assert!(said.contains("line 2"), "{said}");
+    assert_eq!(consume(cluster, "input-expired"), "new\n");
+    for options in ["--timestamp now", "--allow-expired"] {
+        produce_file(
+            cluster,
+            &format!("input-expired --json-lines {options}"),
+            lines,
+        )
+        .ok();
+    }
+
+    // Only Raudal's default retention counts from the write.
+    create(cluster, "input-restored", 1);
+    let restored = produce_file(cluster, "input-restored --json-lines", lines);
+    let is_kafka = cluster.kind == ServerSoftware::ApacheKafka;
+    assert_eq!(restored.status, i32::from(is_kafka), "{restored:?}");
 }

@@ -89,6 +89,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
     }
     configs::{
         a_config_is_set_and_unset,
+        an_unset_that_deletes_records_needs_confirmation,
         sizes_and_times_are_written_as_people_do,
         a_list_is_appended_to_and_removed_from,
         a_broker_config_is_set_for_all_brokers,
@@ -118,6 +119,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
         a_pipe_that_breaks_off_says_where_to_go_on,
         an_event_that_a_broker_refuses_is_surely_not_written,
         a_dry_run_of_produce_writes_nothing,
+        expired_records_are_rejected_before_they_are_written,
         offsets_are_as_long_as_kafkas,
     }
     quotas::{
@@ -148,6 +150,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
     transactions::{
         a_transaction_shows_all_its_events_or_none,
         an_export_says_what_it_does_with_aborted_and_open_transactions,
+        an_import_commits_no_record_of_an_aborted_or_open_transaction,
         a_long_input_is_committed_in_parts,
         ctrl_c_and_the_timeout_abort,
         an_open_transaction_is_shown_and_aborted_by_its_id,

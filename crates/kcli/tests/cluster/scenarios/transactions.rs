@@ -10,7 +10,7 @@ use protocol::{RecordSet, Str};
 
 use super::exactly_once::connect;
 use crate::kcli::{Kcli, Outcome, consume, create, ended, produce, run, until};
-use crate::target::{Cluster, RUNTIME};
+use crate::target::{Cluster, RUNTIME, ServerSoftware};
 
 const COMMITTED: &str = "--isolation-level read_committed";
 
@@ -95,6 +95,55 @@ pub(crate) fn an_export_says_what_it_does_with_aborted_and_open_transactions(clu
     let counts = "left out: 2 of aborted transactions, and up to 1 in or after open";
     assert!(export.stderr.contains(counts), "{export:?}");
     assert_eq!(export.ok().lines().count(), 1);
+    assert_eq!(ended(child).0, Some(0));
+}
+
+pub(crate) fn an_import_commits_no_record_of_an_aborted_or_open_transaction(cluster: &Cluster) {
+    for topic in ["txn-source", "txn-copy"] {
+        create(cluster, topic, 1);
+    }
+    write(cluster, "txn-source --transaction", "Lima\n").ok();
+    write(cluster, "txn-source --abort", "Atlantis\nMu\n").ok();
+    write(cluster, "txn-source", "Quito\n").ok();
+    assert_eq!(committed(cluster, "txn-source"), "Lima\nQuito\n");
+    let export = consume(cluster, "txn-source -o jsonl");
+    for options in ["", "--transaction"] {
+        let import = write(
+            cluster,
+            &format!("txn-copy --json-lines {options}"),
+            &export,
+        );
+        assert!(
+            import.stderr.contains("left out: 2 of aborted"),
+            "{import:?}"
+        );
+        import.ok();
+    }
+    assert_eq!(committed(cluster, "txn-copy"), "Lima\nQuito\n".repeat(2));
+
+    let child = writing(cluster, "txn-source", "--transaction");
+    let mut readers = vec!["--from-beginning", "--from-beginning -g txn-source"];
+    // With Kafka's defaults, one broker cannot create the topic that share groups need.
+    if cluster.kind != ServerSoftware::ApacheKafka {
+        let config = "config set group/txn-queue share.auto.offset.reset=earliest";
+        run(cluster, config).ok();
+        readers.push("--share-group txn-queue");
+    }
+    for options in readers {
+        let line = format!("consume txn-source -n 5 --timeout 60s -o json {options}");
+        let records = run(cluster, &line).json();
+        let outcomes = [0, 1, 2, 3, 4].map(|i| records[i]["transactionOutcome"].as_str());
+        let aborted = Some("aborted");
+        let expected = [None, aborted, aborted, None, Some("unknown")];
+        assert_eq!(outcomes, expected, "{options}");
+    }
+    let export = consume(cluster, "txn-source -o jsonl");
+    let said = write(cluster, "txn-copy --json-lines", &export).fails(1);
+    assert!(
+        said.contains("line 5") && said.contains(COMMITTED),
+        "{said}"
+    );
+    assert!(!consume(cluster, "txn-copy").contains("open"));
     assert_eq!(ended(child).0, Some(0));
 }
 

@@ -99,7 +99,7 @@ pub(crate) fn status_and_metrics_report_what_is_not_copied_until_it_is(binary: &
     let line = "config unset topic/A.stalled max.message.bytes";
     target.kcli(line).ok();
     target.kcli("topic create A.checkpoints.internal -p 1").ok();
-    let line = "config unset topic/stalled min.compaction.lag.ms";
+    let line = "config unset topic/stalled min.compaction.lag.ms --yes";
     source.kcli(line).ok();
     source.kcli("acl delete ana --yes").ok();
     wait_until_healthy(&target);
