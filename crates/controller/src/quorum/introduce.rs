@@ -35,6 +35,7 @@ use super::change;
 use super::config::{AutoJoinPolicy, ClusterCreationPolicy, QuorumConfig, VoterConfig};
 use super::contact::{self, LeaderLoss};
 use super::copies::{self, CallingProcess, CopyVerdict};
+use super::creation_status;
 use super::durable::StoreOperation;
 use super::errors::{QuorumStopReason, malformed};
 use super::local::{LocalQuorumNode, leading_vote};
@@ -46,8 +47,6 @@ use super::wire::{directory_id_from_wire, log_id_to_wire, optional_log_id};
 
 /// Pause between two rounds of questions.
 pub(super) const ROUND_PAUSE: Duration = Duration::from_millis(100);
-/// A node reports why it creates no cluster after this time, because the voters of a new cluster start one by one.
-const CREATION_NOTICE_DELAY: Duration = Duration::from_secs(2);
 /// How long each way to another node and back may take, for an answer on a new connection.
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(250);
 
@@ -256,13 +255,10 @@ pub(super) async fn find_out(
             // The marker proves that a quorum existed.
             return Ok(IntroductionOutcome::NeedsReplacement);
         } else if local.creation == ClusterCreationPolicy::Never {
-            Some(CREATION_FORBIDDEN.to_owned())
+            Some(creation_status::FORBIDDEN.to_owned())
         } else if let Some(controller) = remembers {
             // However many disks are empty: what it remembers was decided. Its quorum has to come back.
-            Some(format!(
-                "controller {controller} reports an existing quorum that has no leader; this controller has an \
-                 empty metadata directory and waits for the controllers that hold the metadata log"
-            ))
+            Some(creation_status::existing_quorum(controller))
         } else if founders.is_superset(&ids)
             || (local.creation == ClusterCreationPolicy::Majority && is_majority(&all, &founders))
         {
@@ -270,36 +266,11 @@ pub(super) async fn find_out(
             return Ok(IntroductionOutcome::Found);
         } else {
             (local.creation == ClusterCreationPolicy::AllVoters)
-                .then(|| absence_status(voters, &founders))
+                .then(|| creation_status::absent_voters(voters, &founders))
         };
-        if began.elapsed() >= CREATION_NOTICE_DELAY && *local.creation_status.borrow() != status {
-            if let Some(status) = &status {
-                tracing::warn!("{status}");
-            }
-            local.creation_status.send_replace(status);
-        }
+        creation_status::report(local, began, status);
         sleep(ROUND_PAUSE).await;
     }
-}
-
-const CREATION_FORBIDDEN: &str = "this controller has no metadata log, and raudal.auto.create.cluster.enable=false forbids \
-     creating a new cluster; it waits for the existing quorum. If a majority of the controllers have lost their disks, stop \
-     them all and restore a backup with `raudal format --restore`";
-
-/// Names the voters that keep the `founders` from creating a cluster.
-fn absence_status(voters: &[VoterConfig], founders: &BTreeSet<u64>) -> String {
-    let absent = voters
-        .iter()
-        .filter(|voter| !founders.contains(&raft_id(voter.node_id)));
-    let absent: Vec<_> = absent
-        .map(|voter| format!("voter {} at {}", voter.node_id, voter.node.address))
-        .collect();
-    format!(
-        "waiting for {}: this controller has no metadata log, and an absent voter may hold an existing cluster. To \
-         create a new cluster with only a majority of the controllers, set raudal.auto.create.cluster.enable=true on \
-         each of them",
-        absent.join(" and ")
-    )
 }
 
 /// Finds out whether this voter still has all that it ever said it had: a volume or a machine that was set back to a

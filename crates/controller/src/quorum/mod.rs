@@ -28,6 +28,7 @@ mod consistency;
 mod consistency_tests;
 mod contact;
 mod copies;
+mod creation_status;
 #[cfg(test)]
 mod cut_tests;
 mod discovery;
