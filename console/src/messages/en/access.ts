@@ -83,7 +83,7 @@ export default {
   passwordChanged: (name: string) => `Changed the password of ${name}`,
   deleteUser: 'Delete user',
   deleteUserHint:
-    'The user can no longer authenticate. Open connections, ACLs and quotas remain. To revoke access immediately, also delete the user’s ACLs.',
+    'The user can no longer authenticate. Its connections are closed, and its delegation tokens are deleted. ACLs and quotas remain.',
   userDeleted: (name: string) => `Deleted user ${name}`,
 
   searchQuotas: 'Search quotas',

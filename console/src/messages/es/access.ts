@@ -83,7 +83,7 @@ const es: typeof en = {
   passwordChanged: name => `Se ha cambiado la contraseña de ${name}`,
   deleteUser: 'Borrar usuario',
   deleteUserHint:
-    'El usuario ya no podrá autenticarse. Sus conexiones abiertas, ACL y cuotas se mantienen. Para revocar el acceso de inmediato, borra también sus ACL.',
+    'El usuario ya no podrá autenticarse. Se cierran sus conexiones y se borran sus tokens de delegación. Sus ACL y cuotas se mantienen.',
   userDeleted: name => `Se ha borrado el usuario ${name}`,
 
   searchQuotas: 'Buscar cuotas',
