@@ -9,10 +9,12 @@ mod about;
 mod audit;
 mod balancer;
 mod charts;
+mod config_listing;
 mod connections;
 mod data_loss;
 mod events;
 mod lag;
+mod peer_probe;
 mod redrive;
 mod registry;
 mod remote;
@@ -29,6 +31,7 @@ use balance::queries::{BalanceStatusQuery, HealRequest, UnpinRequest};
 use balance::usage::BrokerUsageQuery;
 use balance::whatif::WhatIfQuery;
 use bytes::Bytes;
+use config::listing::BrokerConfigListing;
 use futures_util::future::BoxFuture;
 use net::server::{ConnectionContext, ConnectionListing, ResponseFrame, ServiceReply};
 use protocol::broker_query::{self, ANSWER_BYTES_MAX, BrokerQuery, QUESTION_BYTES_MAX};
@@ -69,6 +72,10 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         }),
         "registry" => registry::answer(asking, body),
         "about" => call(asking, body, |asking, ()| ready(Ok(about::answer(&asking)))),
+        BrokerConfigListing::SUBJECT => call(asking, body, |asking, ()| {
+            ready(config_listing::answer(&asking))
+        }),
+        "peer probes" => call(asking, body, peer_probe::answer),
         "data loss" => call(asking, body, |asking, ()| data_loss::answer(asking)),
         ConnectionListing::SUBJECT => call(asking, body, |asking, ()| connections::answer(asking)),
         RemoteBrokerStatus::SUBJECT => {
