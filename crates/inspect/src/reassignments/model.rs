@@ -38,7 +38,7 @@ pub struct BrokerInventory {
 }
 
 /// Describes the brokers for a plan that empties those in `leaving`. Brokers that are down, draining or being
-/// decommissioned by the controller get no new replicas. A broker that does not respond has no directories.
+/// decommissioned by the controller get no new replicas. Nor does one that times out or rejects the user, unless all do.
 pub async fn brokers(
     admin: &Admin,
     cluster: &ClusterDescription,
@@ -50,12 +50,7 @@ pub async fn brokers(
         .map(|broker| describe(admin, broker))
         .collect();
     let responses = join_all(requests).await;
-    let mut inventory = BrokerInventory::default();
-    for (broker, (configs, dirs)) in cluster.brokers.iter().zip(responses) {
-        inventory.add(broker, &configs, &dirs, leaving.contains(&broker.broker.id));
-    }
-    inventory.brokers.sort_by_key(|broker| broker.id);
-    inventory
+    BrokerInventory::of(&cluster.brokers, &responses, leaving)
 }
 
 async fn describe(admin: &Admin, broker: &DescribedBroker) -> (Vec<ConfigEntry>, Vec<LogDir>) {
@@ -85,6 +80,30 @@ fn unsigned(bytes: i64) -> u64 {
 }
 
 impl BrokerInventory {
+    pub(super) fn of(
+        brokers: &[DescribedBroker],
+        responses: &[(Vec<ConfigEntry>, Vec<LogDir>)],
+        leaving: &[i32],
+    ) -> Self {
+        let has_responded =
+            |(configs, dirs): &(Vec<_>, Vec<_>)| !configs.is_empty() || !dirs.is_empty();
+        let is_user_authorized = responses.iter().any(has_responded);
+        let mut inventory = Self::default();
+        for (broker, response) in brokers.iter().zip(responses) {
+            let (configs, dirs) = response;
+            inventory.add(broker, configs, dirs, leaving.contains(&broker.broker.id));
+            if let Some(added) = inventory.brokers.last_mut()
+                && added.role == PlacementRole::Open
+                && is_user_authorized
+                && !has_responded(response)
+            {
+                added.role = PlacementRole::Away;
+            }
+        }
+        inventory.brokers.sort_by_key(|broker| broker.id);
+        inventory
+    }
+
     pub(super) fn add(
         &mut self,
         described: &DescribedBroker,

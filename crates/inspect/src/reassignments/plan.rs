@@ -228,7 +228,9 @@ impl LocalPlan {
         let of_brokers = brokers.iter().filter_map(|broker| {
             let is_unmeasured = broker.directories.iter().all(|dir| dir.capacity_bytes == 0);
             let caveat = match broker.role {
-                PlacementRole::Away => "is down or draining: it receives no new replicas",
+                PlacementRole::Away => {
+                    "is down, draining or not responding: it receives no new replicas"
+                }
                 PlacementRole::Open if is_unmeasured => {
                     "did not report its disks: its free space was not checked"
                 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 
+use balance::model::PlacementRole::{Away, Open};
 use balance::steps::BalanceGoal;
 use client::admin::{LogDir, Reassignment, ReplicaSize};
 use types::TopicPartition;
@@ -91,6 +92,25 @@ fn targets(plan: &LocalPlan) -> Vec<Vec<i32>> {
         .collect();
     targets.sort();
     targets
+}
+
+#[test]
+fn a_broker_that_does_not_respond_gets_no_replicas_unless_none_responds() {
+    let brokers = testing::snapshot(&[], Vec::new()).cluster.brokers;
+    let dir = LogDir {
+        path: "/data".to_owned(),
+        error: None,
+        total_bytes: None,
+        usable_bytes: None,
+        is_cordoned: false,
+        replicas: Vec::new(),
+    };
+    for (dirs, second) in [(vec![dir], Away), (Vec::new(), Open)] {
+        let responses = [(Vec::new(), dirs), (Vec::new(), Vec::new())];
+        let inventory = BrokerInventory::of(&brokers, &responses, &[]);
+        let roles: Vec<_> = inventory.brokers.iter().map(|broker| broker.role).collect();
+        assert_eq!(roles, [Open, second]);
+    }
 }
 
 #[test]
