@@ -8,8 +8,11 @@ use client::{Address, Admin};
 use inspect::ClusterSnapshot;
 use tokio::time::{Instant, sleep};
 
+use super::admission::BrokerAdmission;
+use super::new_node::{NewNode, NodeInstructions};
 use super::recovery::LOOK_EVERY;
-use super::settings::{self, NewNode};
+use super::settings::{self, ReferenceBroker};
+use crate::cmd::broker::draining;
 use crate::cmd::partition::rebalance::{self, PartitionRebalanceArgs};
 use crate::cmd::quorum::add_voter;
 use crate::context::CommandContext;
@@ -26,7 +29,8 @@ Examples:
   kcli cluster grow voter k5.example.com        add a dedicated controller
   kcli cluster grow disk 2 /mnt/disk2           add a log directory to node 2
 
-kcli prints the commands to run on the machine, waits for them to take effect, and does the rest.";
+kcli prints the steps to perform, waits for them to take effect, and does the rest. A new broker gets \
+replicas only once it has the security settings of the others, and they can connect to it.";
 
 /// The port of a controller's listener, if no other one is known.
 const CONTROLLER_PORT: u16 = 9093;
@@ -94,23 +98,18 @@ async fn node(new: &NewMachineArgs, context: &CommandContext) -> Result {
         (None, None) => free_id(&snapshot, false),
     };
     if !snapshot.up().contains(&id) {
-        let model = settings::model(&admin, &snapshot, id).await?;
-        let properties = settings::text(
-            &model,
-            NewNode {
-                id,
-                host: &new.host,
-                roles: "broker",
-                rack: new.rack.as_deref(),
-                bootstrap: None,
-            },
-        );
-        if advise(
+        let node = NewNode {
             id,
-            &new.host,
-            &settings::to_paste(&properties, None),
-            context,
-        ) {
+            host: &new.host,
+            is_broker: true,
+            is_controller: false,
+            rack: new.rack.as_deref(),
+            is_replacement: false,
+            voters: &[],
+        };
+        let reference = ReferenceBroker::find(&admin, &snapshot, id).await;
+        let instructions = NodeInstructions::new(&reference, node, &admin, &snapshot).await;
+        if advise(id, &new.host, &instructions, context) {
             return Ok(());
         }
         let has_joined = async |admin: &Admin| {
@@ -121,6 +120,21 @@ async fn node(new: &NewMachineArgs, context: &CommandContext) -> Result {
         };
         let what = format!("node {id} has not joined");
         wait_for(&admin, new.wait, context, &what, has_joined).await?;
+    }
+    let admission = BrokerAdmission {
+        admin: &admin,
+        context,
+        id,
+        probes_links: true,
+    };
+    Box::pin(admission.wait(Instant::now() + new.wait)).await?;
+    let is_draining = async |admin: &Admin| inspect::brokers::is_draining(admin, id).await;
+    if !context.is_dry_run && is_draining(&admin).await == Some(true) {
+        draining::set(&admin, id, false).await?;
+        // The plan skips a broker that still describes itself as drained.
+        let has_resumed = async |admin: &Admin| (!is_draining(admin).await?).then_some(());
+        let what = format!("broker {id} has not resumed");
+        wait_for(&admin, new.wait, context, &what, has_resumed).await?;
     }
     context.remark(&format!("node {id} has joined"));
     if inspect::balancer::is_supported(&admin).await?
@@ -155,25 +169,18 @@ async fn voter(new: &NewMachineArgs, context: &CommandContext) -> Result {
     if quorum.voters.iter().any(|voter| voter.node_id == id) {
         return done("votes already");
     }
-    let addresses: Vec<String> = known.map(|it| it.address.to_string()).collect();
-    let model = settings::model(&admin, &snapshot, id).await?;
-    let properties = settings::text(
-        &model,
-        NewNode {
-            id,
-            host: &new.host,
-            roles: "controller",
-            rack: None,
-            bootstrap: Some(&addresses.join(",")),
-        },
-    );
-    let format = format!(
-        "sudo install -d -m 700 -o raudal -g raudal /var/lib/raudal\n\
-         sudo -u raudal raudal format -c /etc/raudal/server.properties --cluster-id {} --no-initial-controllers",
-        snapshot.cluster.cluster_id
-    );
-    let advice = settings::to_paste(&properties, Some(&format));
-    if advise(id, &new.host, &advice, context) {
+    let node = NewNode {
+        id,
+        host: &new.host,
+        is_broker: false,
+        is_controller: true,
+        rack: None,
+        is_replacement: false,
+        voters: &quorum.listeners,
+    };
+    let reference = ReferenceBroker::find(&admin, &snapshot, id).await;
+    let instructions = NodeInstructions::new(&reference, node, &admin, &snapshot).await;
+    if advise(id, &new.host, &instructions, context) {
         return Ok(());
     }
     let follows = async |admin: &Admin| {
@@ -191,11 +198,7 @@ async fn voter(new: &NewMachineArgs, context: &CommandContext) -> Result {
 
 async fn disk(new: &NewDiskArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let model = settings::of_broker(&admin, new.id).await?;
-    let value = |name: &str| {
-        let found = model.iter().find(|(key, _)| key == name);
-        found.and_then(|(_, value)| value.clone())
-    };
+    let former = settings::effective_value(&admin, new.id, &["log.dirs", "log.dir"]).await?;
     let folder = new.folder.trim_end_matches('/');
     // It stands in a list, in commands and in the service's unit.
     let is_plain = |c: char| c.is_alphanumeric() || "/.-_".contains(c);
@@ -204,9 +207,12 @@ async fn disk(new: &NewDiskArgs, context: &CommandContext) -> Result {
         return Err(CommandFailure::usage(message)
             .hint("use an absolute path without spaces or special characters"));
     }
-    let former = value("log.dirs").or_else(|| value("log.dir"));
-    let former = former.unwrap_or_else(|| "/var/lib/raudal".to_owned());
-    let advice = disk_advice(&former, folder);
+    let former = former.ok_or_else(|| {
+        CommandFailure::failed(format!("node {} has not reported its log.dirs", new.id))
+    })?;
+    let listing = settings::listing(&admin, new.id).await.ok();
+    let variable = listing.and_then(|listing| listing.get("log.dirs")?.origin.clone());
+    let advice = NodeInstructions::Commands(disk_advice(&former, folder, variable.as_deref()));
     let is_used = async |admin: &Admin| {
         let dirs = admin.describe_log_dirs(new.id).await.ok()?;
         let mut dirs = dirs.iter();
@@ -240,12 +246,16 @@ fn check_host(host: &str) -> Result {
     }
 }
 
-/// Commands for the node's machine, where disks may have been added before.
-fn disk_advice(former: &str, folder: &str) -> String {
-    let mut advice = format!(
-        "sudo install -d -m 700 -o raudal -g raudal {folder}\n\
-         sudo sed -i 's|^log.dirs=.*|log.dirs={former},{folder}|' /etc/raudal/server.properties\n"
-    );
+/// Commands for the node's machine, where disks may have been added before. `variable` overrides the file's `log.dirs`.
+fn disk_advice(former: &str, folder: &str, variable: Option<&str>) -> String {
+    let mut advice = format!("sudo install -d -m 700 -o raudal -g raudal {folder}\n");
+    // The line is appended, because the file may have only `log.dir`, or neither key.
+    advice += &match variable {
+        Some(variable) => format!("# set {variable}={former},{folder} where the service gets it\n"),
+        None => format!(
+            "sudo sed -i -e '$a log.dirs={former},{folder}' -e '/^log.dirs[ =:]/d' /etc/raudal/server.properties\n"
+        ),
+    };
     if !folder.starts_with("/var/lib/raudal/") {
         advice += &format!(
             "sudo install -d /etc/systemd/system/raudal.service.d\n\
@@ -276,18 +286,9 @@ fn free_id(snapshot: &ClusterSnapshot, is_controller: bool) -> i32 {
 }
 
 /// Says what to run. `true` if that was all that is wanted.
-fn advise(id: i32, place: &str, advice: &str, context: &CommandContext) -> bool {
-    if context.is_dry_run {
-        note(&format!(
-            "for node {id} ({place}), run on its machine:\n\n{advice}\n"
-        ));
-        return true;
-    }
-    note(&format!(
-        "for node {id} ({place}), run this on its machine; kcli waits, and can be run again to \
-         resume:\n\n{advice}\n"
-    ));
-    false
+fn advise(id: i32, place: &str, advice: &NodeInstructions, context: &CommandContext) -> bool {
+    note(&advice.text(&format!("node {id} ({place})"), context.is_dry_run));
+    context.is_dry_run
 }
 
 /// Looks again and again until there is something.
@@ -320,11 +321,17 @@ mod tests {
 
     #[test]
     fn a_third_disk_leaves_the_second_one_to_the_service() {
-        let advice = disk_advice("/var/lib/raudal,/mnt/disk2", "/mnt/disk3");
+        let advice = disk_advice("/var/lib/raudal,/mnt/disk2", "/mnt/disk3", None);
         assert!(
             advice.contains("ReadWritePaths=-/mnt/disk3\\n' | sudo tee -a "),
             "{advice}"
         );
-        assert!(!disk_advice("/a", "/var/lib/raudal/b").contains("ReadWritePaths"));
+        assert!(!disk_advice("/a", "/var/lib/raudal/b", None).contains("ReadWritePaths"));
+    }
+
+    #[test]
+    fn a_variable_that_overrides_the_file_is_named() {
+        let advice = disk_advice("/a", "/b", Some("KAFKA_LOG_DIRS"));
+        assert!(advice.contains("KAFKA_LOG_DIRS=/a,/b") && !advice.contains("sed"));
     }
 }

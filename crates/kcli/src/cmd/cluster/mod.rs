@@ -1,5 +1,6 @@
 //! `kcli cluster`.
 
+mod admission;
 mod checks;
 mod control;
 mod cost;
@@ -9,6 +10,7 @@ mod grow;
 mod health;
 mod info;
 mod members;
+mod new_node;
 mod recovery;
 mod replace;
 mod roll;

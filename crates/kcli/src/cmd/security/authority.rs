@@ -11,7 +11,7 @@ use rcgen::{
 use crate::failure::{CommandFailure, Result};
 
 /// The files of an issuer: its certificate, which everyone may have, and its key.
-pub(super) const CERTIFICATE: &str = "ca.pem";
+pub(crate) const CERTIFICATE: &str = "ca.pem";
 pub(super) const KEY: &str = "ca.key";
 
 /// How many years an issuer's certificate is valid, and how many a node's.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::authority::{CERTIFICATE, CertificateAuthority};
-use super::files::node_name;
+use super::files::{NODE_FILE, node_name};
 use super::write::write;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
@@ -17,8 +17,7 @@ Examples:
   kcli security certify 4 kafka-4.example.com        issue a certificate for a new node
 
 Replace node.pem on the node; new connections use the new certificate within seconds. For a new node, \
-also copy the server.properties of another node, change its node.id and addresses, and add User:node-4 \
-to super.users on every node.";
+`kcli cluster grow` prints all steps, including this one.";
 
 /// Issue a TLS certificate from the CA that `init` created, for a new node or as a renewal.
 #[derive(Debug, Args)]
@@ -39,7 +38,7 @@ pub(super) fn run(certify: &SecurityCertifyArgs, context: &CommandContext) -> Re
     let authority = CertificateAuthority::read(&certify.dir)?;
     let name = node_name(certify.id);
     let dir = certify.dir.join(&name);
-    let path = dir.join("node.pem");
+    let path = dir.join(NODE_FILE);
     if context.is_dry_run {
         let item = ItemResult::done(path.display().to_string(), "would be written");
         return items::finish(context, "FILE", &[item]);

@@ -7,7 +7,7 @@ use rand::RngExt as _;
 use rand::distr::Alphanumeric;
 
 use super::authority::{CERTIFICATE, CertificateAuthority, GeneratedAuthority, KEY};
-use super::files::{SecuredClusterPlan, SecuredNode, node_name};
+use super::files::{NODE_FILE, SecuredClusterPlan, SecuredNode, node_name};
 use super::write::write;
 use crate::failure::{CommandFailure, Result};
 use crate::items::ItemResult;
@@ -76,7 +76,7 @@ pub(crate) fn write_all(
         let hosts = [node.host.clone(), "localhost".to_owned()];
         let identity = authority.certify(&name, &hosts)?;
         written.push(write(&dir.join("server.properties"), &settings)?);
-        written.push(write(&dir.join("node.pem"), &identity)?);
+        written.push(write(&dir.join(NODE_FILE), &identity)?);
         written.push(write(&dir.join(CERTIFICATE), &certificate)?);
     }
     Ok(written)

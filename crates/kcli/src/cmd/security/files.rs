@@ -7,6 +7,9 @@ use types::HostPort;
 /// Who may do everything at first.
 pub(super) const ADMIN: &str = "admin";
 
+/// The file with a node's private key and certificate.
+pub(crate) const NODE_FILE: &str = "node.pem";
+
 /// A node whose files are written.
 pub(crate) struct SecuredNode {
     /// `node.id`.
@@ -46,7 +49,7 @@ pub(super) struct SecuredClusterPlan<'a> {
 }
 
 /// The name of a node in its certificate, and so the user that it is for other nodes.
-pub(super) fn node_name(id: impl Display) -> String {
+pub(crate) fn node_name(id: impl Display) -> String {
     format!("node-{id}")
 }
 
@@ -97,7 +100,7 @@ controller.listener.names=CONTROLLER
 controller.quorum.voters={voters}
 
 ssl.keystore.type=PEM
-ssl.keystore.location={dir}/node.pem
+ssl.keystore.location={dir}/{NODE_FILE}
 ssl.truststore.type=PEM
 ssl.truststore.location={dir}/ca.pem
 ssl.client.auth=required

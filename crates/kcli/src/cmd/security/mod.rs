@@ -12,8 +12,9 @@ use clap::Subcommand;
 use crate::context::CommandContext;
 use crate::failure::Result;
 
+pub(crate) use authority::CERTIFICATE as CA_FILE;
 pub(crate) use cluster_setup::{SharedSecurityFiles, is_reserved_key, write_all};
-pub(crate) use files::{BrokerPorts, SecuredNode};
+pub(crate) use files::{BrokerPorts, NODE_FILE, SecuredNode, node_name};
 
 /// The subcommands of `kcli security`.
 #[derive(Debug, Subcommand)]

@@ -10,6 +10,7 @@ mod recovery;
 mod repair;
 mod roll;
 mod running;
+mod secured;
 
 use crate::Scenario;
 use crate::scenario_table::scenarios;
@@ -26,6 +27,9 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
     }
     repair::{
         a_node_that_is_gone_with_its_disk_is_replaced_by_one_command,
+    }
+    secured::{
+        each_printed_procedure_works_on_a_secured_cluster,
     }
     recovery::{
         elect_unclean_ends_the_report_of_discarded_records,

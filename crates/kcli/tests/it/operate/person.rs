@@ -24,7 +24,7 @@ NODE=${1#*k} exec machine "$2""#,
     (
         "scp",
         r#"while [ "$1" != "${1#-}" ]; do [ "$1" = -o ] && shift; shift; done
-to=${2%:}; mkdir -p "$HERE/home-${to#*k}"; exec cp "$1" "$HERE/home-${to#*k}/""#,
+to=${!#}; to=${to%:}; mkdir -p "$HERE/home-${to#*k}"; exec cp "${@:1:$#-1}" "$HERE/home-${to#*k}/""#,
     ),
     (
         "apt-get",
@@ -70,7 +70,7 @@ fi
         r#"own=$HERE/dev/node-$NODE
 [ -d "$own" ] || own=$HERE/machine-$NODE
 mkdir -p "$own" "$HERE/home-$NODE"; cd "$HERE/home-$NODE"
-text=$(sed -E "s#$HERE/dev/node-[0-9]+/data#$own/data#g; s#/var/lib/raudal#$own/data#g; s#/etc/raudal#$own#g
+text=$(sed -E "s#$HERE/machine-[0-9]+#$own#g; s#$HERE/dev/node-[0-9]+/data#$own/data#g; s#/var/lib/raudal#$own/data#g; s#/etc/raudal#$own#g
   s#/etc/systemd#$own/systemd#g; s#/proc/sys/kernel/random/boot_id#$HERE/boots-$NODE#g" <<<"$1")
 [ -e "$HERE/boots-$NODE" ] || echo "first boot" >"$HERE/boots-$NODE"
 exec bash -euo pipefail -c "$text""#,
@@ -115,7 +115,7 @@ impl<'a> Person<'a> {
     /// Types a command, and does on other machines what it asks for.
     pub(crate) fn types(&self, text: &str) {
         // What is copied with the command is in the folder where it is typed.
-        let is_here = text.starts_with("kcli");
+        let is_here = text.starts_with("kcli") || text.starts_with("scp");
         let mut command = match is_here {
             true => self.command("bash"),
             false => self.command("machine"),
@@ -193,9 +193,9 @@ impl<'a> Person<'a> {
 }
 
 impl Drop for Person<'_> {
-    /// Ends the processes of new machines.
+    /// Ends the processes that `kcli dev` has not started.
     fn drop(&mut self) {
-        for node in 4..9 {
+        for node in 1..9 {
             let pid = self.here.join(format!("machine-{node}/pid"));
             if let Ok(pid) = fs::read_to_string(pid) {
                 drop(Command::new("kill").args(["-KILL", pid.trim()]).output());

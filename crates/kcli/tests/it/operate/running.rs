@@ -42,6 +42,11 @@ impl Running {
         }
     }
 
+    /// What it has said so far.
+    pub(crate) fn told(&self) -> &str {
+        &self.told
+    }
+
     /// SIGKILL.
     pub(crate) fn kill(mut self) {
         self.child.kill().expect("it runs");

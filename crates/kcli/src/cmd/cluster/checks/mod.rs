@@ -7,6 +7,7 @@ mod group_acls;
 mod levels;
 mod quorum;
 mod replicas;
+mod security;
 mod sessions;
 mod storage;
 mod topic_policy;
@@ -34,6 +35,7 @@ pub(crate) async fn all(
         boxed(ready(health(snapshot, now_ms))),
         boxed(brokers::listeners(admin, snapshot)),
         boxed(brokers::versions(admin, snapshot)),
+        boxed(security::differences(admin, snapshot)),
         boxed(levels::switched(admin)),
         boxed(ready(brokers::racks(snapshot))),
         boxed(ready(brokers::disks(snapshot))),

@@ -18,13 +18,16 @@ use client::admin::QuorumDescription;
 use inspect::ClusterSnapshot;
 use inspect::PartitionHealth;
 use tokio::time::{Instant, sleep};
+use types::HostPort;
 
 use self::pod_volume::{VolumeDeletion, VolumeDeletionArgs};
 use self::sole_replicas::only_there;
+use super::admission::BrokerAdmission;
 use super::control::{NodeControl, NodeControlArgs, NodeControlMethod, NodeUpgrade};
 use super::members::{self, ClusterMember};
+use super::new_node::{NewNode, NodeInstructions, is_configured_voter};
 use super::recovery::{LOOK_EVERY, NodeRecoveryWaiter};
-use super::settings::{self, NewNode};
+use super::settings::{self, ReferenceBroker};
 use crate::cmd::dev;
 use crate::cmd::quorum::voter_observation::VoterObservation;
 use crate::context::CommandContext;
@@ -44,7 +47,7 @@ Examples:
   kcli cluster replace disk 2                   one disk of node 2 has failed
   kcli cluster replace voter 101                a dedicated controller has failed
 
-The new machine takes over the node ID and host name. kcli prints the commands to run on it.";
+The new machine takes over the node ID and host name. kcli prints the steps that set it up.";
 
 /// How long a voter may take to be heard before it counts as lost.
 const HEARD_WITHIN: Duration = Duration::from_secs(4);
@@ -150,6 +153,7 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
         warn_of_loss(&only_there(&snapshot, id));
     }
     let mut begun = Instant::now();
+    let mut needs_admission = false;
     match control.pod(id) {
         Some(_) if has_new_volume => {}
         Some(pod) => {
@@ -164,16 +168,16 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
             takes_vote = former;
         }
         None => {
-            let model = settings::model(&admin, &snapshot, id).await;
-            let advice = match (is_disk && is_up, &model) {
-                (true, _) => disk_advice(&failed),
-                (false, Ok(model)) => machine_advice(model, &member, former.is_some()),
-                (false, Err(failure)) => {
-                    format!("restore its previous server.properties ({failure}), and start it")
-                }
+            let reference = ReferenceBroker::find(&admin, &snapshot, id).await;
+            let advice = if is_disk {
+                NodeInstructions::Commands(disk_advice(&failed))
+            } else {
+                let known = reference.as_ref().ok().and_then(Option::as_ref);
+                let node = replacement(&member, known, &quorum);
+                NodeInstructions::new(&reference, node, &admin, &snapshot).await
             };
             if context.is_dry_run {
-                note(&format!("on the machine of node {id}:\n\n{advice}\n"));
+                note(&advice.text(&format!("node {id}"), true));
             } else {
                 if !is_up {
                     confirm_loss(&admin, id, takes_vote.is_some(), context).await?;
@@ -183,7 +187,11 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
                 }
                 begun = Instant::now();
                 if !is_up || !failed.is_empty() {
-                    start(&whole, id, is_up, &advice).await?;
+                    let is_manual = start(&whole, id, is_up, &advice).await?;
+                    needs_admission = is_manual
+                        && !is_disk
+                        && member.is_broker
+                        && matches!(reference, Ok(Some(_)));
                 }
             }
         }
@@ -205,6 +213,15 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
     if votes {
         voter_swap::complete(&whole, id, takes_vote, &listeners, until).await?;
         member.is_voter = true;
+    }
+    if needs_admission {
+        let admission = BrokerAdmission {
+            admin: &admin,
+            context,
+            id,
+            probes_links: false,
+        };
+        Box::pin(admission.wait(until)).await?;
     }
     whole.wait(&member, false).await?;
     let offline = offline(&whole.snapshot().await?);
@@ -345,15 +362,11 @@ async fn should_vote(admin: &Admin, member: &ClusterMember, is_up: bool) -> bool
     if member.is_voter || !member.is_broker {
         return true;
     }
-    let model = match is_up {
-        true => settings::of_broker(admin, member.id).await,
-        false => return false,
-    };
-    let roles = model
-        .into_iter()
-        .flatten()
-        .find(|(key, _)| key == "process.roles");
-    roles.is_some_and(|(_, roles)| roles.is_some_and(|roles| roles.contains("controller")))
+    if !is_up {
+        return false;
+    }
+    let roles = settings::effective_value(admin, member.id, &["process.roles"]).await;
+    roles.is_ok_and(|roles| roles.is_some_and(|roles| roles.contains("controller")))
 }
 
 /// Partitions that have no leader.
@@ -367,40 +380,52 @@ fn offline(snapshot: &ClusterSnapshot) -> Vec<String> {
 
 fn disk_advice(failed: &[&str]) -> String {
     let folders: Vec<String> = failed.iter().map(ToString::to_string).collect();
-    let folders = shown(&folders);
+    // A node that is down cannot report which directory has failed.
+    let folders = if failed.is_empty() {
+        "FAILED_LOG_DIRECTORY".to_owned()
+    } else {
+        shown(&folders)
+    };
     format!(
         "sudo systemctl stop raudal\n# mount the new disk at {folders}\n\
          sudo install -d -m 700 -o raudal -g raudal {folders}\nsudo systemctl start raudal"
     )
 }
 
-fn machine_advice(
-    model: &settings::ReferenceBrokerConfig,
-    member: &ClusterMember,
-    votes: bool,
-) -> String {
-    let host = member
-        .address
-        .as_ref()
-        .map_or("HOST", |address| &*address.host);
-    let roles = match (member.is_broker, votes || member.is_voter) {
-        (true, false) if settings::has_controller(model) => "broker,controller",
-        (true, false) => "broker",
-        (true, true) => "broker,controller",
-        (false, _) => "controller",
-    };
-    let node = NewNode {
+fn replacement<'a>(
+    member: &'a ClusterMember,
+    reference: Option<&ReferenceBroker>,
+    quorum: &'a QuorumDescription,
+) -> NewNode<'a> {
+    // An earlier call may have removed the node from the quorum.
+    let was_voter = reference.is_some_and(|reference| {
+        is_configured_voter(reference, member.id).unwrap_or_else(|| {
+            let servers = reference
+                .config
+                .value("controller.quorum.bootstrap.servers");
+            let servers = config::items(servers.unwrap_or_default());
+            let mut hosts = servers.filter_map(|server| Some(HostPort::split(server)?.0));
+            hosts.any(|host| member.address.as_ref().is_some_and(|own| own.host == host))
+        })
+    });
+    NewNode {
         id: member.id,
-        host,
-        roles,
+        host: member.address.as_ref().map_or("HOST", |it| &*it.host),
+        is_broker: member.is_broker,
+        is_controller: member.is_voter || !member.is_broker || was_voter,
         rack: member.rack.as_deref(),
-        bootstrap: None,
-    };
-    settings::to_paste(&settings::text(model, node), None)
+        is_replacement: true,
+        voters: &quorum.listeners,
+    }
 }
 
-/// Starts the node where kcli reaches its machine, and else says what has to run there.
-async fn start(whole: &NodeRecoveryWaiter<'_>, id: i32, is_up: bool, advice: &str) -> Result {
+/// Starts the node where kcli reaches its machine, and else prints the instructions. Returns whether it has printed them.
+async fn start(
+    whole: &NodeRecoveryWaiter<'_>,
+    id: i32,
+    is_up: bool,
+    advice: &NodeInstructions,
+) -> Result<bool> {
     let mut unready = None;
     if whole.control.is_automatic() && !is_up {
         match whole.control.check(id).await {
@@ -409,7 +434,7 @@ async fn start(whole: &NodeRecoveryWaiter<'_>, id: i32, is_up: bool, advice: &st
                 whole.control.stop(id, whole.max_wait).await?;
                 whole.control.start(id).await?;
                 whole.tell(id, "started");
-                return Ok(());
+                return Ok(false);
             }
             Err(failure) => unready = Some(failure.message),
         }
@@ -417,11 +442,8 @@ async fn start(whole: &NodeRecoveryWaiter<'_>, id: i32, is_up: bool, advice: &st
     if let Some(why) = unready {
         note(&format!("kcli cannot start the node: {why}"));
     }
-    note(&format!(
-        "\nrun this on the machine of node {id}; kcli waits, and can be run again to \
-         resume:\n\n{advice}\n"
-    ));
-    Ok(())
+    note(&advice.text(&format!("node {id}"), false));
+    Ok(true)
 }
 
 /// Waits until a broker is registered.
