@@ -161,7 +161,7 @@ mod tests {
     fn the_certificate_and_the_files_of_a_cluster_with_its_own_ca_are_named() {
         let reference = reference(
             "listener.name.out.ssl.keystore.location=/own.jks\nssl.truststore.location=/ca.jks\n\
-             raudal.ssl.crl.location=/crl.pem\nssl.key.location=\nsuper.users=User:CN=k1\n\
+             raudal.ssl.crl.location=/crl.pem\nssl.key.location=\nsuper.users=User:ANONYMOUS\n\
              authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
         );
         assert!(issue_certificate(&reference, BROKER).is_none());
