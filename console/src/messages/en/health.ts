@@ -156,6 +156,11 @@ const reasons: Record<
     meaning: 'A broker cannot read the records that were uploaded to another bucket.',
     remedy: 'Set the same raudal.remote.url on every node.',
   },
+  cleanupSuspended: {
+    title: () => 'Warning: retention and compaction are suspended',
+    meaning: 'The configs of the restored topics may be outdated, so these topics keep growing.',
+    remedy: 'Check their configs, and then unset the broker default raudal.restore.cleanup.suspended.',
+  },
   topicsUnknown: {
     title: () => 'Warning: brokers have logs of unknown topics',
     meaning: 'The metadata lack these topics, as after a restore from an older backup.',

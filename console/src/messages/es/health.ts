@@ -166,6 +166,11 @@ const es: typeof en = {
       meaning: 'Un broker no puede leer los registros que se subieron a otro bucket.',
       remedy: 'Configura el mismo raudal.remote.url en todos los nodos.',
     },
+    cleanupSuspended: {
+      title: () => 'Aviso: la retención y la compactación están suspendidas',
+      meaning: 'La configuración de los topics restaurados puede ser antigua, así que no dejan de crecer.',
+      remedy: 'Revísala, y después elimina raudal.restore.cleanup.suspended de los brokers.',
+    },
     topicsUnknown: {
       title: () => 'Aviso: hay brokers con logs de topics desconocidos',
       meaning: 'Estos topics faltan en los metadatos, como tras restaurar una copia de seguridad anterior.',
