@@ -45,7 +45,9 @@ REFUSED = {
     "config: {http.oidc.client.secret: a}": "use auth.oidcSecret",
     "fullnameOverride: Kafka": "fullnameOverride",
     "auth: {enabled: true}": "needs auth.nodeSecret",
-    "external: {enabled: true, host: example.com}": "must contain {id}",
+    "external: {enabled: true, host: example.com, loadBalancerSourceRanges: [10.0.0.0/8]}": "must contain {id}",
+    "external: {enabled: true}": "loadBalancerSourceRanges",
+    "external: {enabled: true, annotations: {example.com/load-balancer-internal: 'false'}}": "loadBalancerSourceRanges",
 }
 
 
@@ -87,7 +89,7 @@ class ManifestTests(unittest.TestCase):
         self.assertNotRegex(template(json.dumps(EVERYTHING), "off"), r"(: |- |\[)off(\n|, |}|\])")
 
     def test_roles_name_their_objects_and_the_cluster_role_is_optional(self):
-        manifests = render({"rack": {"nodeLabel": ""}, "external": {"enabled": True}})
+        manifests = render({"rack": {"nodeLabel": ""}, "external": {"enabled": True, "loadBalancerSourceRanges": ["10.0.0.0/8"]}})
         rules = [rule for name, role in manifests.items() if "Role/" in name for rule in role["rules"]]
         resources = {resource for rule in rules for resource in rule["resources"]}
         self.assertEqual(resources, {"configmaps", "jobs", "pods", "services", "statefulsets"})

@@ -155,6 +155,7 @@ external:
   firstNodePort: 0
   # The annotations of each Service. {id} is replaced with the broker's ID, or with "bootstrap".
   annotations: {}
+  # Required, unless auth is enabled or an annotation makes the load balancers internal.
   loadBalancerSourceRanges: []
 
 # The Service RELEASE-console:9644. The pods serve that port in any case, because it also has the probes and metrics.

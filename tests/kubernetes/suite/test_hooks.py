@@ -6,7 +6,8 @@ from release import Release
 
 def set_up(release: Release) -> None:
     # The pod starts only when its load balancer has an address, which is after Helm's timeout.
-    release.values |= {"replicas": 1, "controllers": {"replicas": 1}, "external": {"enabled": True}}
+    release.values |= {"replicas": 1, "controllers": {"replicas": 1}}
+    release.values["external"] = {"enabled": True, "loadBalancerSourceRanges": ["0.0.0.0/0"]}
     assert_contains(error_of(lambda: release.install("--timeout 60s")), "post-install")
     release.assign_load_balancer("kafka-0-external", "10.88.255.3")
     release.wait_until_healthy()

@@ -56,6 +56,16 @@
   {{- fail "tieredStorage.url: a directory must be on a shared, persistent volume in extraVolumeMounts" }}
 {{- end }}
 
+{{- if and .external.enabled (eq .external.type "LoadBalancer") (not .auth.enabled) (not .external.loadBalancerSourceRanges) }}
+  {{- $isInternal := false }}
+  {{- range $key, $value := .external.annotations }}
+    {{- $isInternal = or $isInternal (regexMatch "(?i)(=internal|internal=true)$" (printf "%s=%v" $key $value)) }}
+  {{- end }}
+  {{- if not $isInternal }}
+    {{- fail "external: anyone could reach the load balancers without authentication. Set auth.enabled or external.loadBalancerSourceRanges" }}
+  {{- end }}
+{{- end }}
+
 {{- with .controllers }}
   {{- if and (not .dedicated) (or .nodeSelector .tolerations .affinity .storage.className (ne .storage.size "5Gi")) }}
     {{- fail "the storage and scheduling values under controllers need controllers.dedicated; use the top-level ones" }}
