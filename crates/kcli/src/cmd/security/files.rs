@@ -91,8 +91,7 @@ impl SecuredClusterPlan<'_> {
 process.roles={roles}
 node.id={id}
 log.dirs={data_dir}
-default.replication.factor={factor}
-
+{factor}
 # {who} authenticate each other with mTLS.
 listeners={listeners}
 {of_broker}{optional}listener.security.protocol.map=CLIENTS:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL
@@ -115,7 +114,12 @@ delegation.token.secret.key={token_secret}
             token_secret = self.token_secret,
             id = node.id,
             data_dir = node.data_dir,
-            factor = brokers.count().min(3),
+            // A smaller cluster leaves the key unset, so that it follows the number of brokers.
+            factor = if brokers.count() < 3 {
+                ""
+            } else {
+                "default.replication.factor=3\n"
+            },
             who = match node.broker {
                 Some(ports) => format!("Clients use SASL on port {}. Nodes", ports.clients),
                 None => "Nodes".to_owned(),
@@ -241,6 +245,8 @@ mod tests {
                 assert!(config.warnings.is_empty(), "{:?}", config.warnings);
                 let access = config.access.as_ref().expect("an authorizer");
                 assert_eq!(access.super_users.len(), 1 + members.len());
+                let factor = config.properties.get("default.replication.factor");
+                assert_eq!(factor, (members.len() == 3).then_some("3"));
                 let idle = config.properties.iter();
                 let idle: Vec<_> = idle
                     .filter_map(|(key, _)| Some((key.to_owned(), config.why_ignored(key)?)))
