@@ -111,11 +111,14 @@ impl LogDirs {
             }
         });
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
-            if dir.shutdown() != LastShutdown::Clean {
-                // Acknowledged records may lie beyond the recovery point, and a leader hides them until it knows that they are
-                // durable. Also, an interrupted start may have removed the snapshots of lost records without a sync.
-                flush(dir, &self.logs_in(dir));
-            }
+            let mut logs = self.logs_in(dir);
+            // A leader hides records until it knows that they are durable, and acknowledged ones may lie beyond the recovery point.
+            // After a lossy shutdown, an interrupted start may also have removed the snapshots of lost records without a sync.
+            logs.retain(|(_, log)| {
+                let log = log.lock();
+                dir.shutdown().is_lossy() || log.durable_offset() < log.log_end_offset()
+            });
+            flush(dir, &logs);
             // The entries of a log that does not open would keep all later files of the journal from being recycled.
             let fenced = dir
                 .failed_logs()
