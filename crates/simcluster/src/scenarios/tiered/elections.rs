@@ -170,7 +170,9 @@ async fn the_bucket_wins_against_a_diverged_unclean_leader() -> Result<()> {
 
 async fn an_unclean_leader_takes_the_outcomes_of_transactions_from_the_bucket() -> Result<()> {
     let (cluster, bucket) = start(&[1, 2, 3], 3, UNCLEAN).await;
-    let archive = TrackedTopic::create(&cluster, "archive", &[1, 2], BACKED_UP).await?;
+    // An upload merges segments only up to a tenth of this limit, so the markers get an object of their own.
+    let configs = format!("{BACKED_UP} retention.bytes=2000");
+    let archive = TrackedTopic::create(&cluster, "archive", &[1, 2], &configs).await?;
     let (mut committed, _) = archive.begin_transaction("committed", "committed").await?;
     let (mut aborted, _) = archive.begin_transaction("aborted", "aborted").await?;
     sleep(Duration::from_secs(2)).await;
