@@ -7,23 +7,14 @@ use crate::feature::RaudalVersion;
 pub const AUTOMATIC_REPLICATION_FACTOR_MAX: usize = 3;
 
 impl MetadataImage {
-    /// One replica for each broker that can keep one, up to the maximum. Brokers that are down count, because fewer replicas
-    /// would also lower `min.insync.replicas`.
-    #[must_use]
-    pub fn automatic_replication_factor(&self) -> usize {
-        let usable = self
-            .brokers()
-            .filter(|broker| !broker.is_cordoned() && !self.is_leaving(broker.id));
-        usable.take(AUTOMATIC_REPLICATION_FACTOR_MAX).count().max(1)
-    }
-
-    /// What applies while `default.replication.factor` is not set.
+    /// What applies while `default.replication.factor` is not set: one replica for each broker that stays, up to the maximum.
+    /// Brokers that are down or cordoned count, because the topic would keep its few replicas after their return.
     #[must_use]
     pub fn default_replication_factor(&self) -> usize {
-        if RaudalVersion::of(self).has_safe_topic_defaults() {
-            self.automatic_replication_factor()
-        } else {
-            1
+        if !RaudalVersion::of(self).has_safe_topic_defaults() {
+            return 1;
         }
+        let staying = self.brokers().filter(|broker| !self.is_leaving(broker.id));
+        staying.count().clamp(1, AUTOMATIC_REPLICATION_FACTOR_MAX)
     }
 }

@@ -6,7 +6,7 @@ use config::ConfigError;
 use config::describe::DescribedConfig;
 use config::topic_policy::{TopicPolicy, TopicPolicyViolation};
 use metadata::feature::RaudalVersion;
-use metadata::{MetadataImage, MetadataRecord, v1};
+use metadata::{AUTOMATIC_REPLICATION_FACTOR_MAX, MetadataImage, MetadataRecord, v1};
 use protocol::Str;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use types::{NodeId, PartitionIndex, TopicId, is_internal_topic};
@@ -292,14 +292,16 @@ fn automatic(
         .map_err(CreateTopicError::Placement)
 }
 
-/// A small cluster starts with fewer replicas, and adds more as brokers join.
+/// A small cluster starts with fewer replicas, and adds more as brokers join. Brokers that are down count, because fewer
+/// replicas would also lower `min.insync.replicas`.
 fn internal_replication_factor(
     image: &MetadataImage,
     topic: &str,
 ) -> Result<usize, ReplicaAssignmentError> {
-    let factor = image.automatic_replication_factor();
-    let usable = image.brokers().filter(|broker| !broker.is_cordoned());
-    let live = usable.filter(|broker| broker.is_live()).count();
+    let usable = || image.brokers().filter(|broker| !broker.is_cordoned());
+    let staying = usable().filter(|broker| !image.is_leaving(broker.id));
+    let factor = staying.count().clamp(1, AUTOMATIC_REPLICATION_FACTOR_MAX);
+    let live = usable().filter(|broker| broker.is_live()).count();
     let min_isr = image.min_insync_replicas(topic, factor);
     // The topic would accept no writes until particular brokers return, which may be gone for good.
     if live < min_isr {
