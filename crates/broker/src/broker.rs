@@ -429,10 +429,11 @@ impl Broker {
         if self.state.core.config.sessions.controlled_shutdown_enable && !is_replaced {
             self.stage.send_replace(BrokerStage::HandingOver);
             self.lifecycle_state.want_shutdown();
-            if timeout(patience, self.lifecycle_state.wait_for_shutdown())
-                .await
-                .is_err()
-            {
+            let mut permitted = timeout(patience, self.lifecycle_state.wait_for_shutdown()).await;
+            if self.state.core.leader_transfers.wait_for_successors().await {
+                permitted = timeout(patience, self.lifecycle_state.wait_for_shutdown()).await;
+            }
+            if permitted.is_err() {
                 warn!("controlled shutdown timed out; stopping anyway");
             }
         }

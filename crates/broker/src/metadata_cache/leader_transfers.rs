@@ -1,4 +1,4 @@
-//! What requests need to know of a planned leader change that the observer is still preparing.
+//! What the rest of the broker needs to know of a planned leader change that the observer is still preparing.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -11,30 +11,37 @@ use rpc::proto::requests::v1::{LeaderTransferRequest, LeaderTransferResponse};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-/// The longest time for which a leader change is delayed.
-pub(crate) const WAIT_MAX: Duration = Duration::from_secs(2);
+/// A new leader hears at this interval that its wait is not in vain.
+const RESPONSE_DELAY_MAX: Duration = Duration::from_millis(500);
 
 /// Written only by the observer.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct LeaderTransferState {
     /// The metadata entry that is not applied yet, and the partitions that it gives to this broker or takes from it.
     pending: ArcSwapOption<(MetadataOffset, HashSet<PartitionKey>)>,
-    /// The last entry whose new leaders need nothing more from this broker.
-    released: watch::Sender<MetadataOffset>,
+    release: watch::Sender<Release>,
 }
 
-impl Default for LeaderTransferState {
-    fn default() -> Self {
-        Self {
-            pending: ArcSwapOption::empty(),
-            released: watch::Sender::new(-1),
-        }
-    }
+#[derive(Clone, Copy, Debug, Default)]
+struct Release {
+    /// The last entry whose new leaders need nothing more from this broker.
+    offset: Option<MetadataOffset>,
+    /// Whether those of the next entry are catching up.
+    is_waiting: bool,
 }
 
 impl LeaderTransferState {
     pub(crate) fn begin(&self, offset: MetadataOffset, partitions: HashSet<PartitionKey>) {
         self.pending.store(Some(Arc::new((offset, partitions))));
+        self.release
+            .send_modify(|release| release.is_waiting = true);
+    }
+
+    pub(crate) fn release(&self, offset: MetadataOffset) {
+        self.release.send_replace(Release {
+            offset: Some(offset),
+            is_waiting: false,
+        });
     }
 
     /// Call it once every entry that was read is applied.
@@ -56,20 +63,28 @@ impl LeaderTransferState {
         keys.any(|key| partitions.contains(&key)).then_some(*offset)
     }
 
-    pub(crate) fn release(&self, offset: MetadataOffset) {
-        self.released.send_replace(offset);
+    /// Completes once no new leader is catching up with this broker, and returns whether one was.
+    pub(crate) async fn wait_for_successors(&self) -> bool {
+        let mut changes = self.release.subscribe();
+        let was_waiting = changes.borrow().is_waiting;
+        drop(changes.wait_for(|release| !release.is_waiting).await);
+        was_waiting
     }
 
-    /// Responds once the request's entry or a later one is released.
+    /// Responds to a new leader.
     pub(crate) fn serve(
         &self,
         request: LeaderTransferRequest,
     ) -> impl Future<Output = Option<LeaderTransferResponse>> + use<> {
-        let mut released = self.released.subscribe();
+        let mut changes = self.release.subscribe();
+        let is_released = move |release: &Release| release.offset >= Some(request.metadata_offset);
         async move {
-            let reached = released.wait_for(|last| *last >= request.metadata_offset);
-            timeout(WAIT_MAX, reached).await.ok()?.ok()?;
-            Some(LeaderTransferResponse {})
+            drop(timeout(RESPONSE_DELAY_MAX, changes.wait_for(is_released)).await);
+            let release = *changes.borrow();
+            Some(LeaderTransferResponse {
+                is_released: is_released(&release),
+                is_waiting: release.is_waiting,
+            })
         }
     }
 }

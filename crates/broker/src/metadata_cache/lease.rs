@@ -47,11 +47,6 @@ impl MetadataLease {
             || self.change(|lease| lease.holds(now, metadata_cache.newest().offset()))
     }
 
-    /// For how long the lease holds if the metadata stand still.
-    pub(crate) fn remaining(&self, clock: &dyn Clock) -> Duration {
-        Duration::from_nanos(self.until.load(Ordering::Relaxed)).saturating_sub(clock.uptime())
-    }
-
     /// When the last confirmed session times out, even if the lease has ended before.
     pub(crate) fn session_end(&self) -> Duration {
         Duration::from_nanos(self.session_end.load(Ordering::Relaxed))

@@ -42,6 +42,8 @@ pub(crate) struct BrokerMetadataObserver {
     tail: MetadataTail,
     /// The newest image, shown to requests or not.
     image: MetadataImage,
+    /// See [`PlannedTransfers::prepare`].
+    transfer_failed_at: Option<tokio::time::Instant>,
 }
 
 impl BrokerMetadataObserver {
@@ -53,6 +55,7 @@ impl BrokerMetadataObserver {
             lifecycle_state,
             tail,
             image: MetadataImage::empty(),
+            transfer_failed_at: None,
         }
     }
 
@@ -172,7 +175,9 @@ impl BrokerMetadataObserver {
             true => replaying()?,
             false => run_blocking(replaying).await??,
         };
-        transfers.prepare(&self.state.core, offset).await;
+        transfers
+            .prepare(&self.state.core, offset, &mut self.transfer_failed_at)
+            .await;
         self.image = image;
         Ok(Some(delta))
     }

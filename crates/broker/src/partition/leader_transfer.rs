@@ -26,18 +26,20 @@ impl Default for EarlyAcks {
 }
 
 impl Partition {
-    /// Stops the appends that `successor` would miss when it leads in `next_epoch`. Returns whether it has the earlier ones, so that
-    /// this replica can resign. It never waits, and may be repeated.
-    pub(crate) fn prepare_transfer(&self, successor: NodeId, next_epoch: LeaderEpoch) -> bool {
-        let Some(mut state) = self.state.try_lock_for(Duration::ZERO) else {
-            return false;
-        };
+    /// Stops the appends that `successor` would miss when it leads in `next_epoch`, and returns how many offsets of the earlier
+    /// ones it lacks. It may be repeated, and returns `None` rather than wait for the partition's lock.
+    pub(crate) fn prepare_transfer(
+        &self,
+        successor: NodeId,
+        next_epoch: LeaderEpoch,
+    ) -> Option<Offset> {
+        let mut state = self.state.try_lock_for(Duration::ZERO)?;
         state.early_acks.from_epoch = next_epoch;
-        state.replica.leading().is_none_or(|leading| {
+        Some(state.replica.leading().map_or(0, |leading| {
             let progress = leading.leader.follower(successor);
             let replicated = progress.and_then(FollowerProgress::log_end_offset);
-            state.early_acks.end_offset
-                <= replicated.unwrap_or(0).max(leading.leader.high_watermark())
-        })
+            let replicated = replicated.unwrap_or(0).max(leading.leader.high_watermark());
+            (state.early_acks.end_offset - replicated).max(0)
+        }))
     }
 }

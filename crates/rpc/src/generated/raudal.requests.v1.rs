@@ -194,8 +194,8 @@ pub mod clean_offset_response {
         pub generation: u64,
     }
 }
-/// API key 32103. Sent before the caller takes over partitions that the callee leads. The response comes once the callee has stopped
-/// acknowledging records with acks=1 for them, and the new leaders have those that it did acknowledge.
+/// API key 32103. Sent before the caller takes over partitions that the callee leads. The response comes once the callee has released
+/// them, or after half a second.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeaderTransferRequest {
     /// The metadata entry that changes the leaders.
@@ -203,7 +203,14 @@ pub struct LeaderTransferRequest {
     pub metadata_offset: i64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct LeaderTransferResponse {}
+pub struct LeaderTransferResponse {
+    /// The callee acknowledges no more records with acks=1 for them, and the new leaders need nothing more from it.
+    #[prost(bool, tag = "1")]
+    pub is_released: bool,
+    /// Otherwise: whether it is still waiting for a new leader that catches up.
+    #[prost(bool, tag = "2")]
+    pub is_waiting: bool,
+}
 /// Why an answer has no body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

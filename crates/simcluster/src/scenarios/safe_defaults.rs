@@ -16,6 +16,8 @@ use crate::violation::{check, within};
 
 scenarios![
     planned_leader_changes_keep_records_of_acks_one,
+    a_drain_waits_for_a_new_leader_that_is_far_behind,
+    a_shutdown_waits_for_a_new_leader_that_is_far_behind,
     a_leader_change_does_not_wait_long_for_a_new_leader_that_hangs,
     a_topic_gets_a_replica_on_each_of_two_brokers,
     a_topic_gets_three_replicas_among_four_brokers,
@@ -65,6 +67,37 @@ async fn planned_leader_changes_keep_records_of_acks_one() -> Result<()> {
         anyhow::Ok(())
     };
     tokio::try_join!(produce, change)?;
+    clicks.check_records("R16").await;
+    Ok(())
+}
+
+/// Broker 2 needs many seconds for the records of one burst, because few bytes may be in flight on its long link.
+async fn burst_with_a_slow_follower() -> Result<(SimCluster, TrackedTopic)> {
+    let cluster = SimCluster::start_with_roles(&[1, 2], &[3], "raudal.demotion.enable=false").await;
+    let mut clicks = TrackedTopic::create(&cluster, "clicks", &[1, 2], "").await?;
+    clicks.use_acks_one()?;
+    let delay = Duration::from_millis(300);
+    simos::add_link_fault(LinkFault::Delay(
+        cluster.node(1).host,
+        cluster.node(2).host,
+        delay,
+    ));
+    clicks.produce_sized(60, 500_000).await?;
+    Ok((cluster, clicks))
+}
+
+async fn a_drain_waits_for_a_new_leader_that_is_far_behind() -> Result<()> {
+    let (_cluster, clicks) = burst_with_a_slow_follower().await?;
+    let drain = format!("{BROKER_DRAIN}=true");
+    set_configs(&clicks.admin, ResourceKind::Broker, "1", &drain).await?;
+    clicks.wait_for_leader(2).await;
+    clicks.check_records("R16").await;
+    Ok(())
+}
+
+async fn a_shutdown_waits_for_a_new_leader_that_is_far_behind() -> Result<()> {
+    let (cluster, clicks) = burst_with_a_slow_follower().await?;
+    cluster.node(1).stop().await;
     clicks.check_records("R16").await;
     Ok(())
 }
