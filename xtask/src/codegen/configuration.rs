@@ -176,6 +176,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "producer.",
             "raudal.check.",
             "raudal.producer.",
+            "raudal.restore.",
             "raudal.scrub.",
             "raudal.stray.",
         ],
