@@ -98,6 +98,13 @@ fn the_file_in_deploy_is_fine() {
 }
 
 #[test]
+fn the_packaged_node_keeps_the_default_retention() {
+    let packaged = include_str!("../../../../deploy/config/server.properties");
+    let mut settings = packaged.lines().filter(|line| !line.starts_with('#'));
+    assert_eq!(settings.find(|line| line.contains("retention")), None);
+}
+
+#[test]
 fn the_packaged_node_listens_on_loopback_and_says_so_if_it_advertises_another_address() {
     let dir = TempDir::new().expect("a folder");
     let packaged = include_str!("../../../../deploy/config/server.properties");
