@@ -28,6 +28,7 @@ pub mod quantity;
 mod racks;
 pub mod reasons;
 pub mod reassignments;
+pub mod record_age;
 pub mod record_deletion;
 pub mod remote;
 pub mod remote_partitions;

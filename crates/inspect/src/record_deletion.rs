@@ -6,11 +6,16 @@ use std::time::Duration;
 
 use client::Admin;
 use client::admin::{AlterOp, Resource, ResourceKind};
-use config::ConfigKeyScope;
 use config::topic::TopicConfig;
+use config::{ConfigKeyScope, ConfigValue};
+use types::InternalTopic;
 
 use crate::quantity;
+use crate::record_age::NewRetentionTimes;
 use crate::topic_config_sources::TopicConfigSources;
+
+/// The broker config with which a metadata restore suspends retention and compaction.
+pub const RESTORE_SUSPENDS_CLEANUP: &str = "raudal.restore.cleanup.suspended";
 
 /// The topic configs that decide which records are deleted.
 pub const DELETION_KEYS: [&str; 9] = [
@@ -47,13 +52,13 @@ pub type TopicsByDeletion = BTreeMap<RecordDeletion, Vec<String>>;
 impl RecordDeletion {
     /// What a topic deletes with the configs `after`, and keeps with those `before`.
     pub fn between(before: &TopicConfigSources, after: &TopicConfigSources) -> Vec<Self> {
-        let mut deletions = Self::on_one_broker(&before.effective(), &after.effective());
+        let mut deletions = Self::on_one_broker(before, after);
         if !before.broker.is_empty() {
             // The configs of one broker do not protect the replicas on the others.
             let [before, after] = [before, after].map(|sources| {
                 let mut sources = sources.clone();
                 sources.broker.clear();
-                sources.effective()
+                sources
             });
             deletions.extend(Self::on_one_broker(&before, &after));
             deletions.sort();
@@ -62,9 +67,15 @@ impl RecordDeletion {
         deletions
     }
 
-    fn on_one_broker(before: &TopicConfig, after: &TopicConfig) -> Vec<Self> {
+    fn on_one_broker(before: &TopicConfigSources, after: &TopicConfigSources) -> Vec<Self> {
+        // A suspension that continues does not count: it is temporary, and spares only the restored topics.
+        let resumes_cleanup = is_cleanup_suspended(before) && !is_cleanup_suspended(after);
+        let (mut before, after) = (before.effective(), after.effective());
+        if resumes_cleanup {
+            before.suspend_cleanup();
+        }
         let lowered = |limit: fn(&TopicConfig) -> Option<i64>| {
-            let lower = limit(after).filter(|new| *new < limit(before).unwrap_or(i64::MAX));
+            let lower = limit(&after).filter(|new| *new < limit(&before).unwrap_or(i64::MAX));
             lower.map(i64::unsigned_abs)
         };
         let (old, new) = (before.remote, after.remote);
@@ -76,9 +87,9 @@ impl RecordDeletion {
                 .map(Self::OlderThan),
             lowered(|topic| topic.retention_bytes.filter(|_| has_retention(topic)))
                 .map(Self::BeyondSize),
-            lowered(|topic| topic.cleanup_compact.then_some(topic.min_compaction_lag_ms))
+            lowered(|topic| has_compaction(topic).then_some(topic.min_compaction_lag_ms))
                 .map(|_| Self::Compaction),
-            lowered(|topic| topic.cleanup_compact.then_some(topic.delete_retention_ms))
+            lowered(|topic| has_compaction(topic).then_some(topic.delete_retention_ms))
                 .map(Self::Tombstones),
             (may_be_remote && !new.storage_enable && !new.download_on_disable)
                 .then_some(Self::Remote),
@@ -101,8 +112,13 @@ impl RecordDeletion {
         {
             return Ok(found);
         }
-        let deletions = |before: &TopicConfigSources| {
-            Self::between(before, &before.altered(resource, operations))
+        let mut retention_times = NewRetentionTimes::default();
+        let mut add_topic = |name: &str, before: &TopicConfigSources| {
+            let after = before.altered(resource, operations);
+            retention_times.add(name, before, &after);
+            for deletion in Self::between(before, &after) {
+                found.entry(deletion).or_default().push(name.to_owned());
+            }
         };
         if resource.kind == ResourceKind::Topic {
             // The synonyms of the topic's configs suffice for a user who may not describe brokers.
@@ -110,10 +126,9 @@ impl RecordDeletion {
                 .await
                 .unwrap_or_default();
             let before = defaults.with_topic(&admin.describe_configs(resource, false).await?);
-            let all = deletions(&before).into_iter();
-            return Ok(all
-                .map(|deletion| (deletion, vec![resource.name.clone()]))
-                .collect());
+            add_topic(&resource.name, &before);
+            retention_times.add_deletions(admin, &mut found).await;
+            return Ok(found);
         }
         let defaults = TopicConfigSources::of_broker(admin, resource.name.parse().ok()).await?;
         let cluster = admin.client().all_topics().await?;
@@ -127,17 +142,19 @@ impl RecordDeletion {
                 continue;
             };
             // Another broker may have described the topic.
-            let before = TopicConfigSources {
+            let mut before = TopicConfigSources {
                 topic: defaults.with_topic(&entries).topic,
                 ..defaults.clone()
             };
-            for deletion in deletions(&before) {
-                found.entry(deletion).or_default().push(name.clone());
+            if InternalTopic::named(&name).is_some() {
+                before.cluster.remove(RESTORE_SUSPENDS_CLEANUP);
             }
+            add_topic(&name, &before);
         }
+        retention_times.add_deletions(admin, &mut found).await;
         if !is_complete {
             found.extend(
-                deletions(&defaults)
+                Self::between(&defaults, &defaults.altered(resource, operations))
                     .into_iter()
                     .map(|deletion| (deletion, Vec::new())),
             );
@@ -146,16 +163,27 @@ impl RecordDeletion {
     }
 }
 
-const fn has_retention(topic: &TopicConfig) -> bool {
+pub(crate) const fn has_retention(topic: &TopicConfig) -> bool {
     topic.cleanup_delete && topic.mirror_source.is_none()
 }
 
-/// Whether this is one of [`DELETION_KEYS`], or the broker config from which one is inherited.
+const fn has_compaction(topic: &TopicConfig) -> bool {
+    topic.cleanup_compact && topic.min_compaction_lag_ms < i64::MAX
+}
+
+fn is_cleanup_suspended(sources: &TopicConfigSources) -> bool {
+    sources.with_layers(|layers| layers.broker_value(RESTORE_SUSPENDS_CLEANUP))
+        == Some(ConfigValue::Boolean(true))
+}
+
+/// Whether this is one of [`DELETION_KEYS`], the broker config from which one is inherited, or
+/// [`RESTORE_SUSPENDS_CLEANUP`].
 pub fn is_deletion_key(name: &str) -> bool {
     let mut keys = DELETION_KEYS
         .iter()
         .filter_map(|key| config::key(ConfigKeyScope::Topic, key));
-    keys.any(|key| key.name() == name || key.synonym_names().contains(&name))
+    name == RESTORE_SUSPENDS_CLEANUP
+        || keys.any(|key| key.name() == name || key.synonym_names().contains(&name))
 }
 
 impl fmt::Display for RecordDeletion {

@@ -8,6 +8,8 @@ use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource, ResourceKind};
 use config::topic::TopicConfig;
 use config::{ConfigKeyScope, ConfigLayers};
 
+use crate::record_deletion::RESTORE_SUSPENDS_CLEANUP;
+
 const BROKER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Its default is not a constant: it depends on the software and on the replication factor.
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
@@ -35,6 +37,7 @@ impl TopicConfigSources {
         let inheritable: Vec<&str> = inheritable
             .flat_map(|key| key.synonym_names())
             .copied()
+            .chain([RESTORE_SUSPENDS_CLEANUP])
             .collect();
         let mut sources = Self::default();
         for entry in broker_configs(admin, id).await? {

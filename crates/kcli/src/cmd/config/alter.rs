@@ -183,7 +183,9 @@ async fn preview(
         for warning in std::mem::take(&mut warnings) {
             crate::output::note(&warning);
         }
-        context.confirm("unset configs that keep records").await?;
+        let keys: Vec<&str> = ops.iter().map(|(key, _)| key.as_str()).collect();
+        let question = format!("unset {}, which can delete records", keys.join(", "));
+        context.confirm(&question).await?;
     }
     warnings.extend(warnings::of_change(admin, resource, ops).await);
     Ok(warnings)

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::ValueEnum;
 use client::admin::NewTopic;
 use inspect::access::acls::check_acl;
+use inspect::record_age::NewRetentionTimes;
 use inspect::record_deletion::TopicsByDeletion;
 use inspect::topic_config_sources::TopicConfigSources;
 use security::acl::Acl;
@@ -75,6 +76,8 @@ pub(super) struct ManifestPlan {
     pub(super) new_configs: BTreeMap<String, TopicConfigSources>,
     /// The records that those configs delete, and the current ones keep.
     pub(super) deletions: TopicsByDeletion,
+    /// The topics whose records decide whether they belong in `deletions`.
+    pub(super) retention_times: NewRetentionTimes,
 }
 
 impl ManifestPlan {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use clap::ValueEnum;
 use client::Admin;
 use client::admin::{AclFilter, ConfigEntry, ConfigSource, QuotaFilter, Resource};
+use inspect::record_deletion::RESTORE_SUSPENDS_CLEANUP;
 use inspect::topic_config_sources::TopicConfigSources;
 use security::acl::Acl;
 use security::quota::{Clients, Kind, Limit};
@@ -48,6 +49,8 @@ impl ConfigOverrides {
                 Err("it belongs to a throttled reassignment")
             } else if key == config::MIRROR_SOURCE_CONFIG {
                 Err("it belongs to a mirror, and `kcli mirror promote` removes it")
+            } else if key == RESTORE_SUSPENDS_CLEANUP {
+                Err("it belongs to a restore, and `kcli config unset` removes it")
             } else {
                 value.as_deref().ok_or("brokers do not return its value")
             };

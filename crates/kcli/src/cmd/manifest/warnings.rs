@@ -16,7 +16,7 @@ use crate::cmd::config::warnings::{
 };
 use crate::context::CommandContext;
 
-/// Adds the warnings to the plan's remarks, and marks the changes of defaults that delete records.
+/// Adds the warnings to the plan's remarks, and marks the configs that delete records.
 pub(super) async fn add(
     plan: &mut ManifestPlan,
     manifest: &ClusterManifest,
@@ -51,6 +51,10 @@ pub(super) async fn add(
             _ => {}
         }
     }
+    let retention_times = std::mem::take(&mut plan.retention_times);
+    retention_times
+        .add_deletions(admin, &mut plan.deletions)
+        .await;
     plan.remarks.extend(of_deletions(&plan.deletions, context));
     // Defaults also apply to the topics that the file does not list.
     let deletes_records =
@@ -68,12 +72,16 @@ pub(super) async fn add(
                 true
             }
         };
-    let of_brokers = plan
-        .changes
-        .iter_mut()
-        .filter(|change| change.kind == "broker");
-    for value in of_brokers.flat_map(|change| &mut change.values) {
-        value.deletes_records = deletes_records && is_deletion_key(&value.key);
+    let affected: BTreeSet<&String> = plan.deletions.values().flatten().collect();
+    for change in &mut plan.changes {
+        let deletes_records = match change.kind {
+            "broker" => deletes_records,
+            "topic" => affected.contains(&change.name),
+            _ => false,
+        };
+        for value in &mut change.values {
+            value.deletes_records = deletes_records && is_deletion_key(&value.key);
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::Admin;
 use client::admin::{ConfigEntry, ConfigSource, Resource};
 use config::topic::MessageTimestampType;
-use inspect::RAUDAL_VERSION;
+use inspect::record_age::counts_from_write_by_default;
 use inspect::topic_config_sources::TopicConfigSources;
 use types::{Clock as _, SystemClock, TimestampMs};
 
@@ -15,8 +15,6 @@ use crate::output::note;
 use crate::{quantity, time_spec};
 
 const RETENTION_MS: &str = "retention.ms";
-/// From this level of `raudal.version`, the default retention counts a record's age from its write at the earliest.
-const AGE_FROM_WRITE_LEVEL: i16 = 15;
 
 /// How a topic's retention treats the timestamps of new records.
 #[derive(Debug)]
@@ -40,21 +38,18 @@ impl TimestampExpiry {
                 };
             }
         };
-        let versions = admin.api_versions(None).await.ok();
-        let level =
-            versions.and_then(|versions| versions.finalized_features.get(RAUDAL_VERSION).copied());
-        Self::of_configs(&entries, level)
+        let from_write = counts_from_write_by_default(admin).await;
+        Self::of_configs(&entries, from_write.unwrap_or(false))
     }
 
-    /// `level` is that of `raudal.version`, which Apache Kafka does not have.
-    fn of_configs(entries: &[ConfigEntry], level: Option<i16>) -> Self {
+    fn of_configs(entries: &[ConfigEntry], default_counts_from_write: bool) -> Self {
         let config = TopicConfigSources::default()
             .with_topic(entries)
             .effective();
         let is_default = entries
             .iter()
             .any(|entry| entry.name == RETENTION_MS && entry.source == ConfigSource::Default);
-        let counts_from_write = (is_default && level >= Some(AGE_FROM_WRITE_LEVEL))
+        let counts_from_write = (is_default && default_counts_from_write)
             || config.message_timestamp_type == MessageTimestampType::LogAppendTime;
         match config.retention_ms {
             Some(ms) if config.cleanup_delete && !counts_from_write => Self::After(ms),
@@ -106,16 +101,15 @@ mod tests {
         let (week, hour) = (Some(604_800_000), Some(3_600_000));
         let policy = |value| ("cleanup.policy", value, Topic);
         let append_time = ("message.timestamp.type", "LogAppendTime", StaticBroker);
-        for (configs, level, expected) in [
-            (vec![WEEK], None, week),
-            (vec![WEEK], Some(14), week),
-            (vec![WEEK], Some(15), None),
-            (vec![(WEEK.0, WEEK.1, StaticBroker)], Some(15), week),
-            (vec![HOUR], Some(15), hour),
-            (vec![(RETENTION_MS, "-1", StaticBroker)], None, None),
-            (vec![HOUR, policy("compact")], None, None),
-            (vec![HOUR, policy("compact,delete")], None, hour),
-            (vec![HOUR, append_time], None, None),
+        for (configs, from_write, expected) in [
+            (vec![WEEK], false, week),
+            (vec![WEEK], true, None),
+            (vec![(WEEK.0, WEEK.1, StaticBroker)], true, week),
+            (vec![HOUR], true, hour),
+            (vec![(RETENTION_MS, "-1", StaticBroker)], false, None),
+            (vec![HOUR, policy("compact")], false, None),
+            (vec![HOUR, policy("compact,delete")], false, hour),
+            (vec![HOUR, append_time], false, None),
         ] {
             let entry = |&(name, value, source): &(&str, &str, ConfigSource)| ConfigEntry {
                 name: name.to_owned(),
@@ -127,11 +121,11 @@ mod tests {
                 documentation: None,
             };
             let entries: Vec<_> = configs.iter().map(entry).collect();
-            let found = match TimestampExpiry::of_configs(&entries, level) {
+            let found = match TimestampExpiry::of_configs(&entries, from_write) {
                 TimestampExpiry::After(ms) => Some(ms),
                 _ => None,
             };
-            assert_eq!(found, expected, "{configs:?} at level {level:?}");
+            assert_eq!(found, expected, "{configs:?}, {from_write}");
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::kcli::{Outcome, create, run, timed, until, until_json};
-use crate::target::Cluster;
+use crate::kcli::{Kcli, Outcome, create, produce, run, timed, until, until_json};
+use crate::target::{Cluster, ServerSoftware};
 
 /// Waits until the broker has applied the value.
 #[track_caller]
@@ -44,6 +44,78 @@ pub(crate) fn an_unset_that_deletes_records_needs_confirmation(cluster: &Cluster
         let changed = run(cluster, &format!("{line} --yes -o json")).json();
         assert_eq!(changed[0]["result"], "changed");
     }
+}
+
+fn apply(cluster: &Cluster, options: &str, manifest: &str) -> Outcome {
+    let words = ["apply", "-f", "-"].into_iter().chain(options.split(' '));
+    Kcli::new(cluster).args(words).input(manifest).run()
+}
+
+pub(crate) fn a_longer_retention_warns_only_if_it_deletes_imported_records(cluster: &Cluster) {
+    for (name, timestamps, begins_old) in [
+        ("empty", &[][..], false),
+        ("new", &["now"], false),
+        ("old", &["2023-01-31"], true),
+        ("mixed", &["2023-01-31", "now"], true),
+    ] {
+        let topic = format!("config-longer-{name}");
+        create(cluster, &topic, 1);
+        for timestamp in timestamps {
+            let line = format!("{topic} --allow-expired --timestamp {timestamp}");
+            produce(cluster, &line, "a\n");
+        }
+        let set = |value: &str| {
+            let line = format!("config set topic/{topic} retention.ms={value} --dry-run");
+            run(cluster, &line)
+        };
+        let manifest = format!("topics: [{{name: {topic}, configs: {{retention.ms: 30d}}}}]");
+        let deletes = begins_old && cluster.kind == ServerSoftware::Raudal;
+        for (outcome, warns) in [
+            (set("30d"), deletes),
+            (apply(cluster, "--dry-run", &manifest), deletes),
+            (set("-1"), false),
+        ] {
+            let found = outcome.stderr.contains("deletes records older than");
+            assert_eq!((outcome.status, found), (0, warns), "{topic}: {outcome:?}");
+        }
+    }
+}
+
+pub(crate) fn cleanup_resumes_only_after_a_preview_and_a_confirmation(cluster: Cluster) {
+    const KEY: &str = "raudal.restore.cleanup.suspended";
+    let cluster = &cluster;
+    if cluster.kind == ServerSoftware::ApacheKafka {
+        return;
+    }
+    for topic in [
+        "short -c retention.ms=1h",
+        "keyed -c cleanup.policy=compact",
+        "endless -c retention.ms=-1",
+    ] {
+        run(cluster, &format!("topic create {topic} -r 1")).ok();
+    }
+    run(cluster, &format!("config set broker/default {KEY}=true")).ok();
+    assert!(!run(cluster, "export").ok().contains(&format!("{KEY}:")));
+    apply(cluster, "--prune configs --yes", "brokerConfigs: {}").ok();
+
+    let unset = format!("config unset broker/default {KEY}");
+    for (line, status) in [
+        (unset.clone(), 5),
+        (format!("{unset} --dry-run"), 0),
+        (format!("config set broker/default {KEY}=false"), 0),
+    ] {
+        let outcome = run(cluster, &line);
+        assert_eq!(outcome.status, status, "{outcome:?}");
+        for warning in [
+            "records older than 1h from topic short\n",
+            "all records but the latest of each key from topic keyed\n",
+            "tombstones older than 1d from topic keyed\n",
+        ] {
+            assert!(outcome.stderr.contains(warning), "{outcome:?}");
+        }
+        assert!(!outcome.stderr.contains("endless"), "{outcome:?}");
+    }
+    run(cluster, &unset).ok();
 }
 
 pub(crate) fn a_config_is_set_and_unset(cluster: &Cluster) {

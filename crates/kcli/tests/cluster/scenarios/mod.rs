@@ -37,6 +37,9 @@ pub(crate) const WITH_OWN_CLUSTER: &[(&str, OwnScenario)] = scenarios! {
     tokens::{
         a_token_is_made_renewed_and_ended,
     }
+    configs::{
+        cleanup_resumes_only_after_a_preview_and_a_confirmation,
+    }
     manifests::{
         a_manifest_is_applied_exported_checked_and_pruned,
         a_manifest_deletes_nothing_unannounced,
@@ -90,6 +93,7 @@ pub(crate) const ALL: &[(&str, Scenario)] = scenarios! {
     configs::{
         a_config_is_set_and_unset,
         an_unset_that_deletes_records_needs_confirmation,
+        a_longer_retention_warns_only_if_it_deletes_imported_records,
         sizes_and_times_are_written_as_people_do,
         a_list_is_appended_to_and_removed_from,
         a_broker_config_is_set_for_all_brokers,

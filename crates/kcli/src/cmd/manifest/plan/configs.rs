@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use client::admin::{AlterOp, Resource, ResourceKind};
 use config::{ConfigKey, ConfigKeyScope};
 use inspect::config_values::{definition, is_same_value};
-use inspect::record_deletion::{RecordDeletion, is_deletion_key};
+use inspect::record_deletion::RecordDeletion;
 
 use super::{Planner, PruneScope, value_change};
 use crate::cmd::manifest::change::{ChangeRequest, ResourceChange, ValueChange};
@@ -59,12 +59,11 @@ impl Planner<'_> {
         let operations: Vec<_> = values.iter().map(ValueChange::operation).collect();
         let old = &existing.sources;
         let new = self.plan.defaults.applied(old, &operations);
-        let deletions = RecordDeletion::between(old, &new);
+        self.plan.retention_times.add(name, old, &new);
         for value in &mut values {
             value.effective = [old.value(&value.key), new.value(&value.key)];
-            value.deletes_records = !deletions.is_empty() && is_deletion_key(&value.key);
         }
-        for deletion in deletions {
+        for deletion in RecordDeletion::between(old, &new) {
             self.plan
                 .deletions
                 .entry(deletion)
