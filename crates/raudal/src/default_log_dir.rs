@@ -16,6 +16,8 @@ const FORMER_DEFAULT: &str = "/tmp/kafka-logs";
 const SYSTEM_DEFAULT: &str = "/var/lib/raudal";
 /// Directories that are emptied at boot, by age, or when a service stops.
 const TEMPORARY: [&str; 5] = ["/tmp", "/var/tmp", "/dev", "/proc", "/run"];
+/// What remains in a directory without data, for example after `rm -rf /tmp/kafka-logs/*`.
+const LEFTOVERS: [&str; 3] = ["lost+found", ".lock", ".kafka_cleanshutdown"];
 
 /// Sets `log.dirs` if the node has a file and no directory, unless its data is in the former default. Blocks.
 ///
@@ -35,7 +37,31 @@ pub(crate) fn apply(properties: &mut Properties, file: Option<&Path>) -> Result<
     if choice != Ok(Path::new(FORMER_DEFAULT)) {
         properties.set("log.dirs", default.to_string_lossy());
     }
-    choice.map(drop)
+    if choice? == default && !has_data && default != Path::new(SYSTEM_DEFAULT) {
+        check_links(&working_dir_as_entered().join(file))?;
+    }
+    Ok(())
+}
+
+/// The working directory with the symbolic links that the shell has followed to it.
+fn working_dir_as_entered() -> PathBuf {
+    let resolved = env::current_dir().unwrap_or_default();
+    let entered = env::var_os("PWD").map(PathBuf::from);
+    entered
+        .filter(|path| path.canonicalize().is_ok_and(|path| path == resolved))
+        .unwrap_or(resolved)
+}
+
+/// If a link such as `/srv/current` is switched to another release, the directory beside the file is a new, empty one.
+fn check_links(file: &Path) -> Result<(), String> {
+    let link = file.ancestors().skip(1).find(|path| path.is_symlink());
+    link.map_or(Ok(()), |link| {
+        Err(format!(
+            "not set, and its default would change with the symbolic link {}; set it to the \
+             directory of this node",
+            link.display()
+        ))
+    })
 }
 
 fn default_for(file: &Path) -> PathBuf {
@@ -69,7 +95,9 @@ impl FormerDirectory {
         };
         let user = rustix::process::geteuid().as_raw();
         let mut found = Self::Empty;
-        for entry in entries.filter(|entry| entry.file_name() != "lost+found") {
+        for entry in
+            entries.filter(|entry| !LEFTOVERS.iter().any(|name| entry.file_name() == *name))
+        {
             if entry.metadata().is_ok_and(|file| file.uid() == user) {
                 return Self::Own;
             }
@@ -113,6 +141,8 @@ fn check(default: &Path) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::symlink;
+
     use super::FormerDirectory::{Empty, Foreign, Own};
     use super::*;
 
@@ -145,10 +175,24 @@ mod tests {
     }
 
     #[test]
+    fn no_new_directory_depends_on_a_symbolic_link() {
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().canonicalize().unwrap();
+        fs::create_dir_all(root.join("v1/config")).unwrap();
+        symlink("v1", root.join("current")).unwrap();
+        symlink("other", root.join("v1/config/s.properties")).unwrap();
+        assert_eq!(check_links(&root.join("v1/config/s.properties")), Ok(()));
+        let error = check_links(&root.join("current/config/s.properties")).unwrap_err();
+        assert!(error.contains("current; set it"), "{error}");
+    }
+
+    #[test]
     fn partitions_without_meta_properties_are_data() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(FormerDirectory::inspect(&dir.path().join("none")), Empty);
         fs::create_dir(dir.path().join("lost+found")).unwrap();
+        fs::write(dir.path().join(".lock"), "").unwrap();
+        fs::write(dir.path().join(".kafka_cleanshutdown"), "").unwrap();
         assert_eq!(FormerDirectory::inspect(dir.path()), Empty);
         fs::create_dir(dir.path().join("orders-0")).unwrap();
         assert_eq!(FormerDirectory::inspect(dir.path()), Own);
