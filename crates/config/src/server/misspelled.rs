@@ -48,6 +48,9 @@ pub(super) fn check(name: &str, text: &str, properties: &Properties) -> Option<S
                 return None;
             }
             let consequence = harm_of_default(key, &value, properties)?;
+            let is_time = RETENTION.iter().any(|(name, _)| *name == key);
+            let is_invalid = is_time && value.parse::<i64>().is_err();
+            let value = if is_invalid { "<number>" } else { &value };
             (format!("{key}={value}"), consequence)
         }
     };
@@ -102,8 +105,8 @@ fn intended_setting(
         return is_address.then(|| (LISTENERS, format!("PLAINTEXT://{address}")));
     }
     if let Some((key, factor)) = retention_key(&name) {
-        let amount: i64 = text.parse().ok()?;
-        return Some((key, amount.saturating_mul(factor).max(-1).to_string()));
+        let convert = |amount: i64| amount.saturating_mul(factor).max(-1).to_string();
+        return Some((key, text.parse().map_or_else(|_| text.to_owned(), convert)));
     }
     let key = nearest(Broker, &name).or_else(|| nearest(Broker, nearest(Topic, &name)?))?;
     let key = if key == "log.dir" { LOG_DIRS } else { key };
@@ -151,11 +154,13 @@ fn harm_of_default(key: &str, value: &str, properties: &Properties) -> Option<&'
         ),
         _ => {
             let (_, unit_ms) = RETENTION.iter().find(|(name, _)| *name == key)?;
-            let amount: i64 = value.parse().ok()?;
             let hours: i64 = BrokerConfigReader::new(properties).read(HOURS);
-            let is_longer = amount.saturating_mul(*unit_ms) > hours.saturating_mul(HOUR_MS);
+            // A value such as `30d` may mean any time.
+            let may_be_longer = value.parse().map_or(!value.is_empty(), |amount: i64| {
+                amount < 0 || amount.saturating_mul(*unit_ms) > hours.saturating_mul(HOUR_MS)
+            });
             (
-                retention.is_none() && (amount < 0 || is_longer),
+                retention.is_none() && may_be_longer,
                 "records would be deleted after 7 days",
             )
         }
@@ -226,6 +231,10 @@ mod tests {
         ] {
             assert_corrected(file, correct);
         }
+        for file in ["log.retention.days=30d", "log.retension.hours=1.5e3"] {
+            let error = errors(file, &[]);
+            assert!(error.contains("log.retention.hours=<number>,"), "{error}");
+        }
         assert!(errors("log.dirs\u{200b}=/d", &[]).starts_with("log.dirs\\u{200b}=/d"));
     }
 
@@ -271,6 +280,7 @@ mod tests {
             "kafka.logs.dir=/var/log/kafka",
             "retention.ms=604800000",
             "log.retention.days=7",
+            "log.retention.days=",
             "retention.ms=-1\nlog.retention.hours=168",
             "retention.bytes=-1\nlog.retention.byte=-1\nlog.retention.size=-1",
             "delete.retention.ms=-1\nlocal.retention.ms=-1\nlog.delete.retention.ms=-1",
