@@ -42,7 +42,8 @@ pub(crate) struct UserCreateArgs {
     /// guessing
     #[arg(long, value_name = "N", default_value_t = 4096)]
     iterations: i32,
-    /// Change the password of an existing user. The old credentials are deleted for all mechanisms
+    /// Change the password of an existing user. The old credentials are deleted for all mechanisms, which closes the
+    /// connections that use another one than --mechanism
     #[arg(long)]
     replace: bool,
 }
