@@ -10,6 +10,9 @@ use crate::security_summary::SecuritySummary;
 use crate::server::ServerConfig;
 use crate::{dynamic_security, table};
 
+/// The subject of the broker query that tests the listed settings: whether the broker can connect to a given peer.
+pub const PEER_PROBE_SUBJECT: &str = "peer probes";
+
 /// The configuration of one broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -13,6 +13,7 @@ use crate::value::{ConfigType, items};
 use crate::{is_same_value, listener_prefix, sasl, table, tls};
 
 const LISTENERS: &str = "listeners";
+const OPEN_LISTENERS: &str = "the list of reachable listeners without authentication";
 const SUPER_USERS: &str = "super.users";
 
 /// Values by key, without defaults. `None` is a value that is set but cannot be compared, such as a secret or a path.
@@ -74,6 +75,13 @@ impl SecuritySummary {
         let listeners = &config.listeners;
         let names = listeners.broker.iter().map(|listener| &*listener.name);
         general.insert(LISTENERS.to_owned(), Some(sorted(names, ",")));
+        // On a broker that uses only loopback, such a listener is as reachable as the others.
+        let is_local = listeners.broker.iter().all(|it| it.bind.is_loopback());
+        let open = listeners.broker.iter().filter(|listener| {
+            (is_local || !listener.bind.is_loopback()) && !authenticates(properties, listener)
+        });
+        let open = sorted(open.map(|listener| &*listener.name), ",");
+        general.insert(OPEN_LISTENERS.to_owned(), Some(open));
         let all = listeners.broker.iter().chain(&listeners.controller);
         let all = all.chain(config.http.all());
         let all = all.map(|listener| (listener.name.clone(), of_listener(properties, listener)));
@@ -122,6 +130,13 @@ fn compare(
     differences.collect()
 }
 
+/// Whether every client must log in or present a certificate. An undisclosed `ssl.client.auth` counts as `required`.
+fn authenticates(properties: &Properties, listener: &ListenerConfig) -> bool {
+    let client_auth = of_listener(properties, listener).remove("ssl.client.auth");
+    listener.protocol.has_sasl()
+        || client_auth.is_some_and(|value| value.is_none_or(|text| text == "required"))
+}
+
 fn of_listener(properties: &Properties, listener: &ListenerConfig) -> ComparableValues {
     let protocol = listener.protocol;
     let applies = |key: &str| {
@@ -146,6 +161,9 @@ fn of_listener(properties: &Properties, listener: &ListenerConfig) -> Comparable
     }
     let mut values = ComparableValues::new();
     values.insert("the protocol".to_owned(), Some(protocol.to_string()));
+    let is_loopback = listener.bind.is_loopback();
+    let reach = if is_loopback { "loopback" } else { "network" };
+    values.insert("the interface".to_owned(), Some(reach.to_owned()));
     for (key, name) in names.into_iter().filter(|(key, _)| applies(key)) {
         let Some(value) = comparable(properties, name, sasl::without_mechanism(key)) else {
             continue;
@@ -199,17 +217,38 @@ mod tests {
         authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nsuper.users=User:a;User:b\n\
         ssl.truststore.location=/one\nlistener.name.sasl_ssl.ssl.client.auth=required\n";
 
-    fn differences(lines: &str) -> String {
+    fn summary(lines: &str) -> SecuritySummary {
         let context = StartupContext {
             host_name: "here".to_owned(),
             has_file: true,
         };
-        let summary = |text: &str| {
-            let config = ServerConfig::new(Properties::parse(text).unwrap(), &context).unwrap();
-            SecuritySummary::new(&config, &config.properties)
-        };
-        let found = summary(&format!("{COMMON}{lines}")).differences(&summary(COMMON));
+        let properties = Properties::parse(&format!("{COMMON}{lines}")).unwrap();
+        let config = ServerConfig::new(properties, &context).unwrap();
+        SecuritySummary::new(&config, &config.properties)
+    }
+
+    fn differences(lines: &str) -> String {
+        let found = summary(lines).differences(&summary(""));
         found.iter().map(|one| format!("{one}\n")).collect()
+    }
+
+    #[test]
+    fn an_extra_listener_is_harmless_only_if_it_is_local_or_authenticates() {
+        for (host, extra, is_harmless) in [
+            ("here", "PLAINTEXT://localhost:2", true),
+            ("here", "SSL://:2\nssl.client.auth=required", true),
+            ("here", "SSL://:2\nssl.client.auth=requested", false),
+            ("here", "PLAINTEXT://:2", false),
+            ("localhost", "PLAINTEXT://localhost:2", false),
+        ] {
+            let usual =
+                format!("inter.broker.listener.name=SASL_SSL\nlisteners=SASL_SSL://{host}:1");
+            let (other, usual) = (summary(&format!("{usual},{extra}")), summary(&usual));
+            for found in [other.differences(&usual), usual.differences(&other)] {
+                let is_in_names = found.iter().all(SecurityDifference::is_in_listener_names);
+                assert_eq!(is_in_names, is_harmless, "{extra}: {found:?}");
+            }
+        }
     }
 
     #[test]
@@ -231,6 +270,10 @@ mod tests {
             (
                 "listener.name.sasl_ssl.ssl.client.auth=none",
                 "ssl.client.auth of listener SASL_SSL is the default instead of \"required\"",
+            ),
+            (
+                "listeners=SASL_SSL://:1",
+                "the interface of listener SASL_SSL is \"network\" instead of \"loopback\"",
             ),
             ("authorizer.class.name=", "authorizer.class.name is the"),
             ("super.users=User:a", "super.users is \"User:a\""),

@@ -31,7 +31,7 @@ use balance::queries::{BalanceStatusQuery, HealRequest, UnpinRequest};
 use balance::usage::BrokerUsageQuery;
 use balance::whatif::WhatIfQuery;
 use bytes::Bytes;
-use config::listing::BrokerConfigListing;
+use config::listing::{BrokerConfigListing, PEER_PROBE_SUBJECT};
 use futures_util::future::BoxFuture;
 use net::server::{ConnectionContext, ConnectionListing, ResponseFrame, ServiceReply};
 use protocol::broker_query::{self, ANSWER_BYTES_MAX, BrokerQuery, QUESTION_BYTES_MAX};
@@ -75,7 +75,7 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         BrokerConfigListing::SUBJECT => call(asking, body, |asking, ()| {
             ready(config_listing::answer(&asking))
         }),
-        "peer probes" => call(asking, body, peer_probe::answer),
+        PEER_PROBE_SUBJECT => call(asking, body, peer_probe::answer),
         "data loss" => call(asking, body, |asking, ()| data_loss::answer(asking)),
         ConnectionListing::SUBJECT => call(asking, body, |asking, ()| connections::answer(asking)),
         RemoteBrokerStatus::SUBJECT => {

@@ -44,7 +44,7 @@ impl ConfigOwner {
                 ConfigKeyScope::Topic
             }
             ConfigResourceType::Broker => {
-                find_broker(image, via, name)?;
+                find_broker(image, via, resource)?;
                 ConfigKeyScope::Broker
             }
             ConfigResourceType::Group if name.is_empty() => {
@@ -252,8 +252,9 @@ fn find_topic(image: &MetadataImage, name: &Str) -> Result<(), AlterConfigsError
 fn find_broker(
     image: &MetadataImage,
     via: Option<NodeId>,
-    name: &Str,
+    resource: &ConfigResourceEdits,
 ) -> Result<(), AlterConfigsError> {
+    let name = &resource.name;
     if name.is_empty() {
         return Ok(());
     }
@@ -264,7 +265,10 @@ fn find_broker(
     if named.to_string() != **name {
         return Err(AlterConfigsError::BrokerName(name.clone()));
     }
+    // A broker can be drained before it registers, so that it gets no replicas until it has been checked.
+    let is_drain = matches!(&*resource.edits, [edit] if *edit.key == *metadata::BROKER_DRAIN);
     match via {
+        None if is_drain && named >= 0 => Ok(()),
         Some(via) if via != NodeId(named) => Err(AlterConfigsError::OtherBroker { via, named }),
         _ if image.broker(NodeId(named)).is_none() => Err(AlterConfigsError::UnknownBroker(named)),
         Some(_) | None => Ok(()),

@@ -87,6 +87,16 @@ fn a_balancer_move_keeps_the_leader_if_the_other_replicas_lag_or_drain() {
 }
 
 #[test]
+fn only_draining_can_be_set_before_a_broker_registers() {
+    let mut cluster = cluster();
+    cluster.configure_broker("6", BROKER_DRAIN, "true").unwrap();
+    assert!(cluster.image.is_draining(NodeId(6)));
+    for (name, key) in [("6", BROKER_LEAVING), ("-1", BROKER_DRAIN)] {
+        cluster.configure_broker(name, key, "true").unwrap_err();
+    }
+}
+
+#[test]
 fn a_reordering_elects_at_once() {
     let mut cluster = cluster();
     propose(&mut cluster, Some(&[3, 1, 2])).unwrap();

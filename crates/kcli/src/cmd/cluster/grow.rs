@@ -8,10 +8,10 @@ use client::{Address, Admin};
 use inspect::ClusterSnapshot;
 use tokio::time::{Instant, sleep};
 
-use super::admission::BrokerAdmission;
+use super::admission::{AdmissionCandidate, BrokerAdmission};
 use super::new_node::{NewNode, NodeInstructions};
 use super::recovery::LOOK_EVERY;
-use super::settings::{self, ReferenceBroker};
+use super::settings::{self, BrokerListings};
 use crate::cmd::broker::draining;
 use crate::cmd::partition::rebalance::{self, PartitionRebalanceArgs};
 use crate::cmd::quorum::add_voter;
@@ -97,6 +97,17 @@ async fn node(new: &NewMachineArgs, context: &CommandContext) -> Result {
         (None, Some(id)) => id,
         (None, None) => free_id(&snapshot, false),
     };
+    let mut partitions = snapshot.partitions().into_iter();
+    let is_established = partitions.any(|(_, partition, _)| partition.replicas.contains(&id));
+    let admission = BrokerAdmission {
+        admin: &admin,
+        context,
+        id,
+        candidate: match is_established {
+            true => AdmissionCandidate::Established,
+            false => AdmissionCandidate::New,
+        },
+    };
     if !snapshot.up().contains(&id) {
         let node = NewNode {
             id,
@@ -107,8 +118,9 @@ async fn node(new: &NewMachineArgs, context: &CommandContext) -> Result {
             is_replacement: false,
             voters: &[],
         };
-        let reference = ReferenceBroker::find(&admin, &snapshot, id).await;
-        let instructions = NodeInstructions::new(&reference, node, &admin, &snapshot).await;
+        let listings = BrokerListings::fetch(&admin, &snapshot).await;
+        let instructions = NodeInstructions::new(&listings, node, &snapshot);
+        admission.drain_in_advance().await?;
         if advise(id, &new.host, &instructions, context) {
             return Ok(());
         }
@@ -121,20 +133,22 @@ async fn node(new: &NewMachineArgs, context: &CommandContext) -> Result {
         let what = format!("node {id} has not joined");
         wait_for(&admin, new.wait, context, &what, has_joined).await?;
     }
-    let admission = BrokerAdmission {
-        admin: &admin,
-        context,
-        id,
-        probes_links: true,
-    };
     Box::pin(admission.wait(Instant::now() + new.wait)).await?;
     let is_draining = async |admin: &Admin| inspect::brokers::is_draining(admin, id).await;
-    if !context.is_dry_run && is_draining(&admin).await == Some(true) {
+    let is_drained = is_draining(&admin).await;
+    if is_established && is_drained == Some(true) {
+        let message = format!("broker {id} is not new, and it is drained");
+        return Err(CommandFailure::failed(message).hint(format!(
+            "to give it more replicas, run `kcli broker resume {id}`, then this command again"
+        )));
+    }
+    if admission.may_drain() && is_drained != Some(false) {
         draining::set(&admin, id, false).await?;
         // The plan skips a broker that still describes itself as drained.
         let has_resumed = async |admin: &Admin| (!is_draining(admin).await?).then_some(());
         let what = format!("broker {id} has not resumed");
         wait_for(&admin, new.wait, context, &what, has_resumed).await?;
+        context.remark(&format!("broker {id} is no longer drained"));
     }
     context.remark(&format!("node {id} has joined"));
     if inspect::balancer::is_supported(&admin).await?
@@ -178,8 +192,8 @@ async fn voter(new: &NewMachineArgs, context: &CommandContext) -> Result {
         is_replacement: false,
         voters: &quorum.listeners,
     };
-    let reference = ReferenceBroker::find(&admin, &snapshot, id).await;
-    let instructions = NodeInstructions::new(&reference, node, &admin, &snapshot).await;
+    let listings = BrokerListings::fetch(&admin, &snapshot).await;
+    let instructions = NodeInstructions::new(&listings, node, &snapshot);
     if advise(id, &new.host, &instructions, context) {
         return Ok(());
     }

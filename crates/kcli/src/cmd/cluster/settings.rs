@@ -5,6 +5,7 @@ use std::time::Duration;
 use client::admin::{AskError, Resource};
 use client::{Admin, Error};
 use config::listing::BrokerConfigListing;
+use futures_util::future::join_all;
 use inspect::ClusterSnapshot;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -15,43 +16,62 @@ use crate::failure::Result;
 
 pub(super) const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The running broker whose configuration a new node takes over.
+/// A running broker that has listed its configuration.
 #[derive(Debug, Clone)]
-pub(super) struct ReferenceBroker {
+pub(super) struct ListedBroker {
     pub(super) id: i32,
     /// The host that it advertises to kcli.
     pub(super) host: String,
     pub(super) config: BrokerConfigListing,
 }
 
-impl ReferenceBroker {
-    /// The first broker other than `except` that lists its configuration. Voters come first, because they have the settings
-    /// of both roles. `None` if no other broker is up.
-    ///
-    /// # Errors
-    /// That of the first broker, if all of them fail.
-    pub(super) async fn find(
-        admin: &Admin,
-        snapshot: &ClusterSnapshot,
-        except: i32,
-    ) -> Result<Option<Self>, AskError> {
-        let (mut others, up) = (members::all(snapshot), snapshot.up());
-        others.retain(|member| member.id != except && up.contains(&member.id));
-        others.sort_by_key(|member| !member.is_voter);
-        let mut first_error = None;
-        for member in others {
-            match listing(admin, member.id).await {
-                Ok(config) => {
-                    return Ok(Some(Self {
-                        id: member.id,
-                        host: member.address.map(|it| it.host).unwrap_or_default(),
-                        config,
-                    }));
-                }
-                Err(error) => first_error = first_error.or(Some(error)),
+/// The configurations of the brokers that are up.
+#[derive(Debug, Default)]
+pub(super) struct BrokerListings {
+    /// Voters come first, because they have the settings of both roles.
+    pub(super) listed: Vec<ListedBroker>,
+    pub(super) unread: Vec<(i32, AskError)>,
+}
+
+impl BrokerListings {
+    pub(super) async fn fetch(admin: &Admin, snapshot: &ClusterSnapshot) -> Self {
+        let (mut brokers, up) = (members::all(snapshot), snapshot.up());
+        brokers.retain(|member| up.contains(&member.id));
+        brokers.sort_by_key(|member| !member.is_voter);
+        let responses = join_all(brokers.iter().map(|member| listing(admin, member.id))).await;
+        let mut all = Self::default();
+        for (member, response) in brokers.into_iter().zip(responses) {
+            match response {
+                Ok(config) => all.listed.push(ListedBroker {
+                    id: member.id,
+                    host: member.address.map(|it| it.host).unwrap_or_default(),
+                    config,
+                }),
+                Err(error) => all.unread.push((member.id, error)),
             }
         }
-        first_error.map_or(Ok(None), Err)
+        all
+    }
+
+    /// The reference broker, which others are copied from and compared with: the first one whose security settings most
+    /// brokers share. The broker `except` does not count. `None` if no other broker is up.
+    ///
+    /// # Errors
+    /// That of the first broker, if all of them have failed.
+    pub(super) fn reference(
+        &self,
+        except: Option<i32>,
+    ) -> Result<Option<&ListedBroker>, &AskError> {
+        let counted = || self.listed.iter().filter(|it| Some(it.id) != except);
+        let usual = counted().min_by_key(|candidate| {
+            let expected = &candidate.config.security;
+            let differs = |it: &&ListedBroker| !it.config.security.differences(expected).is_empty();
+            counted().filter(differs).count()
+        });
+        match self.unread.iter().find(|(id, _)| Some(*id) != except) {
+            Some((_, error)) if usual.is_none() => Err(error),
+            _ => Ok(usual),
+        }
     }
 }
 

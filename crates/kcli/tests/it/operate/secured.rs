@@ -13,6 +13,8 @@ use crate::cluster::{Cluster, Outcome};
 const ADMIN: &str = "--command-config cluster/admin.properties";
 const FILE: &str = "/etc/raudal/server.properties";
 const RESTART: &str = "sudo systemctl restart raudal";
+const WIPE: &str = "sudo systemctl stop raudal; rm -r /etc/raudal/*";
+const LAX: &str = "allow.everyone.if.no.acl.found";
 
 pub(super) fn each_printed_procedure_works_on_a_secured_cluster(binary: &Path) {
     let cluster = Cluster::new(1);
@@ -27,17 +29,14 @@ pub(super) fn each_printed_procedure_works_on_a_secured_cluster(binary: &Path) {
     site.carry_out("grow voter 127.0.0.5", 5);
     site.admin("partition set-replication-factor t --to 3 --yes")
         .ok();
-    for (kind, id) in [("node", 2), ("node", 4), ("voter", 5)] {
-        let wipe = "sudo systemctl stop raudal; rm -r /etc/raudal/*";
-        site.person.pastes(id, wipe);
+    a_replacement_votes_only_once_it_is_usable(&site);
+    for (kind, id) in [("node", 4), ("voter", 5)] {
+        site.person.pastes(id, WIPE);
         site.carry_out(&format!("replace {kind} {id}"), id);
     }
     a_disk_is_added_and_replaced(&site);
     site.admin("cluster health --wait 120s").ok();
-    let voters = site.admin("quorum voters -o json").ok().json();
-    let voters = voters.as_array().expect("voters").iter();
-    let ids: Vec<_> = voters.map(|voter| voter["nodeId"].clone()).collect();
-    assert_eq!(ids, [1, 2, 3, 5]);
+    assert_eq!(site.voters(), [1, 2, 3, 5]);
     assert_eq!(site.security_finding()["verdict"], "ok");
 }
 
@@ -60,7 +59,8 @@ fn no_file_is_printed_without_permission(site: &SecuredSite<'_>) {
 }
 
 fn a_broker_gets_replicas_only_once_it_is_usable(site: &SecuredSite<'_>) {
-    let (mut growing, steps) = site.begin("grow node 127.0.0.4");
+    let (interrupted, steps) = site.begin("grow node 127.0.0.4");
+    interrupted.kill();
     let (fill_in, start) = (&steps[steps.len() - 2], &steps[steps.len() - 1]);
     for step in &steps[..steps.len() - 2] {
         site.follow(step, 4);
@@ -68,19 +68,25 @@ fn a_broker_gets_replicas_only_once_it_is_usable(site: &SecuredSite<'_>) {
     let rejected = format!("(raudal check-config {FILE} 2>&1 || true) | grep placeholder");
     site.person.pastes(4, &rejected);
     site.follow(fill_in, 4);
-    let lax = "allow.everyone.if.no.acl.found";
-    site.person.pastes(4, &format!("echo {lax}=true >>{FILE}"));
+    let faulty = format!("echo {LAX}=true >>{FILE}; sed -i 's/^broker.rack/#&/' {FILE}");
+    site.person.pastes(4, &faulty);
     site.follow(start, 4);
-    growing.says(lax);
+    site.admin("cluster health --wait 120s --min-brokers 4")
+        .ok();
+    site.admin("topic create later -p 8 -r 1").ok();
+    assert_eq!(site.replica_count(4), 0);
+    let line = format!("{ADMIN} cluster grow node 127.0.0.4 --yes --wait 5m");
+    let mut growing = Running::start(site.cluster, &line);
+    growing.says(LAX);
+    assert!(growing.told().contains("it has no broker.rack"));
     let finding = site.security_finding();
     assert_eq!(finding["verdict"], "bad", "{finding}");
     assert!(finding["finding"].to_string().contains("broker 4 differs"));
-    site.admin("topic create later -p 8 -r 1").ok();
-    assert_eq!(site.replica_count(4), 0);
 
     // The certificate is not valid for this address.
-    let elsewhere =
-        format!("sed -i '/^{lax}/d; s#INTERNAL://127.0.0.4#INTERNAL://127.0.0.6#' {FILE}");
+    let elsewhere = format!(
+        "sed -i '/^{LAX}/d; s/^#broker.rack/broker.rack/; s#INTERNAL://127.0.0.4#INTERNAL://127.0.0.6#' {FILE}"
+    );
     site.person.pastes(4, &format!("{elsewhere}; {RESTART}"));
     growing.says("cannot connect to the inter-broker listener of broker 4");
     assert_eq!(site.replica_count(4), 0);
@@ -90,6 +96,35 @@ fn a_broker_gets_replicas_only_once_it_is_usable(site: &SecuredSite<'_>) {
     site.person.pastes(4, &corrected);
     growing.ends().ok();
     assert!(site.replica_count(4) > 0);
+
+    // The drain of an established broker is the operator's.
+    site.admin("broker drain 4 --no-wait").ok();
+    eventually(TIMEOUT, || {
+        let brokers = site.admin("broker list").stdout;
+        ok_if(brokers.contains("draining"), brokers)
+    });
+    let refused = site.admin("cluster grow node 127.0.0.4 --yes").exits(1);
+    assert!(refused.stderr.contains("is not new"), "{}", refused.stderr);
+    site.admin("broker resume 4").ok();
+}
+
+fn a_replacement_votes_only_once_it_is_usable(site: &SecuredSite<'_>) {
+    site.person.pastes(2, WIPE);
+    let (mut replacing, steps) = site.begin("replace node 2");
+    let (start, preparation) = steps.split_last().expect("steps");
+    for step in preparation {
+        site.follow(step, 2);
+    }
+    site.person.pastes(2, &format!("echo {LAX}=true >>{FILE}"));
+    site.follow(start, 2);
+    replacing.says("stop it now");
+    assert_eq!(site.voters(), [1, 3, 5]);
+    // An established broker is only reported.
+    let refused = site.admin("cluster grow node 127.0.0.2 --yes").exits(10);
+    assert!(!refused.stderr.contains("drained"), "{}", refused.stderr);
+    site.person
+        .pastes(2, &format!("sed -i /^{LAX}/d {FILE}; {RESTART}"));
+    replacing.ends().ok();
 }
 
 fn a_disk_is_added_and_replaced(site: &SecuredSite<'_>) {
@@ -130,13 +165,14 @@ impl SecuredSite<'_> {
             let dir = self.cluster.path(&format!("cluster/node-{id}"));
             let file = fs::read_to_string(dir.join("server.properties")).expect("read");
             let file = file
+                .replace(";User:node-2", ";\\\n  User:node-2")
                 .replace("://:", &format!("://127.0.0.{id}:"))
                 .replace(":9092", &format!(":{port}"))
                 .replace(":9093", &format!(":{}", port + 50))
                 .replace(":9094", &format!(":{}", port + 100));
             let install = format!(
                 "cp {}/*.pem /etc/raudal\ncat >{FILE} <<'END'\n{file}http.listeners=\n\
-                 offsets.topic.num.partitions=1\nEND\n{RESTART}",
+                 offsets.topic.num.partitions=1\nbroker.rack=r{id}\nEND\n{RESTART}",
                 dir.display()
             );
             self.person.pastes(id, &install);
@@ -157,6 +193,12 @@ impl SecuredSite<'_> {
         let mut findings = findings.as_array().expect("findings").iter();
         let finding = findings.find(|finding| finding["check"] == "security settings");
         finding.expect("the check has run").clone()
+    }
+
+    fn voters(&self) -> Vec<Value> {
+        let voters = self.admin("quorum voters -o json").ok().json();
+        let voters = voters.as_array().expect("voters").iter();
+        voters.map(|voter| voter["nodeId"].clone()).collect()
     }
 
     fn replica_count(&self, id: i32) -> usize {
@@ -208,6 +250,7 @@ impl SecuredSite<'_> {
                 let former = format!("{key}={}", rest.lines().next().expect("a line"));
                 file = file.replace(&former, &format!("{key}={value}"));
             }
+            let file = file.replace("${FILL_IN:this node's rack}", &format!("r{id}"));
             fs::write(path, file).expect("written");
         } else {
             assert!(!commands.is_empty(), "a step without commands: {sentence}");

@@ -2,30 +2,25 @@
 
 use client::Admin;
 use client::admin::AskError;
-use config::security_summary::{SecurityDifference, SecuritySummary};
-use futures_util::future::join_all;
+use config::security_summary::SecurityDifference;
 use inspect::ClusterSnapshot;
 
 use super::finding::{DoctorFinding, some};
-use crate::cmd::cluster::settings;
+use crate::cmd::cluster::settings::BrokerListings;
 
 const CHECK: &str = "security settings";
 
 /// One finding for each broker that differs from most. The check does not apply to Apache Kafka.
 pub(super) async fn differences(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
-    let ids = snapshot.up();
-    let listings = join_all(ids.iter().map(|id| settings::listing(admin, *id))).await;
-    let (mut summaries, mut unread) = (Vec::new(), Vec::new());
-    for (id, listing) in ids.into_iter().zip(listings) {
-        match listing {
-            Ok(listing) => summaries.push((id, listing.security)),
-            Err(AskError::NotRaudal { .. }) => return Vec::new(),
-            Err(error) => unread.push((id.to_string(), error)),
-        }
+    let listings = BrokerListings::fetch(admin, snapshot).await;
+    let unread = &listings.unread;
+    let mut errors = unread.iter().map(|(_, error)| error);
+    if errors.any(|error| matches!(error, AskError::NotRaudal { .. })) {
+        return Vec::new();
     }
-    let mut findings = compare(&summaries);
+    let mut findings = compare(&listings);
     if let Some((_, error)) = unread.first() {
-        let ids: Vec<String> = unread.iter().map(|(id, _)| id.clone()).collect();
+        let ids: Vec<String> = unread.iter().map(|(id, _)| id.to_string()).collect();
         let text = format!("not compared for brokers {}: {error}", some(&ids));
         findings.push(DoctorFinding::unknown(CHECK, text));
     }
@@ -37,23 +32,20 @@ pub(super) async fn differences(admin: &Admin, snapshot: &ClusterSnapshot) -> Ve
     findings
 }
 
-fn compare(summaries: &[(i32, SecuritySummary)]) -> Vec<DoctorFinding> {
-    let dissenters = |expected: &SecuritySummary| {
-        let all = summaries.iter();
-        all.filter(|(_, summary)| !summary.differences(expected).is_empty())
-            .count()
-    };
-    let usual = summaries
-        .iter()
-        .min_by_key(|(id, summary)| (dissenters(summary), *id));
-    let Some((reference, expected)) = usual else {
+fn compare(listings: &BrokerListings) -> Vec<DoctorFinding> {
+    let Ok(Some(reference)) = listings.reference(None) else {
         return Vec::new();
     };
-    let findings = summaries.iter().filter_map(|(id, summary)| {
-        let differences = summary.differences(expected);
+    let findings = listings.listed.iter().filter_map(|broker| {
+        let differences = broker
+            .config
+            .security
+            .differences(&reference.config.security);
         let texts: Vec<String> = differences.iter().map(ToString::to_string).collect();
         let text = format!(
-            "broker {id} differs from broker {reference}: {}",
+            "broker {} differs from broker {}: {}",
+            broker.id,
+            reference.id,
             texts.join("; ")
         );
         let remedy = "give all brokers the same settings, and restart those that you change";

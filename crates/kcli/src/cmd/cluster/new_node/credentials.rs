@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use config::listing::{BrokerConfigListing, ListedConfig};
 
-use super::{FILE, NewNode, SetupStep};
-use crate::cmd::cluster::settings::ReferenceBroker;
+use super::{FILE, NewNode, SetupStep, properties};
+use crate::cmd::cluster::settings::ListedBroker;
 use crate::cmd::security::{CA_FILE, NODE_FILE, node_name};
 use crate::machines::remote_command::shown;
 
@@ -23,7 +23,7 @@ pub(super) fn is_identity(key: &ListedConfig) -> bool {
 }
 
 /// The paths of the keystore and the truststore, with their file names, if they are those of `kcli security init`.
-fn generated_files(reference: &ReferenceBroker) -> Vec<(&'static str, &str)> {
+fn generated_files(reference: &ListedBroker) -> Vec<(&'static str, &str)> {
     let path = |key, name| {
         let path = reference.config.value(key)?;
         (path.rsplit('/').next() == Some(name)).then_some((name, path))
@@ -33,10 +33,7 @@ fn generated_files(reference: &ReferenceBroker) -> Vec<(&'static str, &str)> {
     both.map(|(node, ca)| vec![node, ca]).unwrap_or_default()
 }
 
-pub(super) fn issue_certificate(
-    reference: &ReferenceBroker,
-    node: NewNode<'_>,
-) -> Option<SetupStep> {
+pub(super) fn issue_certificate(reference: &ListedBroker, node: NewNode<'_>) -> Option<SetupStep> {
     if generated_files(reference).is_empty() {
         return None;
     }
@@ -59,7 +56,7 @@ pub(super) fn issue_certificate(
 }
 
 /// The commands that move the files of [`issue_certificate`] into place, each after a line break.
-pub(super) fn install_certificate(reference: &ReferenceBroker) -> String {
+pub(super) fn install_certificate(reference: &ListedBroker) -> String {
     let commands = generated_files(reference).into_iter().map(|(name, path)| {
         let path = shown(&[path.to_owned()]);
         format!("\nsudo install -D -m 600 -o raudal {name} {path} && rm {name}")
@@ -68,7 +65,7 @@ pub(super) fn install_certificate(reference: &ReferenceBroker) -> String {
 }
 
 /// The steps for the certificates and files that `kcli security init` does not provide.
-pub(super) fn copy_files(reference: &ReferenceBroker) -> Vec<SetupStep> {
+pub(super) fn copy_files(reference: &ListedBroker) -> Vec<SetupStep> {
     let generated = generated_files(reference);
     let (mut own, mut shared) = (BTreeSet::new(), BTreeSet::new());
     for key in &reference.config.keys {
@@ -108,21 +105,39 @@ fn lists(config: &BrokerConfigListing, principal: &str) -> bool {
 }
 
 /// The node's principal, if the nodes have the principals of `kcli security init`.
-fn principal(reference: &ReferenceBroker, node: NewNode<'_>) -> Option<String> {
+fn principal(reference: &ListedBroker, node: NewNode<'_>) -> Option<String> {
     let of = |id| format!("User:{}", node_name(id));
     lists(&reference.config, &of(reference.id)).then(|| of(node.id))
 }
 
-/// The principal that the reference broker's `super.users` lacks.
-pub(super) fn missing_principal(reference: &ReferenceBroker, node: NewNode<'_>) -> Option<String> {
-    principal(reference, node).filter(|principal| !lists(&reference.config, principal))
+/// The reference broker's `super.users`, with the node's principal.
+pub(super) fn super_users(reference: &ListedBroker, node: NewNode<'_>) -> String {
+    let value = reference.config.value(SUPER_USERS).unwrap_or_default();
+    match principal(reference, node).filter(|principal| !lists(&reference.config, principal)) {
+        Some(principal) => format!("{};{principal}", value.trim_end()),
+        None => value.to_owned(),
+    }
 }
 
-/// The step that makes the running nodes accept the new one. `running` are the configurations of the brokers.
+/// The command that appends a `super.users` line, which overrides the earlier ones. It deletes those without a backslash,
+/// so that the server does not warn of a repeated key. An empty line ends a continuation at the end of the file.
+fn set_super_users(value: &str) -> String {
+    let line = properties::line(SUPER_USERS, value).replace('\\', r"\\");
+    let mut append = String::new();
+    for c in line.chars() {
+        append.extend(r#"\"$`"#.contains(c).then_some('\\'));
+        append.push(c);
+    }
+    format!(
+        r#"sudo sed -i -e "\$a {append}" -e "/^\s*super[.]users\s*[=:][^\\]*\$/d" -e "\$G" {FILE}"#
+    )
+}
+
+/// The step that makes the running nodes accept the new one. `running` are the brokers that are up.
 pub(super) fn authorize(
-    reference: &ReferenceBroker,
+    reference: &ListedBroker,
     node: NewNode<'_>,
-    running: &[BrokerConfigListing],
+    running: &[ListedBroker],
 ) -> Option<SetupStep> {
     let authorizer = reference.config.value("authorizer.class.name");
     authorizer.filter(|class| !class.is_empty())?;
@@ -134,7 +149,7 @@ pub(super) fn authorize(
         );
         return (!node.is_replacement).then(|| SetupStep::new(text, ""));
     };
-    if running.iter().all(|config| lists(config, &principal)) {
+    if running.iter().all(|it| lists(&it.config, &principal)) {
         return None;
     }
     let text = format!("Add {principal} to {everywhere}, and restart them one at a time");
@@ -144,11 +159,14 @@ pub(super) fn authorize(
             "",
         ));
     }
-    // The script changes no line that has the principal, so that the roll can be repeated.
-    let script = format!("/;{principal}\\b/b; /^super.users/s/$/;{principal}/");
+    let command = shown(&[set_super_users(&super_users(reference, node))]);
     Some(SetupStep::new(
-        format!("{text}. In another terminal, with the connection options of this command:"),
-        format!("kcli cluster roll --method ssh --upgrade 'sudo sed -i \"{script}\" {FILE}'"),
+        format!(
+            "{text}. This gives every node the list of node {}. In another terminal, with the \
+             connection options of this command:",
+            reference.id
+        ),
+        format!("kcli cluster roll --method ssh --upgrade {command}"),
     ))
 }
 
@@ -156,6 +174,28 @@ pub(super) fn authorize(
 mod tests {
     use super::super::fixtures::{BROKER, reference};
     use super::*;
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn super_users_is_set_whatever_the_form_of_its_line() {
+        let value = r#"User:CN=o'b\, "ñ" `x`;${env:A};User:node-4"#;
+        let command = set_super_users(value).replace("sudo sed -i", "sed");
+        let script = format!("printf %s \"$0\" | {}", command.replace(FILE, ""));
+        for (file, lines) in [
+            ("a=1\nsuper.users=User:a", 1),
+            ("  super.users : User:a\r\na=1\r\n", 1),
+            ("super.users=User:a;\\\n  User:b\na=1", 2),
+            ("a=1\\", 1),
+        ] {
+            let mut shell = std::process::Command::new("sh");
+            let output = shell.args(["-c", &script, file]).output().unwrap();
+            let text = String::from_utf8(output.stdout).unwrap();
+            let parsed = config::Properties::parse(&text).unwrap();
+            let keys: Vec<_> = parsed.iter().collect();
+            assert_eq!(keys, [("a", "1"), (SUPER_USERS, value)], "{text}");
+            assert_eq!(text.matches(SUPER_USERS).count(), lines, "{text}");
+        }
+    }
 
     #[test]
     fn the_certificate_and_the_files_of_a_cluster_with_its_own_ca_are_named() {

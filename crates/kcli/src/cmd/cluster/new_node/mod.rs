@@ -5,13 +5,11 @@ mod properties;
 
 use std::fmt::Write as _;
 
-use client::Admin;
-use client::admin::{AskError, QuorumListener};
-use futures_util::future::join_all;
+use client::admin::QuorumListener;
 use inspect::ClusterSnapshot;
 
 use self::properties::PLACEHOLDER;
-use super::settings::{self, ReferenceBroker};
+use super::settings::{BrokerListings, ListedBroker};
 
 pub(super) use properties::is_configured_voter;
 
@@ -42,7 +40,7 @@ impl NewNode<'_> {
     }
 
     /// Whether it is a controller that is formatted as an observer, and finds the quorum through bootstrap servers.
-    fn joins_as_observer(&self, reference: &ReferenceBroker) -> bool {
+    fn joins_as_observer(&self, reference: &ListedBroker) -> bool {
         let is_configured = is_configured_voter(reference, self.id) == Some(true);
         self.is_controller && !(self.is_replacement && is_configured)
     }
@@ -86,24 +84,20 @@ impl NodeInstructions {
         format!("for {node}, {verb}{waiting}:\n\n{body}\n")
     }
 
-    /// The instructions for `node`, given the result of [`ReferenceBroker::find`].
-    pub(super) async fn new(
-        reference: &Result<Option<ReferenceBroker>, AskError>,
+    /// The instructions for `node`, with the configuration of the reference broker.
+    pub(super) fn new(
+        listings: &BrokerListings,
         node: NewNode<'_>,
-        admin: &Admin,
         snapshot: &ClusterSnapshot,
     ) -> Self {
         let cluster_id = &snapshot.cluster.cluster_id;
-        let reference = match reference {
+        let reference = match listings.reference(Some(node.id)) {
             Ok(Some(reference)) => reference,
             Ok(None) => return Self::without_reference("no other broker is up", node, cluster_id),
             Err(error) => return Self::without_reference(&error.to_string(), node, cluster_id),
         };
-        let up = snapshot.up();
-        let listings = join_all(up.iter().map(|id| settings::listing(admin, *id))).await;
-        let listings: Vec<_> = listings.into_iter().flatten().collect();
         let mut steps = Vec::from_iter(credentials::issue_certificate(reference, node));
-        steps.extend(credentials::authorize(reference, node, &listings));
+        steps.extend(credentials::authorize(reference, node, &listings.listed));
         let file = properties::text(reference, node);
         let write = format!(
             "sudo apt-get install -y ./raudal.deb       # or as docs/install.md says\n\
@@ -216,7 +210,7 @@ mod fixtures {
     };
 
     /// Broker 1 on the host `k1`, with further lines in its file.
-    pub(super) fn reference(lines: &str) -> ReferenceBroker {
+    pub(super) fn reference(lines: &str) -> ListedBroker {
         let text = format!(
             "node.id=1\nprocess.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n\
              controller.quorum.voters=1@k1:9093,2@k2:9093\nadvertised.listeners=PLAINTEXT://k1:9092\n\
@@ -227,10 +221,25 @@ mod fixtures {
             has_file: true,
         };
         let config = ServerConfig::new(Properties::parse(&text).unwrap(), &context).unwrap();
-        ReferenceBroker {
+        ListedBroker {
             id: 1,
             host: "k1".to_owned(),
             config: BrokerConfigListing::new(&config, &[("max.connections", "5")]),
         }
+    }
+
+    #[test]
+    fn the_reference_broker_has_the_settings_of_most() {
+        let brokers = [(1, "http.read.only=true"), (2, ""), (3, "")];
+        let listed = brokers.map(|(id, lines)| ListedBroker {
+            id,
+            ..reference(lines)
+        });
+        let listings = BrokerListings {
+            listed: listed.into(),
+            unread: Vec::new(),
+        };
+        let chosen = |except| listings.reference(except).unwrap().unwrap().id;
+        assert_eq!([None, Some(4), Some(2)].map(chosen), [2, 2, 1]);
     }
 }

@@ -6,8 +6,8 @@ use config::tls::HTTP_KEYS;
 use types::HostPort;
 
 use super::NewNode;
-use super::credentials::{SUPER_USERS, is_identity, missing_principal};
-use crate::cmd::cluster::settings::ReferenceBroker;
+use super::credentials::{SUPER_USERS, is_identity, super_users};
+use crate::cmd::cluster::settings::ListedBroker;
 
 /// Marks what the operator must supply. It is written as a config provider that does not exist, so the server rejects it.
 /// A comment would leave the key unset, and other text would be accepted as a password.
@@ -23,7 +23,7 @@ fn placeholder(what: &str) -> String {
 
 /// Whether `controller.quorum.voters` contains the node. `None` if the broker does not use that key.
 pub(in crate::cmd::cluster) fn is_configured_voter(
-    reference: &ReferenceBroker,
+    reference: &ListedBroker,
     id: i32,
 ) -> Option<bool> {
     let voters = reference.config.value(VOTERS).filter(|it| !it.is_empty())?;
@@ -37,7 +37,7 @@ pub(super) fn bootstrap_line(node: NewNode<'_>) -> String {
 }
 
 /// The text of the file, without empty lines.
-pub(super) fn text(reference: &ReferenceBroker, node: NewNode<'_>) -> String {
+pub(super) fn text(reference: &ListedBroker, node: NewNode<'_>) -> String {
     let mut lines = vec![
         format!("node.id={}", node.id),
         format!("process.roles={}", node.roles()),
@@ -51,6 +51,9 @@ pub(super) fn text(reference: &ReferenceBroker, node: NewNode<'_>) -> String {
             "node.id" | "broker.id" | "process.roles" => {}
             VOTERS | BOOTSTRAP if is_observer => {}
             "broker.rack" if node.rack.is_some() => {}
+            "broker.rack" if node.is_broker && key.value.as_deref() != Some("") => {
+                lines.push(line(&key.name, &placeholder("this node's rack")));
+            }
             "broker.rack" | "cordoned.log.dirs" => omitted.push(key.name.clone()),
             name => {
                 let origin = key.origin.as_ref().filter(|_| key.value.is_none());
@@ -76,7 +79,7 @@ pub(super) fn text(reference: &ReferenceBroker, node: NewNode<'_>) -> String {
 }
 
 /// The new node's value of a key. `None` if it has no listener for the key.
-fn value(key: &ListedConfig, reference: &ReferenceBroker, node: NewNode<'_>) -> Option<String> {
+fn value(key: &ListedConfig, reference: &ListedBroker, node: NewNode<'_>) -> Option<String> {
     let Some(value) = &key.value else {
         let what = if is_identity(key) {
             "this node's own".to_owned()
@@ -87,10 +90,7 @@ fn value(key: &ListedConfig, reference: &ReferenceBroker, node: NewNode<'_>) -> 
     };
     let is_http = HTTP_KEYS.contains(&&*key.name);
     match &*key.name {
-        SUPER_USERS => Some(match missing_principal(reference, node) {
-            Some(principal) => format!("{};{principal}", value.trim_end()),
-            None => value.clone(),
-        }),
+        SUPER_USERS => Some(super_users(reference, node)),
         name if !is_http && name != LISTENERS && name != "advertised.listeners" => {
             Some(value.clone())
         }
@@ -111,7 +111,7 @@ fn value(key: &ListedConfig, reference: &ReferenceBroker, node: NewNode<'_>) -> 
 fn kafka_listeners(
     value: &str,
     is_bound: bool,
-    reference: &ReferenceBroker,
+    reference: &ListedBroker,
     node: NewNode<'_>,
 ) -> Vec<String> {
     let names = reference.config.value("controller.listener.names");
@@ -140,7 +140,7 @@ fn kafka_listeners(
 
 /// The listener on the new machine. One on loopback or on a second address, which may be private, is not opened to the
 /// network of the node's host name.
-fn moved(listener: &str, is_bound: bool, reference: &ReferenceBroker, node: NewNode<'_>) -> String {
+fn moved(listener: &str, is_bound: bool, reference: &ListedBroker, node: NewNode<'_>) -> String {
     let is_loopback = |host: &str| {
         let host = host.to_owned();
         HostPort { host, port: 0 }.is_loopback()
@@ -164,7 +164,7 @@ fn moved(listener: &str, is_bound: bool, reference: &ReferenceBroker, node: NewN
     }
 }
 
-fn line(name: &str, value: &str) -> String {
+pub(super) fn line(name: &str, value: &str) -> String {
     let value = escaped(value, "");
     let leading = if value.starts_with(' ') { "\\" } else { "" };
     format!("{}={leading}{value}", escaped(name, " =:"))
@@ -201,7 +201,8 @@ mod tests {
             controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@k1:9093,2@k2:9093\n\
             listener.name.out.ssl.client.auth=required\nlisteners=PLAINTEXT://:9092\n\
             ssl.key.password=${FILL_IN:as on node 1}\nsuper.users=User:node-1;User:node-4\n\
-            # Not copied, because they are specific to node 1: max.connections, broker.rack";
+            # Not copied, because they are specific to node 1: max.connections\n\
+            broker.rack=${FILL_IN:this node's rack}";
         let text = text(&reference(lines), BROKER);
         for line in expected.lines() {
             assert!(text.lines().any(|it| it == line), "{line}:\n{text}");

@@ -22,12 +22,12 @@ use types::HostPort;
 
 use self::pod_volume::{VolumeDeletion, VolumeDeletionArgs};
 use self::sole_replicas::only_there;
-use super::admission::BrokerAdmission;
+use super::admission::{AdmissionCandidate, BrokerAdmission};
 use super::control::{NodeControl, NodeControlArgs, NodeControlMethod, NodeUpgrade};
 use super::members::{self, ClusterMember};
 use super::new_node::{NewNode, NodeInstructions, is_configured_voter};
 use super::recovery::{LOOK_EVERY, NodeRecoveryWaiter};
-use super::settings::{self, ReferenceBroker};
+use super::settings::{self, BrokerListings, ListedBroker};
 use crate::cmd::dev;
 use crate::cmd::quorum::voter_observation::VoterObservation;
 use crate::context::CommandContext;
@@ -168,13 +168,13 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
             takes_vote = former;
         }
         None => {
-            let reference = ReferenceBroker::find(&admin, &snapshot, id).await;
+            let listings = BrokerListings::fetch(&admin, &snapshot).await;
+            let reference = listings.reference(Some(id)).ok().flatten();
             let advice = if is_disk {
                 NodeInstructions::Commands(disk_advice(&failed))
             } else {
-                let known = reference.as_ref().ok().and_then(Option::as_ref);
-                let node = replacement(&member, known, &quorum);
-                NodeInstructions::new(&reference, node, &admin, &snapshot).await
+                let node = replacement(&member, reference, &quorum);
+                NodeInstructions::new(&listings, node, &snapshot)
             };
             if context.is_dry_run {
                 note(&advice.text(&format!("node {id}"), true));
@@ -186,13 +186,10 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
                     voter_swap::remove(&whole, id, directory_id).await?;
                 }
                 begun = Instant::now();
-                if !is_up || !failed.is_empty() {
-                    let is_manual = start(&whole, id, is_up, &advice).await?;
-                    needs_admission = is_manual
-                        && !is_disk
-                        && member.is_broker
-                        && matches!(reference, Ok(Some(_)));
-                }
+                // A broker that is up already was started after an interrupted run.
+                let is_manual =
+                    (is_up && failed.is_empty()) || start(&whole, id, is_up, &advice).await?;
+                needs_admission = is_manual && !is_disk && member.is_broker && reference.is_some();
             }
         }
     }
@@ -202,6 +199,15 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
         return items::finish(context, "NODE", &[item]);
     }
     let until = begun + lost.wait;
+    if needs_admission {
+        let admission = BrokerAdmission {
+            admin: &admin,
+            context,
+            id,
+            candidate: AdmissionCandidate::Replacement,
+        };
+        Box::pin(admission.wait(until)).await?;
+    }
     let votes = match former {
         Some(_) => takes_vote.is_some(),
         // An earlier call has taken its vote, or it never had one.
@@ -213,15 +219,6 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
     if votes {
         voter_swap::complete(&whole, id, takes_vote, &listeners, until).await?;
         member.is_voter = true;
-    }
-    if needs_admission {
-        let admission = BrokerAdmission {
-            admin: &admin,
-            context,
-            id,
-            probes_links: false,
-        };
-        Box::pin(admission.wait(until)).await?;
     }
     whole.wait(&member, false).await?;
     let offline = offline(&whole.snapshot().await?);
@@ -394,7 +391,7 @@ fn disk_advice(failed: &[&str]) -> String {
 
 fn replacement<'a>(
     member: &'a ClusterMember,
-    reference: Option<&ReferenceBroker>,
+    reference: Option<&ListedBroker>,
     quorum: &'a QuorumDescription,
 ) -> NewNode<'a> {
     // An earlier call may have removed the node from the quorum.
