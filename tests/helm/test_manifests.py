@@ -89,7 +89,8 @@ class ManifestTests(unittest.TestCase):
         self.assertNotRegex(template(json.dumps(EVERYTHING), "off"), r"(: |- |\[)off(\n|, |}|\])")
 
     def test_roles_name_their_objects_and_the_cluster_role_is_optional(self):
-        manifests = render({"rack": {"nodeLabel": ""}, "external": {"enabled": True, "loadBalancerSourceRanges": ["10.0.0.0/8"]}})
+        external = {"enabled": True, "loadBalancerSourceRanges": ["10.0.0.0/8"]}
+        manifests = render({"rack": {"nodeLabel": ""}, "external": external})
         rules = [rule for name, role in manifests.items() if "Role/" in name for rule in role["rules"]]
         resources = {resource for rule in rules for resource in rule["resources"]}
         self.assertEqual(resources, {"configmaps", "jobs", "pods", "services", "statefulsets"})

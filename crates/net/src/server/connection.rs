@@ -31,7 +31,7 @@ use super::rejection_log::{RequestPrefix, log_refused_node};
 use super::sasl_authenticator::{
     self, SaslAuthenticator, SaslEvaluation, SaslFrameOutcome, SaslState,
 };
-use super::sasl_sessions::{REVOKED, SaslSession, SaslSessionTable};
+use super::sasl_sessions::{REVOKED, RevocableSession, SaslSessionTable};
 use super::stream::ConnectionStream;
 use super::yield_budget::YieldBudget;
 use super::{
@@ -210,7 +210,11 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
         };
         let sasl_state = shared
             .authenticator_of(context.principal.as_deref())
-            .map(|_| Box::new(SaslState::new(history.revocation.map(SaslSession::new))));
+            .map(|_| {
+                Box::new(SaslState::new(
+                    history.revocation.map(RevocableSession::new),
+                ))
+            });
         Self {
             io,
             context,

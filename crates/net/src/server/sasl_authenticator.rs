@@ -28,7 +28,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use types::{Clock as _, ErrorCode, SystemClock};
 
-use super::sasl_sessions::SaslSession;
+use super::sasl_sessions::RevocableSession;
 use crate::kerberos::run_with_permit;
 
 /// The steps of GSSAPI that run at once in this process. The others wait, until their connections time out.
@@ -62,14 +62,14 @@ pub(super) struct SaslState {
     /// When the session expires, if the client authenticated with a token.
     pub(super) token_until: Option<Instant>,
     /// Set if the client's credential can be revoked.
-    pub(super) session: Option<SaslSession>,
+    pub(super) session: Option<RevocableSession>,
     /// Whether the client's latest request is of an API that can delete users.
     pub(super) may_be_deleting_user: bool,
 }
 
 impl SaslState {
     /// The state of a new connection, or of one that was parked during this session.
-    pub(super) fn new(session: Option<SaslSession>) -> Self {
+    pub(super) fn new(session: Option<RevocableSession>) -> Self {
         Self {
             session,
             ..Self::default()

@@ -26,11 +26,11 @@ impl SaslSessionTable {
         &self,
         credential: RevocableCredential,
         accounts: &dyn CredentialProvider,
-    ) -> Option<SaslSession> {
+    ) -> Option<RevocableSession> {
         // The check is made under the lock, so that `revoke` cannot miss the session.
         let mut tokens = self.0.lock();
         (!accounts.is_revoked(&credential))
-            .then(|| SaslSession::new(Arc::clone(tokens.entry(credential).or_default())))
+            .then(|| RevocableSession::new(Arc::clone(tokens.entry(credential).or_default())))
     }
 
     /// Ends the sessions of revoked credentials, and forgets unused credentials. Returns whether any session has ended.
@@ -51,13 +51,13 @@ impl SaslSessionTable {
 
 /// One active connection's subscription to the revocation of its credential.
 #[derive(Debug)]
-pub(super) struct SaslSession {
+pub(super) struct RevocableSession {
     pub(super) token: RevocationToken,
     /// Waits for a child token, because every poll of a token locks it.
     revoked: Pin<Box<WaitForCancellationFutureOwned>>,
 }
 
-impl SaslSession {
+impl RevocableSession {
     pub(super) fn new(token: RevocationToken) -> Self {
         let revoked = Box::pin(token.child_token().cancelled_owned());
         Self { token, revoked }
