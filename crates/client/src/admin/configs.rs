@@ -282,7 +282,7 @@ impl Admin {
         Ok(entries)
     }
 
-    /// Some configs of many topics, with a result for each topic.
+    /// These configs of many topics, or all if `keys` is empty, with a result for each topic.
     ///
     /// # Errors
     /// The request as a whole failed.
@@ -291,8 +291,7 @@ impl Admin {
         topics: &[String],
         keys: &[&str],
     ) -> Result<Vec<(String, Result<Vec<ConfigEntry>>)>> {
-        self.describe_many((TOPIC, "topic"), topics, Some(keys))
-            .await
+        self.describe_many((TOPIC, "topic"), topics, keys).await
     }
 
     /// All configs of many groups, with a result for each group. Brokers before Kafka 4.0 have no group configs, and
@@ -309,16 +308,18 @@ impl Admin {
         if !features.contains_key("group.version") {
             return Ok(Vec::new());
         }
-        self.describe_many((GROUP, "group"), groups, None).await
+        self.describe_many((GROUP, "group"), groups, &[]).await
     }
 
     async fn describe_many(
         &self,
         (resource_type, noun): (i8, &str),
         names: &[String],
-        keys: Option<&[&str]>,
+        keys: &[&str],
     ) -> Result<Vec<(String, Result<Vec<ConfigEntry>>)>> {
-        let keys = keys.map(|keys| Vec::from_iter(keys.iter().map(|key| Str::from(*key))));
+        // Only null means all keys: Kafka before 2.7 and Redpanda return no configs for an empty list.
+        let keys = Vec::from_iter(keys.iter().map(|key| Str::from(*key)));
+        let keys = (!keys.is_empty()).then_some(keys);
         let mut described = Vec::with_capacity(names.len());
         for chunk in names.chunks(RESOURCES_PER_REQUEST) {
             let resources = chunk.iter().map(|name| DescribeConfigsResource {

@@ -9,6 +9,7 @@ mod logins;
 mod lost_answers;
 mod members;
 mod mirror_append;
+mod older_brokers;
 mod reassignments;
 mod silent_connection;
 mod unresolvable_leader;

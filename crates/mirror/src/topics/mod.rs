@@ -224,19 +224,24 @@ fn are_one(a: &Cluster, b: &Cluster) -> bool {
     a.cluster_id == b.cluster_id && (shares_broker || a.topics.values().any(is_shared))
 }
 
-/// All settings of these topics, in their order.
+/// All configs of these topics, in their order. A topic whose retention or cleanup policy is not reported has an error.
 pub(crate) async fn describe(
     side: &AliasedCluster,
     names: Vec<String>,
 ) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
     let described = side.admin.topic_configs(&names, &[]).await;
     let mut described: HashMap<_, _> = described.map_err(side.blame())?.into_iter().collect();
-    let of = |name: &String| match described.remove(name) {
-        Some(entries) => entries.map_err(side.blame()),
-        None => Err(Error::State(format!(
-            "{}: no configs were returned for {name}",
-            side.alias
-        ))),
+    let of = |name: &String| {
+        let entries = described.remove(name).transpose().map_err(side.blame())?;
+        let entries = entries.unwrap_or_default();
+        let mut needed = [configs::POLICY, configs::RETENTION_MS].into_iter();
+        match needed.find(|key| configs::value(&entries, key).is_none()) {
+            Some(key) => Err(Error::State(format!(
+                "{}: no {key} was returned for {name}",
+                side.alias
+            ))),
+            None => Ok(entries),
+        }
     };
     Ok(names.iter().map(of).collect())
 }
