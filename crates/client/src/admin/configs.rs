@@ -1,5 +1,7 @@
 //! Configs of topics, brokers and groups, and log levels: read with their origin, changed key by key.
 
+use std::collections::HashSet;
+
 use protocol::Str;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -271,11 +273,8 @@ impl Admin {
         let target = RequestTarget::node_or_any(resource.node_id);
         let make = |_version| request.clone();
         let (_version, response) = self.client.request(target, make, |_| Ok(())).await?;
-        let results = response.results;
-        let Some(result) = results.into_iter().next() else {
-            return Ok(Vec::new());
-        };
         let what = || format!("configs of {}", resource.description);
+        let result = response.results.first().ok_or_else(|| no_result(what()))?;
         Error::check(result.error_code, result.error_message.as_deref(), what)?;
         let mut entries: Vec<_> = result.configs.iter().map(entry).collect();
         entries.sort_by(|a, b| a.name.cmp(&b.name));
@@ -344,6 +343,17 @@ impl Admin {
                 let checked = Error::check(result.error_code, message, what);
                 let configs = checked.map(|()| result.configs.iter().map(entry).collect());
                 (name, configs)
+            }));
+            let answered =
+                HashSet::<&str>::from_iter(response.results.iter().map(|it| &*it.resource_name));
+            let unanswered = chunk
+                .iter()
+                .filter(|name| !answered.contains(name.as_str()));
+            described.extend(unanswered.map(|name| {
+                (
+                    name.clone(),
+                    Err(no_result(format!("configs of {noun} {name}"))),
+                )
             }));
         }
         Ok(described)
@@ -428,11 +438,18 @@ impl Admin {
         let make = |_version| request.clone();
         let (_version, response) = self.client.request(target, make, |_| Ok(())).await?;
         let what = || format!("change configs of {}", resource.description);
-        match response.responses.first() {
-            Some(result) => Error::check(result.error_code, result.error_message.as_deref(), what),
-            None => Ok(()),
-        }
+        let result = response
+            .responses
+            .first()
+            .ok_or_else(|| no_result(what()))?;
+        Error::check(result.error_code, result.error_message.as_deref(), what)
     }
+}
+
+/// A response that omits a resource means neither that it has no configs, nor that they were changed.
+fn no_result(what: String) -> Error {
+    let reason = "the response has no result for it".to_owned();
+    Error::Malformed { what, reason }
 }
 
 fn entry(config: &DescribeConfigsResourceResult) -> ConfigEntry {

@@ -1,10 +1,12 @@
 //! Admin requests to brokers that respond as older versions of Kafka and other products do.
 
+use client::admin::{AlterOp, Resource};
 use client::{Address, Admin, Client, Config};
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResourceResult, DescribeConfigsResponse,
     DescribeConfigsResult,
 };
+use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsResponse;
 use protocol::{ApiKey, frame};
 
 use crate::fake::{Answer, listener, metadata, reply, serve, versions};
@@ -48,4 +50,31 @@ async fn all_configs_are_requested_with_null_and_not_with_an_empty_list() {
     let described = admin.topic_configs(&["t".to_owned()], &[]).await;
     let (_name, entries) = described.expect("responds").remove(0);
     assert_eq!(entries.expect("has configs").len(), 1);
+}
+
+#[tokio::test]
+async fn a_response_without_a_result_is_an_error() {
+    let apis = [
+        (ApiKey::DescribeConfigs, 2),
+        (ApiKey::IncrementalAlterConfigs, 0),
+    ];
+    let admin = connect(&apis, |header, _body| match header.api_key {
+        ApiKey::DescribeConfigs => reply(header, &DescribeConfigsResponse::default()),
+        _ => reply(header, &IncrementalAlterConfigsResponse::default()),
+    })
+    .await;
+    let (topic, change) = (Resource::topic("t"), [("k".to_owned(), AlterOp::Delete)]);
+    admin
+        .describe_configs(&topic, false)
+        .await
+        .expect_err("unknown");
+    admin
+        .alter_configs(&topic, &change, false)
+        .await
+        .expect_err("unknown");
+    let described = admin.topic_configs(&["t".to_owned()], &[]).await;
+    assert!(
+        matches!(described.as_deref(), Ok([(_, Err(_))])),
+        "{described:?}"
+    );
 }

@@ -125,7 +125,10 @@ impl Admin {
         self.by_coordinator(groups, i16::MAX, make, read).await
     }
 
-    async fn describe_classic(&self, groups: &[&str]) -> Result<ByKey<GroupDescription>> {
+    pub(super) async fn describe_classic(
+        &self,
+        groups: &[&str],
+    ) -> Result<ByKey<GroupDescription>> {
         let make = |groups: &[&str], _version| {
             vec![DescribeGroupsRequest {
                 groups: groups.iter().map(|group| Str::from(*group)).collect(),

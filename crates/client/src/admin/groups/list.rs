@@ -11,6 +11,9 @@ use crate::coordinator::CoordinatorKeyType;
 use crate::request::RequestTarget;
 use crate::{Error, Result};
 
+/// The first version of `ListGroups` with states, that of Kafka 2.6.
+const STATES_SINCE: i16 = 4;
+
 /// Which groups to list. Empty lists mean all groups.
 #[derive(Debug, Clone, Default)]
 pub struct GroupFilter {
@@ -27,7 +30,7 @@ pub struct ListedGroup {
     pub group_id: String,
     /// `consumer`, `connect`, …; empty for a group that only stores offsets.
     pub protocol_type: String,
-    /// The state in Kafka's words; empty if the broker does not tell.
+    /// The state in Kafka's words; empty if it is unknown.
     pub state: String,
     /// The group's protocol.
     pub group_type: GroupType,
@@ -83,7 +86,7 @@ impl Admin {
             .client
             .request(RequestTarget::Node(node_id), make, check)
             .await;
-        let (_version, response) = asked?;
+        let (version, response) = asked?;
         check(&response)?;
         let groups = response.groups.into_iter().map(|group| ListedGroup {
             group_id: group.group_id.to_string(),
@@ -92,6 +95,21 @@ impl Admin {
             group_type: GroupType::from_name(&group.group_type),
             coordinator: node_id,
         });
-        Ok(groups.collect())
+        let mut groups: Vec<_> = groups.collect();
+        if version < STATES_SINCE {
+            Box::pin(self.fill_in_states(&mut groups)).await;
+        }
+        Ok(groups)
+    }
+
+    /// The state of a group that cannot be described stays unknown.
+    async fn fill_in_states(&self, groups: &mut [ListedGroup]) {
+        let names = Vec::from_iter(groups.iter().map(|group| group.group_id.as_str()));
+        let mut described = self.describe_classic(&names).await.unwrap_or_default();
+        for group in groups {
+            if let Some(Ok(description)) = described.remove(&group.group_id) {
+                group.state = description.state;
+            }
+        }
     }
 }
