@@ -13,11 +13,12 @@ use crate::{AliasedCluster, ClusterPair, Error, Result, topics};
 /// The ACLs that one request creates or deletes.
 const CHANGED_AT_ONCE: usize = 1000;
 
-/// All rules of a cluster; `None` if it has no authorizer.
+/// All rules of a cluster; `None` if it has no authorizer, or no API for ACLs.
 pub(crate) async fn list(side: &AliasedCluster) -> Result<Option<AclListing>> {
     match side.admin.describe_acls(&AclFilter::default()).await {
         Ok(listing) => Ok(Some(listing)),
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Ok(None),
+        Err(client::Error::Unsupported { .. }) => Ok(None),
         Err(error) => Err(side.blame()(error)),
     }
 }

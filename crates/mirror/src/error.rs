@@ -31,6 +31,9 @@ pub enum Error {
         "{0}; keep the copy with `kcli mirror promote --force`, or replace it with `kcli mirror resync`"
     )]
     Diverged(String),
+    /// A cluster lacks something that the work needs, and waiting does not help.
+    #[error("{0}")]
+    Incompatible(String),
     /// The clusters are in a state in which the work cannot be done.
     #[error("{0}")]
     State(String),
@@ -45,17 +48,24 @@ impl Error {
     /// Whether another attempt may succeed without a change of the logs or the permissions.
     pub(crate) fn may_pass(&self) -> bool {
         match self {
+            _ if self.is_missing_api() => false,
             Self::Cluster { error, .. } => error.code().is_none() || error.is_retriable(),
             Self::State(_) => true,
-            Self::Batch { .. } | Self::Diverged(_) => false,
+            Self::Batch { .. } | Self::Diverged(_) | Self::Incompatible(_) => false,
         }
+    }
+
+    /// Whether a broker does not have the request, or only a version without a field that was needed.
+    pub(crate) fn is_missing_api(&self) -> bool {
+        use client::Error::{InvalidRequest, Unsupported};
+        matches!(self, Self::Cluster { error, .. } if matches!(**error, Unsupported { .. } | InvalidRequest { .. }))
     }
 
     /// Kafka's code, if a cluster has refused a request.
     pub(crate) fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Cluster { error, .. } => error.code(),
-            Self::Batch { .. } | Self::Diverged(_) | Self::State(_) => None,
+            Self::Batch { .. } | Self::Diverged(_) | Self::Incompatible(_) | Self::State(_) => None,
         }
     }
 }

@@ -67,9 +67,9 @@ pub(crate) async fn list(side: &AliasedCluster) -> Result<Vec<ListedGroup>> {
     }
 }
 
-/// Brokers before 2.6 tell no state.
+/// A group whose state is unknown may have members.
 pub(crate) fn has_members(group: &ListedGroup) -> bool {
-    !matches!(group.state.as_str(), "" | "Empty" | "Dead")
+    !matches!(group.state.as_str(), "Empty" | "Dead")
 }
 
 pub(crate) fn is_share(group: &ListedGroup) -> bool {

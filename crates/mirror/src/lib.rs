@@ -37,6 +37,7 @@ mod groups;
 pub mod hidden_resources;
 pub mod inbound;
 mod journal;
+mod left_behind;
 mod logs;
 pub mod migrate;
 mod mirror_batch;

@@ -192,6 +192,8 @@ pub struct FlowPlan {
     pub obstacles: Vec<String>,
     /// What would be skipped because of ACLs, or be less safe in the target than in the source.
     pub warnings: Vec<String>,
+    /// What the source lacks, and what is not copied.
+    pub remarks: Vec<String>,
     /// The groups that would get checkpoints.
     pub groups: Vec<String>,
     /// The number of ACLs that the copies would get.
@@ -236,6 +238,7 @@ pub async fn plan(flow: &FlowConfig) -> Result<FlowPlan> {
     Ok(FlowPlan {
         obstacles,
         warnings,
+        remarks: Box::pin(crate::left_behind::remarks(pair, &topics)).await?,
         topics,
         groups: groups.into_iter().map(|group| group.name).collect(),
         acl_count: acls.wanted.len(),

@@ -102,6 +102,12 @@ pub(super) async fn may_commit(side: &AliasedCluster, group: &str, topic: &str) 
 
 /// The source's ACLs, except those that name a topic or a group which stays; and how many cannot be parsed.
 pub(super) async fn moving_acls(pair: &ClusterPair) -> Result<(BTreeSet<Acl>, usize)> {
+    let (moving, _staying, unknown_count) = sort_acls(pair).await?;
+    Ok((moving, unknown_count))
+}
+
+/// As [`moving_acls`], with those that stay.
+pub(super) async fn sort_acls(pair: &ClusterPair) -> Result<(BTreeSet<Acl>, BTreeSet<Acl>, usize)> {
     let listing = acls::list(&pair.source).await?.unwrap_or_default();
     let moves = |acl: &Acl| match acl.resource {
         _ if acl.pattern == PatternKind::Prefixed || &*acl.name == "*" => true,
@@ -109,8 +115,8 @@ pub(super) async fn moving_acls(pair: &ClusterPair) -> Result<(BTreeSet<Acl>, us
         ResourceKind::Group => pair.rules.groups.has_group(&acl.name),
         _ => true,
     };
-    let moving = listing.acls.into_iter().filter(moves);
-    Ok((moving.collect(), listing.unknown_count))
+    let (moving, staying) = listing.acls.into_iter().partition(moves);
+    Ok((moving, staying, listing.unknown_count))
 }
 
 /// An ACL that would give access to a topic which only the target has, with that topic.

@@ -1,8 +1,6 @@
 //! The preflight of a migration: what it would move, what it would leave behind, and what would make it fail. Nothing is
 //! changed. `kcli migrate plan` prints it, every run begins with it, and a cut-over repeats it just before it closes the source.
 
-use std::collections::BTreeSet;
-
 use client::admin::GroupType;
 use security::acl::Operation::{self, AlterConfigs, Delete, DescribeConfigs, Read, Write};
 use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, TopicPartition};
@@ -14,7 +12,7 @@ use super::{ClusterMigration, access, plugins, settings, write_block};
 use crate::acls::GroupDenialCheck;
 use crate::groups::{self, GroupWithOffsets, offline_partitions};
 use crate::topics::{self, PlannedTopic, TopicToCopy, configs};
-use crate::{AliasedCluster, Result, acls, group_configs, hidden_resources, journal};
+use crate::{AliasedCluster, Result, acls, group_configs, hidden_resources, journal, left_behind};
 
 /// The result of a migration's preflight.
 #[derive(Clone, Debug, Default)]
@@ -110,14 +108,15 @@ impl ClusterMigration {
             }
         }
         if closes_source {
-            let errors = write_block::rehearse(&pair.source, &topics::source_names(&listed)).await;
-            let obstacles = errors.iter().map(|error| {
-                format!(
-                    "a topic cannot be closed to writes: {error}; allow ALTER_CONFIGS on it, or \
-                     add --leave-open"
-                )
-            });
-            plan.cut_over_obstacles.extend(obstacles);
+            let names = topics::source_names(&listed);
+            let errors = Box::pin(write_block::rehearse(&pair.source, &names)).await;
+            plan.cut_over_obstacles
+                .extend(errors.iter().map(ToString::to_string));
+            if write_block::closable(&pair.source, &names).await != names {
+                plan.remarks.push(format!(
+                    "{SCHEMAS_TOPIC} cannot be closed; schemas that are registered in the source after the cut-over are not copied"
+                ));
+            }
         }
         if is_online && is_permitted {
             let earlier = SourceSnapshot::take(pair).await?;
@@ -130,7 +129,8 @@ impl ClusterMigration {
         Box::pin(self.check_groups(&mut plan)).await?;
         self.check_acls(&mut plan).await?;
         self.check_quotas(&mut plan).await?;
-        self.check_users(&mut plan).await;
+        let left = Box::pin(left_behind::remarks(pair, &plan.topics)).await?;
+        plan.remarks.extend(left);
         plan.remarks
             .extend(Box::pin(plugins::remarks(&pair.source)).await);
         Ok(plan)
@@ -261,18 +261,10 @@ impl ClusterMigration {
             planned
                 .configs
                 .retain(|key, _| !planned.refused_keys.contains(key));
-            let local = configs::own(&settings.source)
-                .map(|(key, _)| key)
-                .filter(|key| configs::is_local(key));
-            let left: Vec<&str> = planned
-                .refused_keys
-                .iter()
-                .map(String::as_str)
-                .chain(local)
-                .collect();
-            if !left.is_empty() {
+            if !planned.refused_keys.is_empty() {
+                let keys = planned.refused_keys.join(", ");
                 plan.remarks
-                    .push(format!("{name} is migrated without {}", left.join(", ")));
+                    .push(format!("{name} is migrated without {keys}"));
             }
             let validates = |key: &&str| configs::value(&settings.source, key) == Some("true");
             if !has_schemas && configs::VALIDATION.iter().any(validates) {
@@ -393,15 +385,6 @@ impl ClusterMigration {
             }
         }
         let listed = groups::list(source).await?;
-        let staying = listed
-            .iter()
-            .filter(|group| !rules.groups.has_group(&group.group_id));
-        if let count @ 1.. = staying.count() {
-            plan.remarks.push(format!(
-                "groups that are not migrated, and whose offsets in these topics cannot be \
-                 migrated later: {count}"
-            ));
-        }
         let streams = listed.iter();
         let streams = streams.filter(|group| group.group_type == GroupType::Streams);
         if let count @ 1.. = streams.count() {
@@ -462,7 +445,7 @@ impl ClusterMigration {
             return Ok(());
         }
         let (pair, target) = (&self.pair, &self.pair.target);
-        let (all, unknown_count) = match access::moving_acls(pair).await {
+        let (all, staying, unknown_count) = match access::sort_acls(pair).await {
             Err(error) if access::is_denied(&error) => {
                 plan.obstacles.push(format!(
                     "{error}; allow DESCRIBE on the cluster, or add --without-acls"
@@ -472,6 +455,12 @@ impl ClusterMigration {
             listed => listed?,
         };
         plan.acl_count = all.len();
+        let staying = Vec::from_iter(staying.iter().map(|acl| format!("`{acl}`")));
+        let staying = staying.iter().map(String::as_str);
+        plan.remarks.extend(left_behind::naming_some(
+            "ACLs that are not copied",
+            staying,
+        ));
         if unknown_count > 0 {
             plan.obstacles.push(format!(
                 "ACLs of unknown kinds: {unknown_count}; add --without-acls"
@@ -533,27 +522,6 @@ impl ClusterMigration {
             Err(error) => return Err(error),
         }
         Ok(())
-    }
-
-    /// Kafka's protocol has no request that returns SCRAM credentials.
-    async fn check_users(&self, plan: &mut MigrationPlan) {
-        let users = async |side: &AliasedCluster| {
-            // A cluster without SCRAM may reject the request.
-            let described = side.admin.describe_users(None).await.unwrap_or_default();
-            let names = described.into_iter().map(|(name, _logins)| name);
-            names.collect::<BTreeSet<String>>()
-        };
-        let (here, there) = (
-            users(&self.pair.source).await,
-            users(&self.pair.target).await,
-        );
-        let missing: Vec<&str> = here.difference(&there).map(String::as_str).collect();
-        if !missing.is_empty() {
-            let names = missing.join(", ");
-            plan.remarks.push(format!(
-                "SCRAM credentials cannot be copied; run `kcli user create` for: {names}"
-            ));
-        }
     }
 }
 

@@ -11,7 +11,7 @@ use super::write_block;
 use crate::flow_state::FlowState;
 use crate::pair::partitions_of;
 use crate::topics::configs::{self, CopyStage, SIZE_LIMIT};
-use crate::topics::{self, TopicToCopy};
+use crate::topics::{self, TopicToCopy, retention};
 use crate::{ClusterPair, Result};
 
 /// The registry creates its topic with these, because a lost schema makes all of its records unreadable.
@@ -126,7 +126,8 @@ impl FinalSettings {
             let list = kept.join(", ");
             remarks.push(format!("{topic} keeps {list}, which only the target has"));
         }
-        if configs::value(&self.source, SIZE_LIMIT).is_none() {
+        let mut entries = self.source.iter();
+        if entries.any(|entry| entry.name == SIZE_LIMIT && entry.value.is_none()) {
             remarks.push(format!(
                 "{topic} is closed in the source and its former {SIZE_LIMIT} is unknown, so it gets the target's default"
             ));
@@ -168,6 +169,9 @@ async fn is_accepted(
         Ok(()) => Ok(true),
         // Without the source's retention, the copy would delete records.
         Err(error) if topics::violates_policy(&error) => Err(error),
+        Err(error) if matches!(changes, [(key, _)] if retention::KEYS.contains(&key.as_str())) => {
+            Err(error)
+        }
         Err(error) => match error.code() {
             Some(
                 ErrorCode::InvalidConfig | ErrorCode::InvalidRequest | ErrorCode::PolicyViolation,

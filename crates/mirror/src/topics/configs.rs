@@ -5,18 +5,23 @@ use std::collections::BTreeMap;
 use client::admin::{AlterOp, ConfigEntry, ConfigSource};
 use config::ConfigKeyScope;
 
+use super::retention;
 use crate::settings::{FlowPolicy, FlowPurpose, TopicDefaultsOrigin};
 
 pub(crate) const SIZE_LIMIT: &str = "max.message.bytes";
 /// A migration closes the source's topics with these limits: first to the size of a transaction's marker, then wholly.
 pub(crate) const NARROW: &str = "78";
-pub(crate) const CLOSED: &str = "0";
+pub(crate) const CLOSED: &str = "1";
+/// Up to 0.5.0, topics were closed with this limit, which Redpanda rejects.
+const FORMERLY_CLOSED: &str = "0";
 /// The size limit of a migration's copy until the cut-over: the source may hold batches from before its limit was lowered.
 pub(crate) const NO_SIZE_LIMIT: &str = "2147483647";
 pub(super) const POLICY: &str = "cleanup.policy";
-const RETENTION_BYTES: &str = "retention.bytes";
+pub(super) const RETENTION_BYTES: &str = "retention.bytes";
 pub(super) const RETENTION_MS: &str = "retention.ms";
-const UNLIMITED: &str = "-1";
+pub(super) const DELETE_RETENTION_MS: &str = "delete.retention.ms";
+pub(super) const MIN_COMPACTION_LAG_MS: &str = "min.compaction.lag.ms";
+pub(super) const UNLIMITED: &str = "-1";
 /// With these, a broker rejects records whose schema is not in the registry of its own cluster.
 pub(crate) const VALIDATION: [&str; 2] = [
     "confluent.key.schema.validation",
@@ -24,21 +29,18 @@ pub(crate) const VALIDATION: [&str; 2] = [
 ];
 const TIME_TYPE: &str = "message.timestamp.type";
 /// A broker refuses records whose time is further from its clock. Copies have passed that check long ago.
-const TIME_LIMITS: [&str; 2] = [
+pub(super) const TIME_LIMITS: [&str; 2] = [
     "message.timestamp.before.max.ms",
     "message.timestamp.after.max.ms",
 ];
-const NO_LIMIT: &str = "9223372036854775807";
+pub(super) const NO_LIMIT: &str = "9223372036854775807";
 pub(crate) const IN_SYNC: &str = "min.insync.replicas";
 
-/// The beginnings of keys that are about the source's brokers, disks or version.
-const LOCAL: [&str; 9] = [
+/// The beginnings of keys that are about the source's brokers or disks.
+const LOCAL: [&str; 6] = [
     "follower.replication.throttled.",
     "leader.replication.throttled.",
     "local.retention.",
-    "message.downconversion.",
-    "message.format.",
-    "message.timestamp.difference.",
     config::MIRROR_SOURCE_CONFIG,
     "raudal.remote.",
     "remote.",
@@ -49,9 +51,9 @@ const LOCAL: [&str; 9] = [
 const OF_RECORDS: [&str; 11] = [
     POLICY,
     "compression.type",
-    "delete.retention.ms",
+    DELETE_RETENTION_MS,
     "max.compaction.lag.ms",
-    "min.compaction.lag.ms",
+    MIN_COMPACTION_LAG_MS,
     RETENTION_BYTES,
     RETENTION_MS,
     SIZE_LIMIT,
@@ -76,8 +78,8 @@ enum Wish<'a> {
     Own(&'a str),
     /// This value, from the topic or from the brokers.
     Effective(&'a str),
-    /// This value, unless the target's brokers set the key.
-    InsteadOfDefault(&'a str),
+    /// The value of the target's brokers, unless this one keeps more records.
+    AtLeast(&'a str),
     /// The value of the target's brokers.
     Default,
     /// Any value.
@@ -89,18 +91,22 @@ fn is_relaxed(rules: &FlowPolicy, stage: CopyStage) -> bool {
     stage == CopyStage::Copying && !rules.preserves_offsets
 }
 
+/// Whether the copies are meant to replace their originals under the same names.
+pub(crate) fn is_successor(rules: &FlowPolicy) -> bool {
+    rules.purpose == FlowPurpose::Migration || rules.preserves_offsets
+}
+
 fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wish<'a> {
     let (name, is_migration) = (entry.name.as_str(), rules.purpose == FlowPurpose::Migration);
     let value = entry.value.as_deref();
-    let Some(value) = value.filter(|_| !is_local(name) && !rules.configs_excluded.matches(name))
-    else {
+    let Some(value) = value.filter(|_| !is_omitted(name, rules)) else {
         return Wish::Any;
     };
     let is_copying = is_relaxed(rules, stage);
-    let is_successor = is_migration || rules.preserves_offsets;
+    let is_successor = is_successor(rules);
     match entry.source {
         _ if is_copying && is_migration && name == SIZE_LIMIT => Wish::Effective(NO_SIZE_LIMIT),
-        _ if name == SIZE_LIMIT && [NARROW, CLOSED].contains(&value) => Wish::Any,
+        _ if name == SIZE_LIMIT && is_closing_limit(value) => Wish::Any,
         _ if is_copying && TIME_LIMITS.contains(&name) => Wish::Effective(NO_LIMIT),
         _ if is_copying && is_migration && name == TIME_TYPE => Wish::Effective("CreateTime"),
         _ if is_copying && is_migration && VALIDATION.contains(&name) => Wish::Effective("false"),
@@ -115,48 +121,24 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wis
         }
         // The operator may have set it on the copy. The cut-over removes what the migration itself has set.
         _ if is_migration => Wish::Any,
-        _ if rules.defaults == TopicDefaultsOrigin::Unset && outlasts_default(name, value) => {
-            Wish::InsteadOfDefault(value)
+        _ if rules.defaults == TopicDefaultsOrigin::Unset && retention::KEYS.contains(&name) => {
+            Wish::AtLeast(value)
         }
         _ => Wish::Default,
     }
 }
 
-/// Whether this value keeps records that Kafka's default for the key deletes.
-fn outlasts_default(name: &str, value: &str) -> bool {
-    let limit = |text: &str| {
-        let ms: i64 = text.trim().parse().ok()?;
-        Some(if ms < 0 { i64::MAX } else { ms })
-    };
-    match name {
-        POLICY => !value.contains("delete"),
-        RETENTION_MS | "delete.retention.ms" | "min.compaction.lag.ms" => {
-            let default =
-                config::key(ConfigKeyScope::Topic, name).and_then(|key| key.default_text());
-            limit(value) > default.and_then(limit)
-        }
-        _ => false,
-    }
-}
-
-/// The source's values that a copy needs in place of the defaults, or it would delete records that the source keeps.
-pub(super) fn instead_of_defaults<'a>(
+/// The values that the source inherits, and that its copy needs if the target's defaults keep fewer records.
+pub(super) fn lower_bounds<'a>(
     source: &'a [ConfigEntry],
     rules: &FlowPolicy,
 ) -> impl Iterator<Item = (&'a str, &'a str)> {
     source
         .iter()
         .filter_map(|entry| match wish(entry, rules, CopyStage::Copying) {
-            Wish::InsteadOfDefault(value) => Some((entry.name.as_str(), value)),
+            Wish::AtLeast(value) => Some((entry.name.as_str(), value)),
             _ => None,
         })
-}
-
-/// Whether neither the topic nor its brokers set the key.
-pub(super) fn is_default(entries: &[ConfigEntry], key: &str) -> bool {
-    entries
-        .iter()
-        .any(|entry| entry.name == key && entry.source == ConfigSource::Default)
 }
 
 /// Whether the copy gets the source's value for this key.
@@ -166,9 +148,24 @@ pub(super) fn is_copied(source: &[ConfigEntry], key: &str, rules: &FlowPolicy) -
     matches!(wish, Some(Wish::Own(_) | Wish::Effective(_)))
 }
 
-/// Whether the key is never copied.
+/// Whether the key is never copied: it is about the source's brokers, or only another product or an older version has it.
 pub(crate) fn is_local(key: &str) -> bool {
     LOCAL.iter().any(|start| key.starts_with(start))
+        || config::key(ConfigKeyScope::Topic, key).is_none()
+}
+
+fn is_omitted(key: &str, rules: &FlowPolicy) -> bool {
+    is_local(key) || rules.configs_excluded.matches(key)
+}
+
+/// The keys that are set on the source's topic, and that its copy does not get.
+pub(super) fn omitted_keys(source: &[ConfigEntry], rules: &FlowPolicy) -> Vec<String> {
+    let copied = own_at(source, rules, CopyStage::TakenOver);
+    // The size limit is missing only while the topic is closed.
+    let keys = own(source).map(|(key, _)| key);
+    let keys = keys.filter(|key| *key != SIZE_LIMIT || is_omitted(key, rules));
+    let omitted = keys.filter(|key| !copied.contains_key(*key));
+    omitted.map(str::to_owned).collect()
 }
 
 /// The settings of a migration's copy that has to accept records without a key, which its compacted source holds from before
@@ -196,11 +193,12 @@ pub(super) fn at_creation(source: &[ConfigEntry], rules: &FlowPolicy) -> BTreeMa
     let policy = source
         .iter()
         .find(|entry| entry.name == POLICY && is_compacted(source));
-    if let Some(Wish::Effective(value) | Wish::InsteadOfDefault(value)) =
-        policy.map(|entry| wish(entry, rules, CopyStage::Copying))
-    {
-        configs.insert(POLICY.to_owned(), value.to_owned());
-    }
+    let policy = match policy.map(|entry| wish(entry, rules, CopyStage::Copying)) {
+        Some(Wish::Effective(value)) => Some(value),
+        Some(Wish::AtLeast(value)) if !is_expiring(source) => Some(value),
+        _ => None,
+    };
+    configs.extend(policy.map(|value| (POLICY.to_owned(), value.to_owned())));
     configs
 }
 
@@ -253,8 +251,8 @@ pub(crate) fn changes(
         let value = there.and_then(|it| it.value.as_deref());
         let is_own = there.is_some_and(|it| it.source == ConfigSource::Topic);
         let mut synonyms = there.into_iter().flat_map(|it| &it.synonyms);
-        let of_brokers = synonyms.find(|it| it.source != ConfigSource::Topic);
-        let of_brokers = of_brokers.and_then(|it| it.value.as_deref());
+        let inherited = synonyms.find(|it| it.source != ConfigSource::Topic);
+        let of_brokers = inherited.and_then(|it| it.value.as_deref());
         let is_same = |found: Option<&str>, wanted: &str| {
             found.is_some_and(|found| is_same_value(&entry.name, found, wanted))
         };
@@ -269,8 +267,16 @@ pub(crate) fn changes(
                     AlterOp::Set(wanted.to_owned())
                 }
             }
-            Wish::InsteadOfDefault(wanted) if is_own && !is_same(value, wanted) => {
-                AlterOp::Set(wanted.to_owned())
+            // `retention::extensions` decides about a copy that inherits its value.
+            Wish::AtLeast(wanted) if is_own => {
+                let inherited = inherited.and_then(retention::inherited_value);
+                if inherited.is_some_and(|it| !retention::keeps_more(&entry.name, wanted, &it)) {
+                    AlterOp::Delete
+                } else if is_same(value, wanted) {
+                    return None;
+                } else {
+                    AlterOp::Set(wanted.to_owned())
+                }
             }
             Wish::Default if is_own => AlterOp::Delete,
             _ => return None,
@@ -296,6 +302,19 @@ pub(crate) fn is_same_value(key: &str, one: &str, other: &str) -> bool {
     config::is_same_value(ConfigKeyScope::Topic, key, one, other)
 }
 
+/// A config that no cluster has reported.
+pub(super) fn entry(key: &str, value: &str, source: ConfigSource) -> ConfigEntry {
+    ConfigEntry {
+        name: key.to_owned(),
+        value: Some(value.to_owned()),
+        source,
+        is_read_only: false,
+        is_sensitive: false,
+        synonyms: Vec::new(),
+        documentation: None,
+    }
+}
+
 /// The value of a key.
 pub(crate) fn value<'a>(entries: &'a [ConfigEntry], key: &str) -> Option<&'a str> {
     entries.iter().find(|it| it.name == key)?.value.as_deref()
@@ -316,7 +335,11 @@ pub(crate) fn own(entries: &[ConfigEntry]) -> impl Iterator<Item = (&str, &str)>
 
 /// Whether a cut-over or a promotion has closed the topic by its size limit.
 pub(crate) fn is_closed(entries: &[ConfigEntry]) -> bool {
-    matches!(value(entries, SIZE_LIMIT), Some(CLOSED | NARROW))
+    value(entries, SIZE_LIMIT).is_some_and(is_closing_limit)
+}
+
+fn is_closing_limit(limit: &str) -> bool {
+    [NARROW, CLOSED, FORMERLY_CLOSED].contains(&limit)
 }
 
 /// Whether retention deletes records.
@@ -337,16 +360,10 @@ mod tests {
     use crate::settings::NameFilter;
 
     fn entries(all: &[(&str, &str, ConfigSource)]) -> Vec<ConfigEntry> {
-        let entry = |(name, value, source): &(&str, &str, ConfigSource)| ConfigEntry {
-            name: (*name).to_owned(),
-            value: Some((*value).to_owned()),
-            source: *source,
-            is_read_only: false,
-            is_sensitive: false,
-            synonyms: Vec::new(),
-            documentation: None,
-        };
-        all.iter().map(entry).collect()
+        let each = all
+            .iter()
+            .map(|(key, value, source)| entry(key, value, *source));
+        each.collect()
     }
 
     fn set(key: &str, value: &str) -> (String, AlterOp) {
@@ -448,31 +465,38 @@ mod tests {
             rules(TopicDefaultsOrigin::Unset),
             rules(TopicDefaultsOrigin::Target),
         );
-        for (key, value, is_needed) in [
-            (RETENTION_MS, "-1", true),
-            (RETENTION_MS, "604800001", true),
-            (RETENTION_MS, "604800000", false),
-            (RETENTION_BYTES, "100", false),
-            (POLICY, "compact", true),
-            (POLICY, "compact,delete", false),
-            ("delete.retention.ms", "86400001", true),
-            ("min.compaction.lag.ms", "1", true),
-        ] {
-            let source = entries(&[(key, value, StaticBroker)]);
-            let needed = instead_of_defaults(&source, &unset).next();
-            assert_eq!(needed, is_needed.then_some((key, value)), "{key}={value}");
-            assert_eq!(instead_of_defaults(&source, &target).count(), 0);
-        }
-        let source = entries(&[(RETENTION_MS, "-1", StaticBroker)]);
-        let with = |value, origin| {
-            let copy = entries(&[(RETENTION_MS, value, origin)]);
+        let source = entries(&[(RETENTION_MS, "7200000", StaticBroker)]);
+        assert_eq!(lower_bounds(&source, &unset).count(), 1);
+        assert_eq!(lower_bounds(&source, &target).count(), 0);
+        let with = |own, inherited_hours: &str| {
+            let mut copy = entries(&[(RETENTION_MS, own, Topic)]);
+            copy[0].synonyms.push(client::admin::ConfigSynonym {
+                name: "log.retention.hours".to_owned(),
+                value: Some(inherited_hours.to_owned()),
+                source: StaticBroker,
+            });
             changes((&source, &copy), &unset, CopyStage::Copying)
         };
-        assert_eq!(with("-1", Topic), []);
-        assert_eq!(with("999999999", Topic), [set(RETENTION_MS, "-1")]);
-        assert_eq!(with("5", StaticBroker), []);
+        assert_eq!(with("7200000", "1"), []);
+        assert_eq!(with("5", "1"), [set(RETENTION_MS, "7200000")]);
+        assert_eq!(with("5", "2"), [(RETENTION_MS.to_owned(), AlterOp::Delete)]);
         let compacted = entries(&[(POLICY, "compact", StaticBroker)]);
         assert_eq!(at_creation(&compacted, &unset)[POLICY], "compact");
+    }
+
+    #[test]
+    fn the_keys_of_other_products_are_named_and_not_sent() {
+        let keys = [
+            "confluent.tier.enable",
+            "redpanda.remote.write",
+            "write.caching",
+        ];
+        let source = entries(&keys.map(|key| (key, "true", Topic)));
+        assert_eq!(
+            changes((&source, &[]), &migration(), CopyStage::TakenOver),
+            []
+        );
+        assert_eq!(omitted_keys(&source, &migration()), keys);
     }
 
     #[test]

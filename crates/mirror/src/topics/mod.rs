@@ -4,6 +4,8 @@ pub(crate) mod configs;
 pub(crate) mod handed_over;
 mod plan;
 pub(crate) mod retention;
+mod system_topics;
+mod translation;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -20,8 +22,8 @@ use crate::flow_state::FlowState;
 use crate::formats::CopyPosition;
 use crate::mirror_topic::{self, MirrorLink};
 use crate::pair::is_same_topic;
-use crate::settings::FlowPurpose;
 use crate::settings::names::HEARTBEATS;
+use crate::settings::{FlowPurpose, is_mirror_state_topic};
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 use configs::{CopyStage, SIZE_LIMIT};
 pub use plan::{PlannedTopic, plan};
@@ -120,11 +122,13 @@ impl TopicToCopy {
             .map(|it| it.replicas.len())
             .min();
         let own = replicas.and_then(|count| i16::try_from(count).ok());
-        let same = own.unwrap_or(1).min(broker_count).max(1);
+        // A service that reports no replicas leaves the number to the target's default.
+        let same = own.filter(|count| *count > 0);
+        let same = same.map(|count| count.min(broker_count).max(1));
         NewTopic {
             name: self.remote.clone(),
             partition_count: Some(self.partition_count()),
-            replication_factor: Some(pair.rules.replication_factor.unwrap_or(same)),
+            replication_factor: pair.rules.replication_factor.or(same),
             assignment: Vec::new(),
             configs: configs::at_creation(configs, &pair.rules)
                 .into_iter()
@@ -145,10 +149,12 @@ impl TopicToCopy {
 pub(crate) fn is_chosen(pair: &ClusterPair, name: &str) -> bool {
     let (rules, naming) = (&pair.rules, &pair.rules.naming);
     match rules.purpose {
-        // Kafka does not call this topic internal, and its tiered storage stops if it is closed.
-        FlowPurpose::Migration => rules.topics.has(name) && name != "__remote_log_metadata",
+        _ if configs::is_successor(rules) && system_topics::stays(name, &rules.topics) => false,
+        FlowPurpose::Migration => rules.topics.has(name),
         // Each cluster has heartbeats of its own, which a read-only copy would displace.
-        FlowPurpose::Mirror if rules.preserves_offsets && name == HEARTBEATS => false,
+        FlowPurpose::Mirror if rules.preserves_offsets => {
+            rules.topics.has(name) && name != HEARTBEATS && !is_mirror_state_topic(name)
+        }
         FlowPurpose::Mirror => {
             (rules.topics.has(name) || (rules.copies_heartbeats && naming.is_heartbeats(name)))
                 && !naming.is_internal(name)
@@ -224,7 +230,8 @@ fn are_one(a: &Cluster, b: &Cluster) -> bool {
     a.cluster_id == b.cluster_id && (shares_broker || a.topics.values().any(is_shared))
 }
 
-/// All configs of these topics, in their order. A topic whose retention or cleanup policy is not reported has an error.
+/// All configs of these topics, in their order, and in Kafka's current values. A topic whose retention or cleanup policy
+/// is unknown has an error.
 pub(crate) async fn describe(
     side: &AliasedCluster,
     names: Vec<String>,
@@ -233,15 +240,12 @@ pub(crate) async fn describe(
     let mut described: HashMap<_, _> = described.map_err(side.blame())?.into_iter().collect();
     let of = |name: &String| {
         let entries = described.remove(name).transpose().map_err(side.blame())?;
-        let entries = entries.unwrap_or_default();
-        let mut needed = [configs::POLICY, configs::RETENTION_MS].into_iter();
-        match needed.find(|key| configs::value(&entries, key).is_none()) {
-            Some(key) => Err(Error::State(format!(
-                "{}: no {key} was returned for {name}",
-                side.alias
-            ))),
-            None => Ok(entries),
-        }
+        translation::translate(entries.unwrap_or_default()).map_err(|why| {
+            let alias = &side.alias;
+            Error::Incompatible(format!(
+                "{alias}: it is unknown which records {name} keeps: {why}"
+            ))
+        })
     };
     Ok(names.iter().map(of).collect())
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use client::admin::NewTopic;
 
 use super::configs::{self, CopyStage};
-use super::{TopicToCopy, create, describe, is_about_configs, list, source_names};
+use super::{TopicToCopy, create, describe, is_about_configs, list, retention, source_names};
 use crate::settings::FlowPurpose;
 use crate::{ClusterPair, Result};
 
@@ -28,6 +28,8 @@ pub struct PlannedTopic {
     pub configs: BTreeMap<String, String>,
     /// The keys that the target refuses.
     pub refused_keys: Vec<String>,
+    /// The other keys that are set on the topic, and not copied.
+    pub omitted_keys: Vec<String>,
     /// Why it cannot be copied.
     pub obstacle: Option<String>,
 }
@@ -49,13 +51,14 @@ pub async fn plan(pair: &ClusterPair) -> Result<Vec<PlannedTopic>> {
         }
         let mut plan = PlannedTopic::of(topic, &new);
         plan.configs.remove(config::MIRROR_SOURCE_CONFIG);
+        plan.omitted_keys = configs::omitted_keys(entries, &pair.rules);
         plan.obstacle = described.as_ref().err().map(ToString::to_string);
         // A migration adopts the topics that the operator has prepared.
         if let (Some(refusal), FlowPurpose::Mirror) = (&topic.refusal, pair.rules.purpose) {
             plan.obstacle.get_or_insert_with(|| refusal.to_string());
         }
         planned.push(plan);
-        if pair.rules.purpose == FlowPurpose::Migration {
+        if configs::is_successor(&pair.rules) {
             new.configs
                 .extend(configs::inherited_under_policy(entries, &pair.rules));
         }
@@ -73,7 +76,8 @@ pub async fn plan(pair: &ClusterPair) -> Result<Vec<PlannedTopic>> {
         topic
             .configs
             .retain(|key, _| !topic.refused_keys.contains(key));
-        if topic.refused_keys.is_empty() {
+        let decides_retention = |key: &String| retention::KEYS.contains(&key.as_str());
+        if topic.refused_keys.is_empty() || topic.refused_keys.iter().any(decides_retention) {
             topic.obstacle = Some(error.to_string());
         }
     }
@@ -113,6 +117,7 @@ impl PlannedTopic {
             replication_factor: existing.or(new.replication_factor).unwrap_or(-1),
             configs: new.configs.clone(),
             refused_keys: Vec::new(),
+            omitted_keys: Vec::new(),
             obstacle: None,
         }
     }

@@ -30,6 +30,9 @@ pub(super) async fn run(flows: &MirrorFlowArgs, context: &CommandContext) -> Res
             Err(error) => (None, vec![format!("schemas cannot be copied: {error}")]),
         };
         obstacles.extend(plan.obstacles);
+        for remark in &plan.remarks {
+            context.remark(&format!("note: {}: {remark}", flow.name()));
+        }
         super::print_warnings(&plan.warnings);
         is_possible &=
             obstacles.is_empty() && plan.topics.iter().all(|topic| topic.obstacle.is_none());
@@ -40,6 +43,7 @@ pub(super) async fn run(flows: &MirrorFlowArgs, context: &CommandContext) -> Res
             .with("ACLs", "acls", fact(plan.acl_count));
         let facts = with_schemas(facts, schemas);
         let (json, shown) = with_reasons(facts, "obstacle", "obstacles", &obstacles)
+            .json_only("remarks", fact(&plan.remarks))
             .json_only("topics", fact(rows.objects(&plan.topics)))
             .into_parts();
         all.push(json);

@@ -76,7 +76,7 @@ impl MigrationClusters {
     }
 
     fn is_open(&self, topic: &str) -> bool {
-        !["0", "78"].contains(&&*self.source.topic_config(topic, "max.message.bytes"))
+        !["1", "78"].contains(&&*self.source.topic_config(topic, "max.message.bytes"))
     }
 }
 

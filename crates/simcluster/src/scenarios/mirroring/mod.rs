@@ -3,9 +3,11 @@
 mod copying;
 mod failover;
 mod migration;
+mod other_product;
 mod reports;
 mod same_offsets;
 mod share_groups;
+mod sources;
 mod steps;
 
 use super::ScriptedScenario;
@@ -18,6 +20,7 @@ pub(super) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         same_offsets::ALL,
         reports::ALL,
         share_groups::ALL,
+        sources::ALL,
     ]
     .into_iter()
     .flatten()
