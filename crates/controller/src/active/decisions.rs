@@ -121,7 +121,7 @@ impl ControllerEngine {
                 broker,
                 epoch,
                 reply,
-            } => on_allocate_producer_ids(batch, broker, epoch, reply),
+            } => on_allocate_producer_ids(batch, &mut self.random, broker, epoch, reply),
             ControllerEvent::RecordLogout { logout, reply } => {
                 self.on_logout(batch, logout, now, reply);
             }
@@ -585,11 +585,12 @@ fn on_assign_directories(
 
 fn on_allocate_producer_ids(
     batch: &mut DecisionBatch,
+    random: &mut dyn rand::Rng,
     broker: NodeId,
     epoch: BrokerEpoch,
     reply: ControllerReplySender<ProducerIdBlock>,
 ) {
-    let decision = match decide::allocate_producer_ids(batch.image(), broker, epoch) {
+    let decision = match decide::allocate_producer_ids(batch.image(), random, broker, epoch) {
         Ok(decision) => decision,
         Err(refusal) => return batch.refuse_at_commit(reply, heartbeat_refused(&refusal)),
     };

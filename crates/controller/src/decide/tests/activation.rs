@@ -1,4 +1,4 @@
-use metadata::{ConfigResourceType, MetadataImage, feature};
+use metadata::{ConfigResourceType, MetadataImage, feature, v1};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use security::sasl::Hash;
@@ -145,20 +145,56 @@ fn producer_ids_are_given_out_once() {
     let mut allocate = |broker| {
         let broker = NodeId(broker);
         let epoch = cluster.epoch(broker);
-        let decision = allocate_producer_ids(&cluster.image, broker, epoch).expect("registered");
+        let decision = allocate_producer_ids(&cluster.image, &mut cluster.random, broker, epoch);
+        let decision = decision.expect("registered");
         cluster.commit(&decision.records);
         (decision.response.first, decision.response.count)
     };
     let blocks = [allocate(1), allocate(2), allocate(1)];
-    let first = |n: i64| (ProducerId(n * i64::from(BLOCK_LEN)), BLOCK_LEN);
+    let ProducerId(base) = blocks[0].0;
+    let first = |n: i64| (ProducerId(base + n * i64::from(BLOCK_LEN)), BLOCK_LEN);
     assert_eq!(blocks, [first(0), first(1), first(2)]);
-    assert_eq!(cluster.image.next_producer_id(), 3000);
+    assert_eq!(cluster.image.next_producer_id(), base + 3000);
+}
+
+#[test]
+fn clusters_with_the_same_history_give_out_different_producer_ids() {
+    let restored = 1_800_000_000_000_000;
+    for next_producer_id in [0, 5000, restored] {
+        let mut cluster = Cluster::of(1);
+        if next_producer_id > 0 {
+            let earlier = v1::ProducerIdBlock {
+                next_producer_id,
+                ..v1::ProducerIdBlock::default()
+            };
+            cluster.commit(&[earlier.into()]);
+        }
+        let (broker, epoch) = (NodeId(1), cluster.epoch(NodeId(1)));
+        let firsts = [1, 2].map(|seed| {
+            let random = &mut StdRng::from_seed([seed; 32]);
+            let decision = allocate_producer_ids(&cluster.image, random, broker, epoch);
+            decision.expect("registered").response.first.0
+        });
+        if next_producer_id == restored {
+            assert_eq!(firsts, [restored; 2]);
+        } else {
+            assert!(firsts[0].abs_diff(firsts[1]) > 1 << 32, "{firsts:?}");
+            assert!(firsts.iter().all(|id| (1 << 40..restored).contains(id)));
+        }
+    }
 }
 
 #[test]
 fn producer_ids_are_for_registered_brokers() {
     let cluster = Cluster::of(1);
-    let ask = |id, epoch| allocate_producer_ids(&cluster.image, NodeId(id), BrokerEpoch(epoch));
+    let ask = |id, epoch| {
+        allocate_producer_ids(
+            &cluster.image,
+            &mut random(),
+            NodeId(id),
+            BrokerEpoch(epoch),
+        )
+    };
     assert_eq!(
         ask(7, 1),
         Err(BrokerHeartbeatError::NotRegistered(NodeId(7)))

@@ -223,7 +223,7 @@ impl Cluster {
             }
             AnyRequest::ProducerIds { broker } => {
                 let (broker, epoch) = epoch(*broker);
-                allocate_producer_ids(image, broker, epoch).map_or(vec![], |d| d.records)
+                allocate_producer_ids(image, random, broker, epoch).map_or(vec![], |d| d.records)
             }
             AnyRequest::Isr {
                 name,
