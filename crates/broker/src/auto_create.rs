@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use config::MIRROR_SOURCE_CONFIG;
+use metadata::{ConfigResourceType, MetadataImage};
 use parking_lot::Mutex;
 use protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
@@ -24,6 +26,10 @@ const TOPICS_MAX: usize = 1_000;
 /// How long the reason for a refused creation is remembered.
 const REFUSAL_LIFETIME: Duration = Duration::from_secs(10);
 
+/// How long the name of a deleted mirror topic is kept for its next copy. The topic's consumers would otherwise create a
+/// writable topic, to which no mirror writes.
+const RESERVATION_LIFETIME: Duration = Duration::from_mins(1);
+
 /// The topics whose creation is in flight. Dropping this stops waiting for the controller, but cancels no creation.
 #[derive(Debug)]
 pub(crate) struct AutoTopicCreationManager {
@@ -31,6 +37,8 @@ pub(crate) struct AutoTopicCreationManager {
     under_way: Mutex<UnderWay>,
     /// By topic: the reason for a recent refusal, and the monotonic time at which it is forgotten.
     refusals: Mutex<BTreeMap<Str, (Str, Duration)>>,
+    /// The names of deleted mirror topics, with the monotonic time until which they are not auto-created.
+    reservations: Mutex<BTreeMap<Arc<str>, Duration>>,
 }
 
 #[derive(Debug, Default)]
@@ -45,7 +53,24 @@ impl AutoTopicCreationManager {
             core: Arc::clone(core),
             under_way: Mutex::default(),
             refusals: Mutex::default(),
+            reservations: Mutex::default(),
         }
+    }
+
+    /// Reserves the names of the mirror topics among these. Called before the image without them is published.
+    pub(crate) fn on_deleted<'a>(&self, names: impl Iterator<Item = &'a Arc<str>>) {
+        let (image, now) = (self.core.image(), self.core.clock.monotonic());
+        let names = names.filter(|name| is_mirror_topic(&image, name));
+        let mut reservations = self.reservations.lock();
+        reservations.retain(|_, until| now < *until);
+        reservations.extend(names.map(|name| (Arc::clone(name), now + RESERVATION_LIFETIME)));
+    }
+
+    /// Clients can learn of a deletion while the published image still has the topic.
+    fn is_reserved(&self, name: &str) -> bool {
+        is_mirror_topic(&self.core.image(), name)
+            || (self.reservations.lock().get(name))
+                .is_some_and(|until| self.core.clock.monotonic() < *until)
     }
 
     /// Marks the names as in flight, and returns those that were not in flight before.
@@ -101,16 +126,22 @@ impl AutoTopicCreationManager {
     }
 }
 
+fn is_mirror_topic(image: &MetadataImage, name: &str) -> bool {
+    let link = image.config(ConfigResourceType::Topic, name, MIRROR_SOURCE_CONFIG);
+    link.is_some()
+}
+
 /// The version of the `CreateTopics` requests.
 pub(crate) const VERSION: i16 = 7;
 
-/// Starts creating those topics that are not in flight yet. `signed` adds the principal to the request.
+/// Starts creating those topics that are neither reserved nor in flight. `signed` adds the principal to the request.
 pub(crate) fn begin(
     state: &Arc<AutoTopicCreationManager>,
-    names: Vec<Str>,
+    mut names: Vec<Str>,
     creatable: impl Fn(&Str) -> CreatableTopic,
     signed: impl FnOnce(Bytes) -> ForwardRequest,
 ) {
+    names.retain(|name| !state.is_reserved(name));
     if names.is_empty() {
         return;
     }

@@ -55,6 +55,8 @@ impl BrokerState {
             .topics
             .iter()
             .filter(|(_, topic)| topic.change == ChangeKind::Removed);
+        self.auto_create
+            .on_deleted(removed.clone().map(|(_, topic)| &topic.name));
         let (renewed, removed): (Vec<_>, Vec<_>) =
             removed.partition(|(_, topic)| image.topic(&topic.name).is_some());
         let mut touched = ChangedPartitions::default();
