@@ -33,14 +33,18 @@ impl RegistryMerge {
         let versions = || source.subjects.values().flat_map(BTreeMap::values);
         let mut missing: Vec<&SchemaVersion> = versions().filter(|own| !has(target, own)).collect();
         let missing_count = missing.len();
-        let conflicts = conflicts(&missing, target);
+        let mut conflicts = conflicts(&missing, target);
+        conflicts.extend(alias_conflicts(source, target, &conflicts));
         missing.retain(|version| !conflicts.contains_key(&*version.subject));
         // In the order of registration, so that a schema follows those that it references.
         missing.sort_by_key(|version| version.id);
         let mut records = new_contexts(&missing, target);
         records.extend(missing.iter().map(|new| new.record(new.is_deleted)));
         for (name, config) in &source.configs {
-            let is_merged = source.subjects.contains_key(&**name) && !conflicts.contains_key(name);
+            // A subject without versions, such as an alias, must not reconfigure one that only the target uses.
+            let is_merged = subject::is_subject_name(name)
+                && !conflicts.contains_key(name)
+                && !is_only_in_target(name, source, target);
             if is_merged && !target.configs.contains_key(name) {
                 let mut value = json!(config);
                 value["subject"] = json!(name);
@@ -93,6 +97,31 @@ fn conflicts(missing: &[&SchemaVersion], target: &RegistryState) -> BTreeMap<Str
             return conflicts;
         }
     }
+}
+
+fn is_only_in_target(name: &str, source: &RegistryState, target: &RegistryState) -> bool {
+    target.subjects.contains_key(name) && !source.subjects.contains_key(name)
+}
+
+/// The aliases that would resolve to other schemas in the target, each with the reason.
+fn alias_conflicts(
+    source: &RegistryState,
+    target: &RegistryState,
+    conflicts: &BTreeMap<String, String>,
+) -> Vec<(String, String)> {
+    let aliases = source.configs.iter().filter_map(|(name, config)| {
+        let alias = config.alias.as_deref().filter(|alias| !alias.is_empty())?;
+        let meant = subject::qualify(alias, subject::split(name).0);
+        let reason = if conflicts.contains_key(&meant) {
+            format!("it is an alias of {meant}")
+        } else if is_only_in_target(name, source, target) {
+            format!("it is an alias of {meant} in the source, and has versions in the target")
+        } else {
+            return None;
+        };
+        Some((name.clone(), reason))
+    });
+    aliases.collect()
 }
 
 /// Why adding the version would change the meaning of an ID or of a version in the target.

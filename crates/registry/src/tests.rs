@@ -503,6 +503,31 @@ fn a_merge_leaves_out_conflicting_subjects_and_those_that_reference_them() {
 }
 
 #[test]
+fn a_merge_copies_the_configs_of_subjects_without_versions_unless_they_mean_something_else() {
+    let (mut source, mut target) = (Bench::default(), Bench::default());
+    source.register("colliding", avro("a"));
+    source.register("orders", avro("b"));
+    target.register("taken", avro("own"));
+    for (name, alias) in [
+        ("sales", "orders"),
+        ("taken", "orders"),
+        ("misled", "colliding"),
+    ] {
+        source.ask(&format!("PUT /config/{name}"), json!({ "alias": alias }));
+    }
+    source.ask("PUT /config/planned", json!({ "compatibility": "FULL" }));
+    let own = target.get("GET /subjects/taken/versions/1");
+
+    let conflicts = merge(&source, &mut target).conflicts;
+    let names = Vec::from_iter(conflicts.into_keys());
+    assert_eq!(names, ["colliding", "misled", "taken"]);
+    for line in ["GET /subjects/sales/versions/1", "GET /config/planned"] {
+        assert_eq!(target.get(line), source.get(line), "{line}");
+    }
+    assert_eq!(target.get("GET /subjects/taken/versions/1"), own);
+}
+
+#[test]
 fn patterns_that_cannot_be_checked_are_rejected_or_reported() {
     let json_schema = |pattern: &str| json!({ "schemaType": "JSON", "schema": json!({ "pattern": pattern }).to_string() });
     let xml_schema = |pattern: &str| {
