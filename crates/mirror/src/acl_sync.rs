@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use crate::acls::{self, AclPlan};
 use crate::flow_state::FlowState;
-use crate::journal::{self, StateTopicWriter};
+use crate::journal::{self, HistoryRetention, StateTopicWriter};
 use crate::{ClusterPair, Error, Result, formats, mirror_topic};
 
 /// A failed round is retried this soon, so that it does not stay in the status for a whole interval.
@@ -25,14 +25,7 @@ pub(crate) async fn watch(
     every: Duration,
     has_run_before: bool,
 ) {
-    let mut sync = AclSync {
-        pair,
-        flow_state,
-        copied: None,
-        has_run_before,
-        has_list: false,
-        last_warning: None,
-    };
+    let mut sync = AclSync::new(pair, flow_state, has_run_before);
     loop {
         let outcome = Box::pin(sync.round()).await;
         let outcome = sync.flow_state.on_outcome("ACLs", outcome);
@@ -40,11 +33,47 @@ pub(crate) async fn watch(
     }
 }
 
+/// One round of [`watch`], if the flow syncs ACLs.
+pub(crate) async fn sync_once(pair: &ClusterPair, flow_state: &Arc<FlowState>) -> Result<()> {
+    if pair.rules.sync_acls.is_none() {
+        return Ok(());
+    }
+    Box::pin(AclSync::new(pair.clone(), Arc::clone(flow_state), false).round()).await
+}
+
+/// Lists the originals of the ACLs that `former` has copied for these topics as copies of the flow `back`. That flow then
+/// also deletes those that were revoked before it began.
+pub(crate) async fn reverse(
+    former: &ClusterPair,
+    back: &ClusterPair,
+    topics: &BTreeSet<String>,
+) -> Result<()> {
+    if former.rules.sync_acls.and(back.rules.sync_acls).is_none() {
+        return Ok(());
+    }
+    let Some(listing) = acls::list(&former.source).await? else {
+        return Ok(());
+    };
+    let originals = BTreeSet::from_iter(listing.acls);
+    let copied = read_list(former).await?.unwrap_or_default();
+    let literal = originals
+        .iter()
+        .filter(|acl| topics.contains(&*acl.name) && copied.contains(&key(former, acl)));
+    let implied = acls::implied(&originals, topics);
+    let allowing = implied
+        .iter()
+        .filter(|acl| acl.permission == Permission::Allow && !originals.contains(acl));
+    let keys = Vec::from_iter(literal.chain(allowing).map(|acl| key(back, acl)));
+    write_list(back, &keys, true).await
+}
+
 struct AclSync {
     pair: ClusterPair,
     flow_state: Arc<FlowState>,
     /// The keys of the copied ACLs in the position topic; `None` until they are read.
     copied: Option<BTreeSet<Bytes>>,
+    /// The copies of the last round.
+    copies: BTreeSet<String>,
     has_run_before: bool,
     /// Whether the position topic lists the copied ACLs. MirrorMaker 2 and older mirrors write no such list.
     has_list: bool,
@@ -52,6 +81,18 @@ struct AclSync {
 }
 
 impl AclSync {
+    const fn new(pair: ClusterPair, flow_state: Arc<FlowState>, has_run_before: bool) -> Self {
+        Self {
+            pair,
+            flow_state,
+            copied: None,
+            copies: BTreeSet::new(),
+            has_run_before,
+            has_list: false,
+            last_warning: None,
+        }
+    }
+
     async fn round(&mut self) -> Result<()> {
         let Some(plan) = acls::plan(&self.pair).await? else {
             return Ok(());
@@ -62,14 +103,19 @@ impl AclSync {
                 self.flow_state.warn(warning.clone());
             }
         }
-        let copied = match self.copied.take() {
-            Some(copied) => copied,
-            None => self.read_copied().await?,
-        };
+        // Promotions and reversals write to the list too.
+        if self.pair.rules.preserves_offsets && self.copies != plan.copies {
+            (self.copied, self.copies) = (None, plan.copies.clone());
+        }
+        if self.copied.is_none() {
+            self.copied = read_list(&self.pair).await?;
+            self.has_list = self.copied.is_some();
+        }
+        let copied = self.copied.take().unwrap_or_default();
         self.copied = Some(self.apply(&plan, copied).await?);
         if !self.has_list {
-            self.write(&[formats::acl_list_key(&self.pair.source.alias)], false)
-                .await?;
+            let marker = formats::acl_list_key(&self.pair.source.alias);
+            write_list(&self.pair, &[marker], false).await?;
             self.has_list = true;
         }
         plan.obstacle.map(Error::State).map_or(Ok(()), Err)
@@ -77,31 +123,38 @@ impl AclSync {
 
     /// Returns the keys of the ACLs that are copied afterwards.
     async fn apply(&self, plan: &AclPlan, mut copied: BTreeSet<Bytes>) -> Result<BTreeSet<Bytes>> {
-        let target = &self.pair.target;
+        let (pair, target) = (&self.pair, &self.pair.target);
         if plan.wanted.is_empty() && copied.is_empty() {
             return Ok(copied);
         }
         let existing = acls::existing(target).await?;
+        let preserves_offsets = pair.rules.preserves_offsets;
+        // A reversed flow must not copy back the literal ACLs that a pattern has become, which would outlast the pattern.
+        let implied = if preserves_offsets {
+            acls::implied(&existing, &plan.copies)
+        } else {
+            BTreeSet::new()
+        };
+        let effective = &existing | &implied;
         // An existing DENY is never adopted, because it may be the operator's own protection.
         // A reversed flow finds the original ACLs, which have to follow the new source from now on.
-        let preserves_offsets = self.pair.rules.preserves_offsets;
         let adopts = preserves_offsets || (self.has_run_before && !self.has_list);
         let adopted = plan.wanted.iter().chain(&plan.withheld);
         let adopted = adopted
             .filter(|acl| adopts && acl.permission == Permission::Allow && existing.contains(acl));
-        let own = plan.wanted.difference(&existing).chain(adopted);
-        let new = own.map(|acl| self.key(acl));
+        let own = plan.wanted.difference(&effective).chain(adopted);
+        let new = own.map(|acl| key(pair, acl));
         let new = Vec::from_iter(new.filter(|key| !copied.contains(key)));
-        self.write(&new, true).await?;
+        write_list(pair, &new, true).await?;
         copied.extend(new);
-        let created = acls::create_missing(target, &plan.wanted, &existing).await;
+        let created = acls::create_missing(target, &plan.wanted, &effective).await;
         if let Ok(count @ 1..) = created {
             self.flow_state.notify(format!("ACLs created: {count}"));
         }
 
-        let unwanted = existing.difference(&plan.wanted);
-        let unwanted = unwanted.filter(|acl| copied.contains(&self.key(acl)));
-        let mut revoked = plan.revoked(&self.pair, unwanted.cloned().collect());
+        let unwanted = effective.difference(&plan.wanted);
+        let unwanted = unwanted.filter(|acl| copied.contains(&key(pair, acl)));
+        let mut revoked = plan.revoked(pair, unwanted.cloned().collect());
         if preserves_offsets {
             // A promoted topic keeps its ACLs when the source cleans up.
             let names = BTreeSet::from_iter(revoked.iter().map(|acl| acl.name.to_string()));
@@ -110,47 +163,68 @@ impl AclSync {
         }
         // A DENY stays until the one that replaces it exists.
         revoked.retain(|acl| created.is_ok() || acl.permission == Permission::Allow);
-        acls::delete(target, &revoked).await?;
-        if let count @ 1.. = revoked.len() {
-            self.flow_state.notify(format!("ACLs deleted: {count}"));
-        }
-        let remaining = existing.difference(&revoked).chain(&plan.wanted);
-        let remaining: BTreeSet<Bytes> = remaining.map(|acl| self.key(acl)).collect();
+        self.revoke(&revoked, &existing).await?;
+        // A reversal needs the keys of the ACLs that a promoted topic has lost, and its former source has not.
+        let originals = plan.in_source.iter().filter(|_| preserves_offsets);
+        let remaining = effective.difference(&revoked).chain(&plan.wanted);
+        let remaining = BTreeSet::from_iter(remaining.chain(originals).map(|acl| key(pair, acl)));
         let gone = Vec::from_iter(copied.extract_if(.., |key| !remaining.contains(key)));
-        self.write(&gone, false).await?;
+        write_list(pair, &gone, false).await?;
         created.map(|_count| copied)
     }
 
-    fn key(&self, acl: &Acl) -> Bytes {
-        formats::copied_acl_key(&self.pair.source.alias, acl)
-    }
-
-    async fn read_copied(&mut self) -> Result<BTreeSet<Bytes>> {
-        let (pair, mut copied) = (&self.pair, BTreeSet::new());
-        let on_item = |item| {
-            let (key, value) = journal::parts(&item);
-            if formats::is_copied_acl_key(key, &pair.source.alias) {
-                self.has_list = true;
-                if formats::is_flag_set(value) {
-                    copied.insert(Bytes::copy_from_slice(key));
-                } else {
-                    copied.remove(key);
-                }
-            }
-        };
-        journal::read(&pair.target, &pair.rules.own_topics.positions, on_item).await?;
-        Ok(copied)
-    }
-
-    async fn write(&self, keys: &[Bytes], is_copied: bool) -> Result<()> {
-        if keys.is_empty() {
-            return Ok(());
+    /// A pattern also applies to other topics, so only the operator can delete it.
+    async fn revoke(&self, revoked: &BTreeSet<Acl>, existing: &BTreeSet<Acl>) -> Result<()> {
+        let (source, target) = (&self.pair.source, &self.pair.target);
+        let literal = revoked & existing;
+        acls::delete(target, &literal).await?;
+        if let count @ 1.. = literal.len() {
+            self.flow_state.notify(format!("ACLs deleted: {count}"));
         }
-        let records = keys
-            .iter()
-            .map(|key| (key.clone(), formats::flag(is_copied)));
-        let topic = &self.pair.rules.own_topics.positions;
-        let writer = StateTopicWriter::new(&self.pair.target, topic)?;
-        writer.write(records.collect()).await
+        for acl in revoked.difference(existing) {
+            let text = format!(
+                "it is deleted in {}, but a prefixed or wildcard ACL still has its effect in {}; delete that too",
+                source.alias, target.alias
+            );
+            self.flow_state
+                .report_incident(format!("ACL `{acl}`"), &text);
+        }
+        Ok(())
     }
+}
+
+fn key(pair: &ClusterPair, acl: &Acl) -> Bytes {
+    formats::copied_acl_key(&pair.source.alias, acl)
+}
+
+/// The keys of the copied ACLs. `None` if the position topic has no list.
+async fn read_list(pair: &ClusterPair) -> Result<Option<BTreeSet<Bytes>>> {
+    let mut list = None::<BTreeSet<Bytes>>;
+    let on_item = |item| {
+        let (key, value) = journal::parts(&item);
+        if formats::is_copied_acl_key(key, &pair.source.alias) {
+            let copied = list.get_or_insert_default();
+            if formats::is_flag_set(value) {
+                copied.insert(Bytes::copy_from_slice(key));
+            } else {
+                copied.remove(key);
+            }
+        }
+    };
+    journal::read(&pair.target, &pair.rules.own_topics.positions, on_item).await?;
+    Ok(list)
+}
+
+async fn write_list(pair: &ClusterPair, keys: &[Bytes], is_copied: bool) -> Result<()> {
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let (target, own) = (&pair.target, &pair.rules.own_topics);
+    let (topic, factor) = (&own.positions, own.positions_factor);
+    journal::ensure(target, topic, factor, HistoryRetention::Short).await?;
+    let records = keys
+        .iter()
+        .map(|key| (key.clone(), formats::flag(is_copied)));
+    let writer = StateTopicWriter::new(target, topic)?;
+    writer.write(records.collect()).await
 }

@@ -31,9 +31,9 @@ pub(crate) struct AclPlan {
     pub(crate) withheld: BTreeSet<Acl>,
     pub(crate) obstacle: Option<String>,
     pub(crate) warning: Option<String>,
-    in_source: Vec<Acl>,
+    pub(crate) in_source: Vec<Acl>,
     /// The names of the copies whose originals exist and are selected.
-    copies: BTreeSet<String>,
+    pub(crate) copies: BTreeSet<String>,
 }
 
 impl AclPlan {
@@ -169,6 +169,16 @@ fn for_copies(acl: &Acl, names: &[(&str, &str)], are_mirror_topics: bool) -> Vec
             ..acl.clone()
         });
     copies.collect()
+}
+
+/// The literal ACLs on these topics that prefixed and wildcard ACLs already have the effect of.
+pub(crate) fn implied(acls: &BTreeSet<Acl>, topics: &BTreeSet<String>) -> BTreeSet<Acl> {
+    let names = Vec::from_iter(topics.iter().map(|name| (&**name, &**name)));
+    let patterns = acls
+        .iter()
+        .filter(|acl| acl.pattern == PatternKind::Prefixed || &*acl.name == "*");
+    let literals = patterns.flat_map(|acl| for_copies(acl, &names, true));
+    literals.collect()
 }
 
 /// Creates the rules that the cluster lacks, those that deny first. Returns their number.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use client::metadata::Topic;
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use types::{Offset, TopicPartition};
 
@@ -14,6 +15,7 @@ use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
 use crate::failover_watch::FailoverWatch;
 use crate::formats::{CopyPosition, OffsetSync};
 use crate::pair::is_same_topic;
+use crate::schema_hold::SchemaHold;
 use crate::{Error, Result};
 
 /// Elections take less than this. A partition or a task that fails for longer appears in the status and the metrics.
@@ -44,6 +46,7 @@ pub type FlowNoticeListener = Arc<dyn Fn(FlowNotice) + Send + Sync>;
 /// The state of one flow. The locks are held for map operations only.
 pub(crate) struct FlowState {
     pub(crate) failover: FailoverWatch,
+    pub(crate) schema_hold: watch::Sender<SchemaHold>,
     listener: FlowNoticeListener,
     copy_states: Mutex<BTreeMap<TopicPartition, PartitionCopyState>>,
     /// The tasks whose last attempt failed, by subject.
@@ -205,6 +208,7 @@ impl FlowState {
     pub(crate) fn new(listener: FlowNoticeListener) -> Self {
         Self {
             failover: FailoverWatch::default(),
+            schema_hold: watch::Sender::default(),
             listener,
             copy_states: Mutex::default(),
             incidents: Mutex::default(),

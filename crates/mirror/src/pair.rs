@@ -8,6 +8,7 @@ use client::metadata::{Cluster, Partition, Topic};
 use client::{Admin, Client, IsolationLevel, OffsetSpec};
 use types::{ErrorCode, Offset, TopicPartition};
 
+use crate::promotion_record::PromotionReader;
 use crate::settings::{FlowConfig, FlowPolicy, MirrorClusterConfig};
 use crate::{Error, Result};
 
@@ -196,6 +197,7 @@ pub struct ClusterPair {
     pub(crate) source: AliasedCluster,
     pub(crate) target: AliasedCluster,
     pub(crate) rules: Arc<FlowPolicy>,
+    pub(crate) promotions: Arc<PromotionReader>,
 }
 
 impl ClusterPair {
@@ -218,6 +220,7 @@ impl ClusterPair {
             source,
             target,
             rules,
+            promotions: Arc::default(),
         }
     }
 

@@ -21,6 +21,7 @@ use crate::flow_state::FlowState;
 use crate::formats::MirrorStateRecord;
 use crate::journal::StateTopicWriter;
 use crate::range_reader::LogRangeReader;
+use crate::schema_hold::SchemaHold;
 use crate::{AliasedCluster, ClusterPair, Error, Result, topics};
 
 /// The name of this task in warnings and in the status.
@@ -144,6 +145,14 @@ async fn create_topic(target: &AliasedCluster, validates_only: bool) -> Result<(
     errors.remove(TOPIC).map_or(Ok(()), Err)
 }
 
+/// Replaces the topics that wait for their schemas. A translating flow copies all records regardless, like MirrorMaker 2.
+pub(crate) fn hold(pair: &ClusterPair, flow_state: &FlowState, next: SchemaHold) {
+    if pair.rules.preserves_offsets {
+        let sender = &flow_state.schema_hold;
+        sender.send_if_modified(|known| std::mem::replace(known, next) != *known);
+    }
+}
+
 /// Keeps the target's registry up to date for as long as it is polled.
 pub(crate) async fn watch(pair: &ClusterPair, flow_state: &FlowState) -> Infallible {
     loop {
@@ -158,7 +167,7 @@ async fn follow(pair: &ClusterPair, flow_state: &FlowState) -> Result<Infallible
     // A long poll would delay the other fetches of a shared client.
     let source_side = pair.source.again().await?;
     let (mut source, mut target) = (RegistryReader::default(), RegistryReader::default());
-    let mut conflict = None;
+    let (mut conflict, mut is_compared) = (None, false);
     loop {
         let topic = match source_side.topic(TOPIC).await {
             Ok(topic) => topic.ok_or(DISCOVERY_INTERVAL),
@@ -170,6 +179,8 @@ async fn follow(pair: &ClusterPair, flow_state: &FlowState) -> Result<Infallible
         let topic = match topic {
             Ok(topic) => topic,
             Err(pause) => {
+                hold(pair, flow_state, SchemaHold::default());
+                is_compared = false;
                 flow_state.on_outcome(TASK, Ok(()));
                 sleep(pause).await;
                 continue;
@@ -178,7 +189,8 @@ async fn follow(pair: &ClusterPair, flow_state: &FlowState) -> Result<Infallible
         let mut has_changed = source.catch_up(&source_side, &topic, drop).await?;
         let target_topic = ensure_topic(&pair.target).await?;
         has_changed |= target.catch_up(&pair.target, &target_topic, drop).await?;
-        if has_changed {
+        if has_changed || !is_compared {
+            is_compared = true;
             let mut merge = RegistryMerge::new(&source.state, &target.state);
             if !merge.records.is_empty() {
                 let count = merge.records.len();
@@ -186,6 +198,7 @@ async fn follow(pair: &ClusterPair, flow_state: &FlowState) -> Result<Infallible
                 flow_state.notify(format!("{TASK}: wrote {count} records to {TOPIC}"));
                 merge = RegistryMerge::new(&source.state, &target.state);
             }
+            hold(pair, flow_state, SchemaHold::of(&merge.conflicts));
             conflict = SchemaComparison::of(merge).conflict_summary();
         }
         let outcome = conflict.clone().map(Error::State).map_or(Ok(()), Err);

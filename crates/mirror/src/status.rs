@@ -332,7 +332,7 @@ pub(crate) fn runner_among(listed: &[ListedGroup], group_id: &str) -> Option<Flo
 type StatusRecord = (BTreeMap<String, String>, TimestampMs);
 
 /// `None` if the last mirror stopped cleanly, or is of a version that writes no such record.
-async fn read_status_record(
+pub(crate) async fn read_status_record(
     flow: &FlowConfig,
     target: &AliasedCluster,
 ) -> Result<Option<StatusRecord>> {

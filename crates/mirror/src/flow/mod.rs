@@ -3,6 +3,7 @@
 mod checkpoints;
 mod leader_election;
 mod monitor;
+mod schema_gate;
 mod status_writer;
 mod tasks;
 
@@ -16,6 +17,7 @@ use types::{Clock as _, SystemClock};
 
 use crate::flow_state::{FLOW_SUBJECT, FlowState};
 use crate::journal::{self, HistoryRetention, StateTopicWriter};
+use crate::schema_hold::SchemaHold;
 use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::FlowConfig;
 use crate::settings::names::HEARTBEATS;
@@ -121,6 +123,9 @@ impl Turn {
             while let Err(error) = flow_state.failover.require_none(&pair).await {
                 log.on_outcome::<()>(FLOW_SUBJECT, Err(error));
                 sleep(PAUSE).await;
+            }
+            if flow.syncs_schemas {
+                schema_sync::hold(&pair, &flow_state, SchemaHold::until_compared());
             }
             let work = self
                 .work

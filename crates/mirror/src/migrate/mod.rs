@@ -125,6 +125,7 @@ impl ClusterMigration {
             rules: Arc::new(rules(&alias, topics, groups)),
             source: AliasedCluster::new(&alias, source),
             target: AliasedCluster::new("raudal", target),
+            promotions: Arc::default(),
         };
         if Box::pin(can_preserve_offsets(&pair)).await? {
             let rules = Arc::make_mut(&mut pair.rules);

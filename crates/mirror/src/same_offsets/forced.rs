@@ -203,7 +203,7 @@ async fn move_groups(
 }
 
 /// The topics with their links, which those that are promoted already lack.
-async fn select(
+pub(super) async fn select(
     flow: &FlowConfig,
     target: &AliasedCluster,
     names: &[String],
@@ -230,12 +230,14 @@ async fn select(
     // The target may also have mirror topics of other flows, and a new copy has no position yet.
     let own_links = own.iter().filter_map(|name| links.get(*name)?.as_ref());
     let source_ids = BTreeSet::from_iter(own_links.map(|link| link.cluster_id.clone()));
+    // A partition that is stalled from the start has a position without a topic ID.
+    let has_not_started = (positions.values()).all(|it| it.offset < 0 && it.target_id.is_none());
     let named = BTreeSet::from_iter(names);
     links.retain(|name, link| {
         let is_named = named.contains(name);
         let is_own = match link {
             Some(link) if link.state == LinkState::Frozen => is_named,
-            Some(_) if source_ids.is_empty() => is_named || positions.is_empty(),
+            Some(_) if source_ids.is_empty() => is_named || has_not_started,
             Some(link) => source_ids.contains(&link.cluster_id),
             None => {
                 (records.get(name)).is_some_and(|record| is_current(name, Some(&record.target_id)))
@@ -334,6 +336,7 @@ async fn append_gaps(
         source_id: link.topic_id.to_string(),
         target_id: topic_id.to_string(),
         gaps: gaps.collect(),
+        is_left_open: false,
     };
     record::write(flow, target, std::iter::once((name, Some(&record)))).await?;
     let appending = stream::iter(ends.iter().zip(&record.gaps)).map(|((endpoint, end), gap)| {

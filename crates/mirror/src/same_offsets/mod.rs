@@ -9,6 +9,7 @@
 //! ```
 
 mod forced;
+mod forced_losses;
 mod moved_groups;
 mod planned;
 mod record;
@@ -24,6 +25,7 @@ use crate::settings::FlowConfig;
 use crate::topics::{self, TopicToCopy};
 use crate::{ClusterPair, Error, Result};
 pub use forced::{DEFAULT_GAP, promote_by_force};
+pub use forced_losses::forced_losses;
 pub use planned::promote;
 pub use resync::resync;
 pub use reverse::{ReversedTopic, UncopiedRecords, reverse};

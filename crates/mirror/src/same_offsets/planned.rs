@@ -318,6 +318,7 @@ impl PromotionRun<'_> {
                     .map(|copy| copy.id.to_string())
                     .unwrap_or_default(),
                 gaps: ends.map(|end| *end..*end).collect(),
+                is_left_open: false,
             };
             records.insert(topic.remote.clone(), record);
             links.insert(

@@ -1,17 +1,21 @@
 //! Replaces the copies that cannot be continued.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use types::ErrorCode;
 
-use super::{list_named, require_preserving};
+use super::{list_named, require_preserving, retry};
+use crate::flow_state::FlowState;
 use crate::mirror_topic::{self, LinkState};
 use crate::settings::FlowConfig;
 use crate::topics::{self, handed_over};
-use crate::{AliasedCluster, ClusterPair, Error, Result};
+use crate::{ClusterPair, Error, FlowNotice, Result};
 
-/// Deletes these mirror topics with their groups' offsets, so that the flow copies them again.
+/// Replaces these mirror topics with empty ones, so that the flow copies them again. Their groups lose their offsets.
 ///
 /// # Errors
-/// A topic is not an ordinary mirror topic of a source that has it, or cannot be deleted.
+/// A topic is not an ordinary mirror topic of a source that has it, or cannot be replaced.
 pub async fn resync(flow: &FlowConfig, topics: &[String], is_dry_run: bool) -> Result<()> {
     require_preserving(flow)?;
     let pair = &ClusterPair::connect(flow).await?;
@@ -35,12 +39,40 @@ pub async fn resync(flow: &FlowConfig, topics: &[String], is_dry_run: bool) -> R
     if is_dry_run {
         return Ok(());
     }
-    delete(&pair.target, &Vec::from_iter(links.into_keys())).await
+    Box::pin(replace(pair, &Vec::from_iter(links.into_keys()))).await
 }
 
-/// Deletes the topics that still exist.
-pub(super) async fn delete(side: &AliasedCluster, names: &[String]) -> Result<()> {
-    let mut errors = topics::delete(side, names).await?.into_iter();
+/// Deletes copies, and creates them again. Brokers keep clients from auto-creating their names only for a minute, and no
+/// mirror may be running.
+pub(super) async fn replace(pair: &ClusterPair, names: &[String]) -> Result<()> {
+    if names.is_empty() {
+        return Ok(());
+    }
+    let (target, former) = (&pair.target, list_named(pair, names).await?);
+    let former = BTreeSet::from_iter(former.iter().filter_map(|it| Some(it.target.as_ref()?.id)));
+    let mut errors = topics::delete(target, names).await?.into_iter();
     let error = errors.find(|error| error.code() != Some(ErrorCode::UnknownTopicOrPartition));
-    error.map_or(Ok(()), Err)
+    error.map_or(Ok(()), Err)?;
+    let (alias, timeout) = (&target.alias, target.client().config().api_timeout);
+    let flow_state = FlowState::new(Arc::new(drop::<FlowNotice>));
+    let creating = retry(timeout, &drop::<String>, async || {
+        let mut listed = list_named(pair, names).await?;
+        for topic in &mut listed {
+            // The broker that lists it may not know of the deletion yet.
+            topic.target.take_if(|copy| former.contains(&copy.id));
+        }
+        let routes = topics::prepare(pair, &flow_state, &listed, None).await?;
+        for (topic, route) in listed.iter().zip(routes) {
+            if route?.is_refused {
+                let name = &topic.remote;
+                return Err(Error::State(format!("another client has created {name}")));
+            }
+        }
+        Ok(())
+    });
+    creating.await.map_err(|error| {
+        Error::State(format!(
+            "the copies are deleted in {alias}, but not created again: {error}"
+        ))
+    })
 }

@@ -13,7 +13,7 @@ use crate::pair::PartitionEndpoint;
 use crate::range_reader::LogRangeReader;
 use crate::settings::FlowConfig;
 use crate::topics::{self, configs};
-use crate::{ClusterPair, Error, Result};
+use crate::{ClusterPair, Error, Result, acl_sync};
 
 /// The result for one topic.
 #[derive(Clone, Debug, Default)]
@@ -91,8 +91,16 @@ pub async fn reverse(
              `kcli consume`, and add --recreate"
         )));
     }
-    for reversal in reversals.iter_mut().filter(|_| !options.is_dry_run) {
-        retry(timeout, progress, async || reversal.apply().await).await?;
+    if !options.is_dry_run {
+        let back = &ClusterPair::of(back, pair.target.clone(), pair.source.clone());
+        let names = reversals.iter().map(|it| it.result.name.clone()).collect();
+        retry(timeout, progress, async || {
+            acl_sync::reverse(pair, back, &names).await
+        })
+        .await?;
+        for reversal in &mut reversals {
+            retry(timeout, progress, async || reversal.apply(back).await).await?;
+        }
     }
     Ok(reversals.into_iter().map(|it| it.result).collect())
 }
@@ -278,13 +286,13 @@ impl TopicReversal<'_> {
         self.result.recopy_reason.get_or_insert(why);
     }
 
-    async fn apply(&mut self) -> Result<()> {
+    async fn apply(&mut self, back: &ClusterPair) -> Result<()> {
         let (source, name) = (&self.pair.source, self.result.name.clone());
         if self.is_done {
             return Ok(());
         }
         if self.result.recopy_reason.is_some() {
-            return resync::delete(source, &[name]).await;
+            return Box::pin(resync::replace(back, &[name])).await;
         }
         let frozen = self.link.with_state(LinkState::Frozen);
         while let Some((endpoint, gap)) = self.gaps_to_append.last() {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use mirror::same_offsets::{
-    DEFAULT_GAP, PromoteOptions, PromotionOutcome, promote, promote_by_force,
+    DEFAULT_GAP, PromoteOptions, PromotionOutcome, forced_losses, promote, promote_by_force,
 };
 
 use super::file::MirrorFlowArgs;
@@ -82,6 +82,12 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
         &flow.source.alias,
         &flow.target.alias,
     );
+    if arguments.force {
+        let finding = Box::pin(forced_losses(flow, &options));
+        let losses = context.interrupt.run_until_cancelled(finding).await;
+        let interrupted = || CommandFailure::new(ExitReason::Interrupted, "nothing was promoted");
+        super::print_warnings(&losses.ok_or_else(interrupted)??);
+    }
     if !context.is_dry_run {
         let question = if arguments.force {
             format!("open {topics} in {target} without the records that only {source} has")

@@ -25,7 +25,7 @@ pub(crate) struct MirrorResyncArgs {
     topic: Vec<String>,
 }
 
-/// Deletes the copies, which the running mirror then creates again.
+/// Replaces the copies with empty ones, which the mirror then fills again.
 pub(super) async fn run(arguments: &MirrorResyncArgs, context: &CommandContext) -> Result {
     let settings = arguments.flows.read(context)?;
     let (flow, topics) = (arguments.flows.single(&settings)?, &arguments.topic);

@@ -2,6 +2,7 @@
 
 mod copying;
 mod failover;
+mod identity;
 mod migration;
 mod other_product;
 mod reports;
@@ -16,6 +17,7 @@ pub(super) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
     [
         copying::ALL,
         failover::ALL,
+        identity::ALL,
         migration::ALL,
         same_offsets::ALL,
         reports::ALL,
