@@ -71,7 +71,7 @@ impl MirrorSearch<'_> {
 
     async fn produce(&self, side: usize, topic: &TopicPlan) -> Result<Infallible> {
         let producer = Producer::new(
-            self.clusters[side].cluster.client().await?,
+            self.testbed.clusters[side].cluster.client().await?,
             producer_config(),
         )?;
         let origin = (side, side != self.active.get());
@@ -98,7 +98,7 @@ impl MirrorSearch<'_> {
         }
         let mut config = TransactionConfig::new(topic.name);
         config.timeout = TRANSACTION_TIMEOUT;
-        let client = self.clusters[side].cluster.client().await?;
+        let client = self.testbed.clusters[side].cluster.client().await?;
         let mut producer = TransactionalProducer::init(client, producer_config(), config).await?;
         let origin = (side, side != self.active.get());
         loop {
@@ -137,13 +137,13 @@ impl MirrorSearch<'_> {
         loop {
             sleep_ms(500..4000).await;
             let partition = TopicPartition::new(topic.name, random_range(0..topic.partition_count));
-            let log = self.clusters[side].read(&partition).await?;
+            let log = self.testbed.clusters[side].read(&partition).await?;
             let offsets = log.records.iter().map(|record| record.offset);
             let start = choose(&Vec::from_iter(offsets.chain([log.end])));
             let count = self.history.borrow().records.len();
             let deletion = (partition.clone(), start, count);
             self.history.borrow_mut().deletions.push(deletion);
-            self.clusters[side]
+            self.testbed.clusters[side]
                 .delete_records(&partition, start)
                 .await?;
         }
@@ -151,7 +151,7 @@ impl MirrorSearch<'_> {
 
     /// Reads from the group's offsets, sometimes more slowly than records arrive, and commits with leader epochs.
     async fn consume(&self, side: usize) -> Result<Infallible> {
-        let cluster = &self.clusters[side];
+        let cluster = &self.testbed.clusters[side];
         let config = ConsumerConfig {
             isolation_level: IsolationLevel::ReadCommitted,
             reset: Some(Reset::Earliest),
@@ -195,7 +195,7 @@ impl MirrorSearch<'_> {
             poll_records_max: choose(&[2, 100]),
             ..ConsumerConfig::default()
         };
-        let client = self.clusters[side].admin.client();
+        let client = self.testbed.clusters[side].admin.client();
         let connecting = Box::pin(ShareConsumer::connect(client, config, &share));
         let Some(mut consumer) = stop.run_until_cancelled(connecting).await.transpose()? else {
             return Ok(());

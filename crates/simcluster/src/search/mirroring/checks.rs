@@ -56,9 +56,9 @@ impl MirrorSearch<'_> {
         topic: &TopicPlan,
         partition: &TopicPartition,
     ) -> Result<LogContents> {
-        let cluster = &self.clusters[side];
+        let cluster = &self.testbed.clusters[side];
         let log = Box::pin(cluster.read(partition)).await?;
-        let place = format!("{partition} in {}", self.flows[side].source.alias);
+        let place = format!("{partition} in {}", self.testbed.flows[side].source.alias);
         let is_active = side == self.active.get();
         check_records(
             &mut self.history.borrow_mut(),
@@ -105,12 +105,14 @@ impl MirrorSearch<'_> {
             let deletion = self.last_deletion(&partition);
             let original = self.check_partition(source, topic, &partition).await?;
             if let Some(start) = deletion.filter(|&start| original.start < start) {
-                self.clusters[source]
+                self.testbed.clusters[source]
                     .delete_records(&partition, start)
                     .await?;
             }
-            let latest =
-                crate::share_group::high_watermark(&self.clusters[source].admin, &partition);
+            let latest = crate::share_group::high_watermark(
+                &self.testbed.clusters[source].admin,
+                &partition,
+            );
             ensure!(
                 latest.await? == original.end,
                 "{partition} has an open transaction"
@@ -120,12 +122,12 @@ impl MirrorSearch<'_> {
                 .await?;
             compare_logs(&self.history.borrow(), topic, &original, &copy)?;
         }
-        let status = Box::pin(mirror::status::status(&self.flows[source])).await?;
+        let status = Box::pin(mirror::status::status(&self.testbed.flows[source])).await?;
         let is_current = status.partitions.iter().all(|p| p.lag == Some(0));
         let mut problems = status.problems.iter();
         let is_healthy = problems.all(|problem| self.is_about_overtaking(problem));
         ensure!(is_healthy && is_current, "{status:?}");
-        let pair = Box::pin(ClusterPair::connect(&self.flows[source])).await?;
+        let pair = Box::pin(ClusterPair::connect(&self.testbed.flows[source])).await?;
         for verified in Box::pin(mirror::verify::verify(&pair, |_| true, |_, _| ())).await? {
             let findings = verified.findings?;
             ensure!(

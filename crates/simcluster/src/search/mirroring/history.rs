@@ -10,7 +10,7 @@ use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition, Uuid};
 use super::plan::{RETENTION, TopicCleanup, TopicPlan};
 use crate::violation::{check, report};
 
-const KEY_COUNT: u8 = 6;
+pub(super) const KEY_COUNT: u8 = 6;
 
 /// The index of a record in [`RecordHistory::records`]. The record's only header has it.
 pub(super) type RecordSerial = usize;
@@ -103,7 +103,7 @@ impl RecordHistory {
             partition: Some(index),
             key: Some(written.key.clone()),
             value: written.value.clone(),
-            headers: vec![RecordHeader::new("serial", Some(serial.to_string().into()))],
+            headers: vec![serial_header(serial)],
             timestamp_ms: Some(written.timestamp_ms),
         };
         self.records.push(written);
@@ -185,6 +185,10 @@ impl RecordHistory {
                 && !self.is_lost(record)
         })
     }
+}
+
+pub(super) fn serial_header(serial: RecordSerial) -> RecordHeader {
+    RecordHeader::new("serial", Some(serial.to_string().into()))
 }
 
 pub(super) fn serial_of(record: &ConsumerRecord) -> RecordSerial {

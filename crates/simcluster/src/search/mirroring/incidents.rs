@@ -38,7 +38,7 @@ impl MirrorSearch<'_> {
             (source, MirrorIncident::UncleanElectionInSource),
             (target, MirrorIncident::UncleanElectionInTarget),
         ] {
-            if self.clusters[side].layout == MirroredClusterLayout::TwoBrokers {
+            if self.testbed.clusters[side].layout == MirroredClusterLayout::TwoBrokers {
                 incidents.extend([incident; 2]);
             }
         }
@@ -47,9 +47,7 @@ impl MirrorSearch<'_> {
         let topic = topic.expect("there are topics");
         info!("the incident is {incident:?}");
         if !matches!(incident, MirrorIncident::None) {
-            for side in self.clusters {
-                side.cluster.wait_for_recovery().await;
-            }
+            self.testbed.wait_for_recovery().await;
         }
         match incident {
             MirrorIncident::None => return Ok(()),
@@ -58,7 +56,7 @@ impl MirrorSearch<'_> {
                 let deletion = async {
                     sleep_ms(0..1500).await;
                     self.maybe_pause_mirrors();
-                    self.clusters[target].delete_topic(topic.name).await
+                    self.testbed.clusters[target].delete_topic(topic.name).await
                 };
                 self.with_applications(deletion).await?;
                 self.work_beside_paused_mirrors().await;
@@ -90,7 +88,9 @@ impl MirrorSearch<'_> {
         .await;
         // The applications' last requests arrive.
         sleep_ms(100..200).await;
-        self.clusters[source].delete_topic(topic.name).await?;
+        self.testbed.clusters[source]
+            .delete_topic(topic.name)
+            .await?;
         for (partition, cause) in losses {
             self.history.borrow_mut().add_loss(partition, 0, cause);
         }
@@ -108,7 +108,7 @@ impl MirrorSearch<'_> {
         let partition = topic.partitions().next().expect("it has one partition");
         Box::pin(self.elect_unclean(source, |name| name == PLAIN_TOPIC)).await;
         let end = within("election", 60, async || {
-            Ok(self.clusters[source].read(&partition).await?.end)
+            Ok(self.testbed.clusters[source].read(&partition).await?.end)
         })
         .await;
         let cause = LossCause::UncleanElection;
@@ -138,7 +138,10 @@ impl MirrorSearch<'_> {
 
     /// The chosen topics lose the records of about a second.
     async fn elect_unclean(&self, side: usize, is_chosen: impl Fn(&str) -> bool) {
-        let (cluster, supervisor) = (&self.clusters[side], &self.supervisors[side]);
+        let (cluster, supervisor) = (
+            &self.testbed.clusters[side],
+            &self.testbed.supervisors[side],
+        );
         let lagging = self.with_applications(async {
             cluster.kill_second_broker().await;
             sleep_ms(500..2000).await;
@@ -161,7 +164,7 @@ impl MirrorSearch<'_> {
 
     /// Waits until `status` reports the topic, and then copies it again.
     async fn resync(&self, topic: &TopicPlan) {
-        let flow = &self.flows[self.active.get()];
+        let flow = &self.testbed.flows[self.active.get()];
         within("divergence-reported", 60, async || {
             let problems = Box::pin(mirror::status::status(flow)).await?.problems;
             let is_reported = |text: &String| text.contains(topic.name) && text.contains("resync");
@@ -183,14 +186,14 @@ impl MirrorSearch<'_> {
 
     pub(super) fn maybe_pause_mirrors(&self) {
         if rand::random_bool(0.3) {
-            self.mirrors.pause();
+            self.testbed.mirrors.pause();
         }
     }
 
     async fn work_beside_paused_mirrors(&self) {
         let waiting = async {
             sleep_ms(0..3000).await;
-            self.mirrors.resume();
+            self.testbed.mirrors.resume();
             sleep(Duration::from_secs(2)).await;
         };
         self.with_applications(self.with_checks(self.standby(), waiting))

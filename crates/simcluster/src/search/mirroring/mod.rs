@@ -1,4 +1,5 @@
-//! One run of the random search with a mirror that preserves offsets.
+//! One run of the random search with a mirror. Most seeds take an operator's [steps](operations), in either mode.
+//! The others keep applications busy during faults, and preserve offsets:
 //!
 //! ```text
 //! faults ─▶ catch-up ─▶ incident, catch-up ─▶ faults ─▶ promotion ─▶ the source and paused mirrors return ─▶ checks
@@ -10,72 +11,49 @@ mod applications;
 mod checks;
 mod history;
 mod incidents;
+mod operations;
 mod plan;
 mod processes;
 mod promotion;
+mod testbed;
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use anyhow::Result;
 use client::admin::ResourceKind;
-use mirror::settings::FlowConfig;
 use tokio::time::sleep;
-use tracing::info;
 
-use super::faults::RandomFaultInjector;
 use super::schedule::FaultSchedule;
-use super::supervisor::NodeSupervisor;
-use crate::bucket::SimulatedBucket;
-use crate::mirrored_clusters::{MirroredCluster, flows};
 use crate::share_group::{EARLIEST, configure_group};
 use crate::topic::{create_topic, set_configs};
 use crate::violation::within;
 use history::RecordHistory;
 use plan::{MirrorSearchPlan, TIERED, TopicPlan};
-use processes::MirrorProcesses;
+use testbed::MirrorTestbed;
 
 pub(super) async fn run(schedule: &FaultSchedule) -> Result<()> {
+    if rand::random_bool(0.7) {
+        return Box::pin(operations::run(schedule)).await;
+    }
     let plan = MirrorSearchPlan::draw();
     println!("{plan:?}");
-    let [a, b] = &plan.clusters;
-    let _bucket = (a.is_tiered || b.is_tiered).then(SimulatedBucket::start);
-    let clusters =
-        MirroredCluster::start_pair((a.layout, &a.settings()), (b.layout, &b.settings())).await?;
-    let flows = flows(clusters.each_ref(), &plan.mirror_settings())?;
-    let supervisors = clusters
-        .each_ref()
-        .map(|side| NodeSupervisor::new(&side.cluster));
-    let search = MirrorSearch {
-        plan: &plan,
-        schedule,
-        injectors: [0, 1].map(|side| {
-            let (cluster, faults) = (&clusters[side].cluster, &plan.clusters[side].faults);
-            RandomFaultInjector::new(cluster, &supervisors[side], faults, false)
-        }),
-        mirrors: MirrorProcesses::new(&flows, &clusters),
-        clusters: &clusters,
-        supervisors: &supervisors,
-        flows: &flows,
-        active: Cell::new(0),
-        history: RefCell::default(),
-    };
-    tokio::select! {
-        outcome = Box::pin(search.run()) => outcome,
-        never = supervisors[0].run() => match never {},
-        never = supervisors[1].run() => match never {},
-    }
+    let settings = plan.mirror_settings();
+    MirrorTestbed::run(&plan.clusters, &settings, schedule, async |testbed| {
+        let search = MirrorSearch {
+            plan: &plan,
+            testbed,
+            active: Cell::new(0),
+            history: RefCell::default(),
+        };
+        Box::pin(search.run()).await
+    })
+    .await
 }
 
-/// The arrays have cluster A and its outgoing flow first. An index into them is called a side.
 struct MirrorSearch<'a> {
     plan: &'a MirrorSearchPlan,
-    schedule: &'a FaultSchedule,
-    clusters: &'a [MirroredCluster; 2],
-    supervisors: &'a [NodeSupervisor<'a>; 2],
-    injectors: [RandomFaultInjector<'a>; 2],
-    flows: &'a [FlowConfig; 2],
-    mirrors: MirrorProcesses<'a>,
+    testbed: &'a MirrorTestbed<'a>,
     /// The side that applications use. The other one is the standby.
     active: Cell<usize>,
     history: RefCell<RecordHistory>,
@@ -83,7 +61,7 @@ struct MirrorSearch<'a> {
 
 impl MirrorSearch<'_> {
     async fn run(&self) -> Result<()> {
-        for side in self.clusters {
+        for side in self.testbed.clusters {
             configure_group(&side.admin, &[EARLIEST]).await?;
         }
         for topic in &self.plan.topics {
@@ -93,7 +71,7 @@ impl MirrorSearch<'_> {
             // The mirror then finds logs that are already trimmed or compacted.
             self.with_applications(sleep(Duration::from_secs(3))).await;
         }
-        self.mirrors.start();
+        self.testbed.mirrors.start();
         for is_failback in [false, true] {
             Box::pin(self.mirror_under_faults(6)).await;
             Box::pin(self.catch_up()).await;
@@ -116,7 +94,7 @@ impl MirrorSearch<'_> {
     }
 
     async fn create_topic(&self, topic: &TopicPlan) -> Result<()> {
-        let admin = &self.clusters[self.active.get()].admin;
+        let admin = &self.testbed.clusters[self.active.get()].admin;
         create_topic(admin, topic.name, topic.partition_count, topic.configs()).await?;
         self.enable_tiering(self.active.get(), topic).await;
         Ok(())
@@ -124,7 +102,7 @@ impl MirrorSearch<'_> {
 
     async fn enable_tiering(&self, side: usize, topic: &TopicPlan) {
         if topic.is_tiered && self.plan.clusters[side].is_tiered {
-            let admin = &self.clusters[side].admin;
+            let admin = &self.testbed.clusters[side].admin;
             within("tiering", 60, async || {
                 set_configs(admin, ResourceKind::Topic, topic.name, TIERED).await
             })
@@ -133,19 +111,8 @@ impl MirrorSearch<'_> {
     }
 
     async fn mirror_under_faults(&self, seconds: u64) {
-        let faults = self.inject_faults(Duration::from_secs(seconds));
+        let faults = self.testbed.inject_faults(Duration::from_secs(seconds));
         self.with_applications(self.with_checks(self.standby(), faults))
             .await;
-    }
-
-    /// Disturbs both clusters and the mirrors. All faults have ended when it returns.
-    async fn inject_faults(&self, period: Duration) {
-        info!("faults begin");
-        tokio::join!(
-            Box::pin(self.injectors[0].inject_overlapping(self.schedule, period)),
-            Box::pin(self.injectors[1].inject_overlapping(self.schedule, period)),
-            Box::pin(self.mirrors.disturb(period)),
-        );
-        info!("faults end");
     }
 }

@@ -59,6 +59,8 @@ pub(super) struct ClusterPlan {
     pub(super) layout: MirroredClusterLayout,
     pub(super) is_tiered: bool,
     pub(super) faults: Vec<FaultKind>,
+    /// Further `key=value` pairs for its nodes.
+    pub(super) more_settings: String,
 }
 
 #[derive(Debug)]
@@ -100,8 +102,9 @@ impl MirrorSearchPlan {
             ]),
             is_tiered: true,
         };
+        let layouts = [SingleNode, SingleNode, TwoBrokers, TwoBrokers, ThreeNodes];
         Self {
-            clusters: [ClusterPlan::draw(), ClusterPlan::draw()],
+            clusters: [(); 2].map(|()| ClusterPlan::draw(choose(&layouts))),
             topics: vec![plain, varied],
             has_share_group: random(),
             has_failback: random_bool(0.3),
@@ -122,8 +125,7 @@ impl MirrorSearchPlan {
 }
 
 impl ClusterPlan {
-    fn draw() -> Self {
-        let layout = choose(&[SingleNode, SingleNode, TwoBrokers, TwoBrokers, ThreeNodes]);
+    pub(super) fn draw(layout: MirroredClusterLayout) -> Self {
         let mut faults = NODE_FAULTS.to_vec();
         if layout != SingleNode {
             faults.extend(REPLICATION_FAULTS);
@@ -132,12 +134,14 @@ impl ClusterPlan {
             layout,
             is_tiered: random_bool(0.2),
             faults: draw_some(&faults),
+            more_settings: String::new(),
         }
     }
 
     pub(super) fn settings(&self) -> String {
         let bucket = self.is_tiered.then(SimulatedBucket::server_settings);
-        format!("{SERVER_SETTINGS} {}", bucket.unwrap_or_default())
+        let bucket = bucket.unwrap_or_default();
+        format!("{SERVER_SETTINGS} {bucket} {}", self.more_settings)
     }
 }
 

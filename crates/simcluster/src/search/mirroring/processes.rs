@@ -41,6 +41,14 @@ impl<'a> MirrorProcesses<'a> {
         }
     }
 
+    /// Stops the running processes cleanly. Both clusters must be healthy.
+    pub(super) async fn stop(&self) {
+        info!("stopping the mirrors");
+        for mirror in self.running.take() {
+            mirror.stop().await;
+        }
+    }
+
     /// Pauses all processes until [`Self::resume`], and starts their successor.
     pub(super) fn pause(&self) {
         for mirror in self.running.take() {

@@ -6,7 +6,7 @@ use anyhow::Result;
 use futures_util::future::join_all;
 use mirror::same_offsets::{self, DEFAULT_GAP, PromoteOptions};
 use rand::{random, random_bool};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tracing::info;
 use types::{Offset, TopicPartition};
 
@@ -14,6 +14,7 @@ use super::MirrorSearch;
 use super::applications::CONSUMER_GROUP;
 use super::history::{LossCause, serial_of};
 use super::plan::{TopicCleanup, TopicPlan};
+use super::testbed::interrupt;
 use crate::cluster::RECOVERY_SECONDS_MAX;
 use crate::search::choose;
 use crate::violation::{check, within};
@@ -30,8 +31,9 @@ impl MirrorSearch<'_> {
         if is_forced {
             Box::pin(self.promote_by_force()).await;
         } else {
-            let promoting =
-                self.repeat_command("promotion", async || self.promote_as_planned().await);
+            let promoting = self
+                .testbed
+                .repeat_command("promotion", async || self.promote_as_planned().await);
             Box::pin(self.with_producers(source, promoting)).await;
             Box::pin(self.check_nothing_lost()).await;
         }
@@ -43,7 +45,7 @@ impl MirrorSearch<'_> {
         }
         let waking = async {
             sleep_ms(0..2000).await;
-            self.mirrors.resume();
+            self.testbed.mirrors.resume();
             sleep(Duration::from_secs(3)).await;
         };
         let working = self.with_applications(self.with_checks(target, waking));
@@ -69,7 +71,7 @@ impl MirrorSearch<'_> {
     }
 
     async fn promote_as_planned(&self) -> Result<()> {
-        let flow = &self.flows[self.active.get()];
+        let flow = &self.testbed.flows[self.active.get()];
         let (options, progress) = (self.options(), |text| info!("promotion: {text}"));
         Box::pin(same_offsets::promote(flow, &options, &progress)).await?;
         Ok(())
@@ -79,7 +81,7 @@ impl MirrorSearch<'_> {
         let (source, target) = (self.active.get(), self.standby());
         let gap = choose(&[DEFAULT_GAP, DEFAULT_GAP, SMALL_GAP]);
         let is_begun_as_planned = random_bool(0.2);
-        let (cluster, options) = (&self.clusters[source], self.options());
+        let (cluster, options) = (&self.testbed.clusters[source], self.options());
         let promoting = async {
             if is_begun_as_planned {
                 interrupt(self.promote_as_planned()).await;
@@ -91,14 +93,15 @@ impl MirrorSearch<'_> {
             let done = tokio_util::sync::CancellationToken::new();
             let outage = join_all(nodes.map(|node| {
                 node.cut_power();
-                self.supervisors[source].keep_down(node, done.cancelled())
+                self.testbed.supervisors[source].keep_down(node, done.cancelled())
             }));
             let forcing = async {
                 let command = async || {
-                    let forced = same_offsets::promote_by_force(&self.flows[source], &options, gap);
+                    let forced =
+                        same_offsets::promote_by_force(&self.testbed.flows[source], &options, gap);
                     Ok(Box::pin(forced).await.map(drop)?)
                 };
-                Box::pin(self.repeat_command("forced promotion", command)).await;
+                Box::pin(self.testbed.repeat_command("forced promotion", command)).await;
                 done.cancel();
             };
             tokio::join!(outage, forcing);
@@ -106,7 +109,7 @@ impl MirrorSearch<'_> {
         Box::pin(self.with_producers(source, promoting)).await;
         for (topic, partition) in self.plan.partitions() {
             let copy = within("recovery", RECOVERY_SECONDS_MAX, async || {
-                self.clusters[target].read(&partition).await
+                self.testbed.clusters[target].read(&partition).await
             })
             .await;
             let last = copy.records.last();
@@ -138,29 +141,6 @@ impl MirrorSearch<'_> {
         }
     }
 
-    /// Runs a command until it succeeds. Sometimes faults accompany it, and sometimes its first run is interrupted.
-    async fn repeat_command<T>(&self, name: &str, command: impl AsyncFn() -> Result<T>) -> T {
-        info!("the {name} begins");
-        let faults = async {
-            if random_bool(0.3) {
-                Box::pin(self.inject_faults(Duration::from_secs(3))).await;
-            }
-        };
-        let repeating = async {
-            if random() {
-                interrupt(command()).await;
-            }
-            within(&name.replace(' ', "-"), RECOVERY_SECONDS_MAX, async || {
-                let outcome = Box::pin(command()).await;
-                outcome.inspect_err(|error| info!("the {name} has failed: {error:#}"))
-            })
-            .await
-        };
-        let ((), outcome) = tokio::join!(faults, Box::pin(repeating));
-        info!("the {name} is complete");
-        outcome
-    }
-
     /// After a planned promotion, the target has every committed record and the consumer group's offsets.
     async fn check_nothing_lost(&self) {
         let (source, target) = (self.active.get(), self.standby());
@@ -171,7 +151,7 @@ impl MirrorSearch<'_> {
                 let mut offsets = Vec::new();
                 for side in [source, target] {
                     let committed =
-                        self.clusters[side].committed_offset(CONSUMER_GROUP, &partition);
+                        self.testbed.clusters[side].committed_offset(CONSUMER_GROUP, &partition);
                     offsets.push(committed.await?.map(|at| at.offset));
                 }
                 Ok(offsets)
@@ -227,12 +207,15 @@ impl MirrorSearch<'_> {
     /// Makes the former source the standby. What it keeps inside the gap must be reported.
     pub(super) async fn reverse(&self, is_forced: bool) {
         let former = self.standby();
-        let (flow, back) = (&self.flows[former], &self.flows[self.active.get()]);
+        let (flow, back) = (
+            &self.testbed.flows[former],
+            &self.testbed.flows[self.active.get()],
+        );
         let options = self.options();
         let command =
             async || Ok(Box::pin(same_offsets::reverse(flow, back, &options, is_forced)).await?);
         let reversed = self
-            .with_applications(self.repeat_command("reversal", command))
+            .with_applications(self.testbed.repeat_command("reversal", command))
             .await;
         info!("{reversed:?}");
         self.history.borrow_mut().is_reversed = true;
@@ -266,11 +249,4 @@ impl MirrorSearch<'_> {
             is_dry_run: false,
         }
     }
-}
-
-/// Abandons a command at a random moment, as if its process were killed.
-async fn interrupt<T>(command: impl Future<Output = T>) {
-    let limit = Duration::from_millis(choose(&[30, 200, 4000])).mul_f32(random());
-    let is_interrupted = timeout(limit, Box::pin(command)).await.is_err();
-    info!(is_interrupted, "the command has run for at most {limit:?}");
 }
