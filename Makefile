@@ -314,6 +314,10 @@ bench-failover: build ## the pause of active partitions beside 1,000 to 40,000 i
 mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over from Kafka; MIRROR=bench: their CPU (tests/bench/README.md)
 	"$$(tests/tools confluent-kafka)/python" tests/bench/mirror $(MIRROR)
 
+.PHONY: sources
+sources: quick ## migrations and promotions from Kafka 2.6, 3.6, 4.4 and three imitated products; FILTER=redpanda (tests/sources/README.md)
+	"$$(tests/tools confluent-kafka)/python" tests/sources/run target/quick '$(FILTER)'
+
 .PHONY: soak
 soak: quick ## 20 minutes of topics, groups and clients that come and go; fails if memory keeps growing; SOAK='--rate 2' (tests/bench/README.md)
 	"$$(tests/tools confluent-kafka)/python" tests/bench/soak target/quick/raudal $(SOAK)
