@@ -61,6 +61,17 @@ impl Error {
         matches!(self, Self::Cluster { error, .. } if matches!(**error, Unsupported { .. } | InvalidRequest { .. }))
     }
 
+    /// Whether the principal lacks a permission.
+    pub(crate) fn is_denied(&self) -> bool {
+        use ErrorCode::{
+            ClusterAuthorizationFailed, GroupAuthorizationFailed, TopicAuthorizationFailed,
+        };
+        matches!(
+            self.code(),
+            Some(ClusterAuthorizationFailed | GroupAuthorizationFailed | TopicAuthorizationFailed)
+        )
+    }
+
     /// Kafka's code, if a cluster has refused a request.
     pub(crate) fn code(&self) -> Option<ErrorCode> {
         match self {

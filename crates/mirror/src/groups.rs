@@ -90,6 +90,18 @@ pub(crate) async fn read(
     survey.error().map_or(Ok(survey.groups), Err)
 }
 
+/// Keeps the offsets in some partitions, and the groups that have any.
+pub(crate) fn with_offsets_in(
+    mut groups: Vec<GroupWithOffsets>,
+    is_chosen: impl Fn(&TopicPartition) -> bool,
+) -> Vec<GroupWithOffsets> {
+    for group in &mut groups {
+        group.offsets.retain(|partition, _| is_chosen(partition));
+    }
+    groups.retain(|group| !group.offsets.is_empty());
+    groups
+}
+
 /// Reads the offsets of the chosen groups. A group that fails does not affect the others.
 pub(crate) async fn survey(side: &AliasedCluster, choice: &NameFilter) -> Result<GroupSurvey> {
     let (mut listed, coordinator_error) = list_checked(side).await?;
@@ -331,27 +343,43 @@ pub(crate) async fn add_new_partitions(
     Ok(())
 }
 
-/// What [`commit`] does with an offset that the group has already.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ExistingOffsetPolicy {
-    /// A later offset is kept if it is within the log: the group has read that far in this cluster.
-    KeptIfLater,
-    /// As `KeptIfLater`, for an offset with a leader epoch. A consumer has committed it then, and not a mirror.
-    KeptIfConsumed,
-    /// The existing offset is always replaced.
-    Replaced,
-}
-
-/// Commits the checkpoints of one group without members. Returns the offset that the group has for each now.
-pub(crate) async fn commit(
+/// Commits the checkpoints of one group without members, except where it has a later offset: it has read that far in this
+/// cluster. Returns the offset that the group has for each now.
+pub(crate) async fn advance(
     side: &AliasedCluster,
     checkpoints: &[GroupCheckpoint],
-    existing: ExistingOffsetPolicy,
     is_dry_run: bool,
 ) -> Result<Vec<Offset>> {
-    let Some(group) = checkpoints.first().map(|it| it.group.as_str()) else {
+    if checkpoints.is_empty() {
         return Ok(Vec::new());
-    };
+    }
+    let planned = plan_commit(side, checkpoints, |_, _, is_later| is_later).await?;
+    let offsets = planned.offsets.clone();
+    if !is_dry_run {
+        planned.apply(side).await?;
+    }
+    Ok(offsets)
+}
+
+/// What committing the checkpoints of one group would do.
+pub(crate) struct PlannedCommit<'c> {
+    pub(crate) group: &'c str,
+    pub(crate) is_share: bool,
+    checkpoints: &'c [GroupCheckpoint],
+    pub(crate) existing: GroupOffsets,
+    /// The offset that the group has for each checkpoint afterwards.
+    pub(crate) offsets: Vec<Offset>,
+    pub(crate) changes: Vec<(TopicPartition, NewOffset)>,
+}
+
+/// `checkpoints` must not be empty. `is_kept` decides about an existing offset up to the end of the log, and is told whether
+/// that is the later one.
+pub(crate) async fn plan_commit<'c>(
+    side: &AliasedCluster,
+    checkpoints: &'c [GroupCheckpoint],
+    is_kept: impl Fn(&GroupCheckpoint, &CommittedOffset, bool) -> bool,
+) -> Result<PlannedCommit<'c>> {
+    let group = checkpoints.first().map_or("", |first| first.group.as_str());
     let is_share = are_share(checkpoints);
     let committed = committed(side, group, is_share).await?;
     let partitions: Vec<_> = checkpoints.iter().map(|it| it.partition.clone()).collect();
@@ -376,13 +404,9 @@ pub(crate) async fn commit(
             )));
         }
         let is_kept = |had: &&CommittedOffset| {
-            let is_later = (wanted..=end.unwrap_or(Offset::MAX)).contains(&had.offset);
             had.offset == wanted
-                || match existing {
-                    ExistingOffsetPolicy::KeptIfLater => is_later,
-                    ExistingOffsetPolicy::KeptIfConsumed => is_later && had.leader_epoch >= 0,
-                    ExistingOffsetPolicy::Replaced => false,
-                }
+                || (had.offset <= end.unwrap_or(Offset::MAX)
+                    && is_kept(checkpoint, had, had.offset > wanted))
         };
         let had = committed.get(&checkpoint.partition);
         let kept = had.filter(is_kept).map(|had| had.offset);
@@ -395,23 +419,39 @@ pub(crate) async fn commit(
             changes.push((checkpoint.partition.clone(), offset));
         }
     }
-    if !is_dry_run && !changes.is_empty() {
-        let ids = checkpoints.iter().filter_map(|checkpoint| {
+    Ok(PlannedCommit {
+        group,
+        is_share,
+        checkpoints,
+        existing: committed,
+        offsets,
+        changes,
+    })
+}
+
+impl PlannedCommit<'_> {
+    /// The group must have no members.
+    pub(crate) async fn apply(self, side: &AliasedCluster) -> Result<()> {
+        let mut changes = self.changes;
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let ids = self.checkpoints.iter().filter_map(|checkpoint| {
             let id = checkpoint.target_id.as_ref()?.parse().ok()?;
             Some((&*checkpoint.partition.topic, id))
         });
-        let (ids, target) = (ids.collect(), (side, group, is_share));
+        let (ids, target) = (ids.collect(), (side, self.group, self.is_share));
         let altered = Box::pin(alter(target, &changes, &ids)).await;
         // A request that has failed as a whole may still have been applied.
         changes.retain(|(partition, _)| {
             !matches!(&altered, Ok(results) if results.get(partition).is_some_and(Result::is_err))
         });
         Box::pin(revert_if_recreated(target, changes, &ids)).await?;
-        for altered in altered?.into_values() {
-            altered.map_err(side.blame())?;
-        }
+        altered?
+            .into_values()
+            .collect::<client::Result<()>>()
+            .map_err(side.blame())
     }
-    Ok(offsets)
 }
 
 /// A cluster, the name of a group there, and whether that is a share group.

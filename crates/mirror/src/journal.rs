@@ -6,16 +6,15 @@ use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::producer::Record;
-use client::{IsolationLevel, Producer, ProducerConfig};
+use client::{Producer, ProducerConfig};
 use types::{TimestampMs, TopicPartition};
 
 use crate::anchors::OffsetAnchors;
 use crate::flow_state::FlowState;
 use crate::formats::{CopyPosition, GroupCheckpoint, MirrorStateRecord, OffsetSync};
-use crate::pair::partitions_of;
-use crate::range_reader::LogRangeReader;
 use crate::records::PositionedRecord;
 use crate::settings::FlowPolicy;
+use crate::state_topic::StateTopicCursor;
 use crate::{AliasedCluster, ClusterPair, Result, topics};
 
 /// MirrorMaker's default for its own topics.
@@ -94,19 +93,9 @@ pub(crate) async fn read(
 pub(crate) async fn try_read(
     side: &AliasedCluster,
     name: &str,
-    mut see: impl FnMut(PositionedRecord) -> Result<()> + Send,
+    see: impl FnMut(PositionedRecord) -> Result<()> + Send,
 ) -> Result<()> {
-    let Some(topic) = side.topic(name).await? else {
-        return Ok(());
-    };
-    for partition in partitions_of(&topic) {
-        let bounds = side.bounds(&partition, IsolationLevel::ReadUncommitted);
-        let mut records = LogRangeReader::committed(side, &partition, bounds.await?).records();
-        while let Some(item) = records.next().await? {
-            see(item)?;
-        }
-    }
-    Ok(())
+    StateTopicCursor::default().read(side, name, see).await
 }
 
 /// The key and the value of a record, with null as empty.

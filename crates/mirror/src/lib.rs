@@ -13,6 +13,7 @@
 //! same_offsets                      promotes, reverses and resyncs the read-only copies of `preserve.offsets`
 //! inbound                           finds the flows into a cluster, without their file or their source
 //! migrate                           runs one flow that keeps all names, then cuts over
+//! hand_over                         the steps that a planned promotion and a cut-over share
 //! ```
 //!
 //! Upstream offsets are those of the source, downstream offsets those of the target.
@@ -34,14 +35,17 @@ mod foreign_records;
 mod formats;
 mod group_configs;
 mod groups;
+mod hand_over;
 pub mod hidden_resources;
 pub mod inbound;
 mod journal;
+mod key_comparison;
 mod left_behind;
 mod logs;
 pub mod migrate;
 mod mirror_batch;
 mod mirror_topic;
+mod offset_ledger;
 mod offset_translator;
 mod pair;
 mod promotion_record;
@@ -53,9 +57,11 @@ mod schema_hold;
 mod schema_sync;
 pub mod settings;
 mod skipped_records;
+mod state_topic;
 pub mod status;
 #[cfg(test)]
 mod testing;
+mod tombstone_window;
 pub mod topics;
 mod translate;
 pub mod verify;

@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use bytes::Bytes;
-use client::IsolationLevel;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use types::{Offset, TopicPartition, Uuid};
+use types::{Offset, Uuid};
 
-use crate::pair::partitions_of;
-use crate::range_reader::LogRangeReader;
+use crate::records::PositionedRecord;
 use crate::settings::FlowPolicy;
+use crate::state_topic::StateTopicCursor;
 use crate::{AliasedCluster, Result, formats};
 
 const CONNECTOR: &str = "RaudalPromotion";
@@ -50,7 +49,7 @@ pub(crate) struct PromotionReader {
 #[derive(Clone, Debug, Default)]
 struct ReplayedPromotions {
     topic_id: Uuid,
-    ends: BTreeMap<TopicPartition, Offset>,
+    cursor: StateTopicCursor,
     records: BTreeMap<String, PromotionRecord>,
 }
 
@@ -72,25 +71,19 @@ impl PromotionReader {
                 ..ReplayedPromotions::default()
             };
         }
-        for partition in partitions_of(&topic) {
-            let bounds = target.bounds(&partition, IsolationLevel::ReadUncommitted);
-            let bounds = bounds.await?;
-            let earlier = replayed.ends.insert(partition.clone(), bounds.end);
-            let start = earlier.filter(|end| (bounds.start..=bounds.end).contains(end));
-            let unread = start.unwrap_or(bounds.start)..bounds.end;
-            let mut items = LogRangeReader::committed(target, &partition, unread).records();
-            while let Some(item) = items.next().await? {
-                let key = item.record.key.unwrap_or_default();
-                if let Ok((connector, key)) = serde_json::from_slice::<(String, PromotionKey)>(&key)
-                    && (&*connector, &*key.cluster) == (CONNECTOR, source_alias)
-                {
-                    match serde_json::from_slice(&item.record.value.unwrap_or_default()) {
-                        Ok(record) => replayed.records.insert(key.topic, record),
-                        Err(_withdrawn) => replayed.records.remove(&key.topic),
-                    };
-                }
+        let on_item = |item: PositionedRecord| {
+            let key = item.record.key.unwrap_or_default();
+            if let Ok((connector, key)) = serde_json::from_slice::<(String, PromotionKey)>(&key)
+                && (&*connector, &*key.cluster) == (CONNECTOR, source_alias)
+            {
+                match serde_json::from_slice(&item.record.value.unwrap_or_default()) {
+                    Ok(record) => replayed.records.insert(key.topic, record),
+                    Err(_withdrawn) => replayed.records.remove(&key.topic),
+                };
             }
-        }
+            Ok(())
+        };
+        replayed.cursor.read(target, &topic.name, on_item).await?;
         self.last.lock().clone_from(&replayed);
         Ok(replayed.records)
     }

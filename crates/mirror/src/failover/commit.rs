@@ -9,7 +9,7 @@ use types::{Offset, TopicPartition};
 use super::{FailoverOutcome, FailoverRequest, GroupMove, MovedOffset, has_members};
 use crate::foreign_records::{BlockingRecords, CopyProgress, ForeignRecordCheck};
 use crate::formats::{CopyPosition, GroupCheckpoint};
-use crate::groups::{self, ExistingOffsetPolicy, NOT_STARTED};
+use crate::groups::{self, NOT_STARTED};
 use crate::{AliasedCluster, ClusterPair, Error, Result, skipped_records};
 
 pub(super) struct GroupCommitter<'a> {
@@ -76,8 +76,7 @@ impl<'a> GroupCommitter<'a> {
         let mut starts = starts.await?;
         groups::add_new_partitions(target, &mut checkpoints).await?;
         times.resize(checkpoints.len(), times.first().copied().flatten());
-        let policy = ExistingOffsetPolicy::KeptIfLater;
-        let offsets = groups::commit(target, &checkpoints, policy, order.is_dry_run).await?;
+        let offsets = groups::advance(target, &checkpoints, order.is_dry_run).await?;
         let mut moved = Vec::new();
         for ((checkpoint, checkpoint_ms), to) in checkpoints.into_iter().zip(times).zip(offsets) {
             let (partition, wanted) = (&checkpoint.partition, checkpoint.offsets.downstream);

@@ -12,8 +12,9 @@ use crate::flow_state::FlowState;
 use crate::foreign_records::{BlockingRecords, CopyProgress, ForeignRecordCheck};
 use crate::formats::{self, GroupCheckpoint, GroupConfigValues, MirrorStateRecord};
 use crate::group_configs::{self, ConfigsByGroup, GroupConfigWriter};
-use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets, NOT_STARTED};
+use crate::groups::{self, GroupWithOffsets, NOT_STARTED};
 use crate::journal::{self, HistoryRetention, StateTopicWriter};
+use crate::offset_ledger::OffsetLedger;
 use crate::offset_translator::OffsetTranslator;
 use crate::{ClusterPair, Result};
 
@@ -35,6 +36,8 @@ pub(super) async fn watch(pair: ClusterPair, flow_state: Arc<FlowState>, every: 
         configs_read_at: Instant::now(),
         synced_configs: HashMap::new(),
         blocking: HashMap::new(),
+        ledger: None,
+        consuming: HashSet::new(),
     };
     let mut rewritten_at = Instant::now();
     loop {
@@ -69,6 +72,10 @@ struct CheckpointWriter {
     synced_configs: HashMap<String, SyncedGroupConfigs>,
     /// Where the last sync of each group had to stop.
     blocking: HashMap<String, BlockingRecords>,
+    /// `None` until it is read. A translating flow has none.
+    ledger: Option<OffsetLedger>,
+    /// The groups whose own offsets in the target were reported.
+    consuming: HashSet<String>,
 }
 
 #[derive(Default)]
@@ -131,17 +138,32 @@ impl CheckpointWriter {
         }
         // The configs come first, so that a failover finds them with a group's first checkpoint.
         outcome = outcome.and(self.store_configs(&topics.positions, &newest).await);
+        let sync_interval = self.pair.rules.sync_group_offsets;
+        if self.pair.rules.preserves_offsets && sync_interval.is_some() {
+            // The ledger is first read before a checkpoint is written, which it would take for that of an older mirror.
+            outcome = outcome.and(Box::pin(self.update_ledger()).await);
+        }
         // Some of them may be written although that fails.
         self.written.clear();
         topics.checkpoints.write_records(of_consumers).await?;
         topics.positions.write_records(of_shares).await?;
         self.written = newest;
-        let sync_interval = self.pair.rules.sync_group_offsets;
         if sync_interval.is_some_and(|every| self.committed_at.elapsed() >= every) {
             self.committed_at = Instant::now();
             outcome = outcome.and(Box::pin(self.sync_idle(&survey.groups)).await);
         }
         outcome
+    }
+
+    async fn update_ledger(&mut self) -> Result<()> {
+        let pair = &self.pair;
+        let ledger = match &mut self.ledger {
+            Some(ledger) => ledger,
+            unread => unread
+                .insert(OffsetLedger::read(&pair.target, &pair.source.alias, &pair.rules).await?),
+        };
+        ledger.catch_up().await?;
+        ledger.complete().await
     }
 
     async fn open_topics(&mut self) -> Result<Arc<CheckpointTopics>> {
@@ -224,6 +246,8 @@ impl CheckpointWriter {
             .retain(|name, _| self.written.contains_key(name));
         self.blocking
             .retain(|name, _| self.written.contains_key(name));
+        self.consuming
+            .retain(|name| self.written.contains_key(name));
         let mut outcome = Ok(());
         for (name, is_share) in &idle {
             self.sync_configs(name, *is_share).await;
@@ -246,8 +270,18 @@ impl CheckpointWriter {
                     if let Ok(index) = in_source.binary_search_by(|group| group.name.cmp(name)) {
                         keep_unstarted(pair, &in_source[index], &mut checkpoints);
                     }
-                    let policy = ExistingOffsetPolicy::KeptIfLater;
-                    groups::commit(target, &checkpoints, policy, false).await?;
+                    if !pair.rules.preserves_offsets {
+                        groups::advance(target, &checkpoints, false).await?;
+                    } else if let Some(ledger) = &self.ledger
+                        && !Box::pin(advance_copied(ledger, &checkpoints)).await?
+                        && self.consuming.insert(name.clone())
+                    {
+                        flow_state.warn(format!(
+                            "group {name} has committed offsets in {} itself, and these are not synced; delete them there \
+                             to resume the sync",
+                            target.alias
+                        ));
+                    }
                 }
                 Ok(())
             };
@@ -276,6 +310,17 @@ impl CheckpointWriter {
         }
         synced.values.extend(values.clone());
     }
+}
+
+/// Moves the offsets forward that no consumer has committed. Returns whether the group has reached all checkpoints.
+async fn advance_copied(ledger: &OffsetLedger, checkpoints: &[GroupCheckpoint]) -> Result<bool> {
+    let planned = groups::plan_commit(&ledger.target, checkpoints, |checkpoint, had, is_later| {
+        is_later || ledger.is_of_consumer(checkpoint, had)
+    });
+    let planned = planned.await?;
+    let mut both = checkpoints.iter().zip(&planned.offsets);
+    let is_reached = both.all(|(checkpoint, offset)| *offset >= checkpoint.offsets.downstream);
+    ledger.commit(planned).await.map(|()| is_reached)
 }
 
 fn record(checkpoint: &GroupCheckpoint, (key, value): MirrorStateRecord) -> Record {

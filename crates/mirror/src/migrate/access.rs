@@ -10,24 +10,12 @@ use protocol::{ApiKey, Str};
 use security::acl::{Acl, Operation, PatternKind, Permission, ResourceKind};
 use types::{ErrorCode, TopicPartition};
 
-use crate::{AliasedCluster, ClusterPair, Error, Result, acls};
+use crate::{AliasedCluster, ClusterPair, Result, acls};
 
 /// Brokers report this in place of the authorized operations if they are too old to know them.
 const NOT_REPORTED: i32 = i32::MIN;
 /// The first version of `Metadata` with authorized operations, that of Kafka 2.3.
 const OPERATIONS_SINCE: i16 = 8;
-
-/// Whether an authorizer has denied the request.
-pub(super) fn is_denied(error: &Error) -> bool {
-    matches!(
-        error.code(),
-        Some(
-            ErrorCode::ClusterAuthorizationFailed
-                | ErrorCode::GroupAuthorizationFailed
-                | ErrorCode::TopicAuthorizationFailed
-        )
-    )
-}
 
 fn lacks(authorized_operations: i32, operation: Operation) -> bool {
     authorized_operations != NOT_REPORTED && authorized_operations & (1 << operation.to_wire()) == 0

@@ -12,22 +12,22 @@ use client::{IsolationLevel, OffsetSpec};
 use tokio::time::sleep;
 use types::{Offset, TopicPartition, Uuid};
 
-use super::ledger::{self, MigrationLedger};
 use super::snapshot::{PartitionOffsets, SourceSnapshot, ids};
-use super::write_block;
 use crate::copy::MirrorProducerIds;
 use crate::flow_state::FlowState;
 use crate::formats::CopyPosition;
 use crate::groups;
+use crate::hand_over::ledger::{self, MigrationLedger};
+use crate::hand_over::{HandOver, TopicsToRecopy, write_block};
 use crate::mirror_topic::{self, MirrorLink};
+use crate::offset_ledger::OffsetLedger;
 use crate::offset_translator::OffsetTranslator;
 use crate::pair::{is_same_topic, partitions_of};
 use crate::range_reader::LogRangeReader;
 use crate::records::BatchSource as _;
 use crate::settings::NameFilter;
 use crate::topics::{self, TopicToCopy, configs};
-use crate::verify::{VerificationFindings, verify};
-use crate::{ClusterPair, Error, Result, continuity, journal, mirror_batch};
+use crate::{ClusterPair, Error, Result, journal, mirror_batch};
 
 /// The pause between two reads of a state that is about to change.
 const POLL_EVERY: Duration = Duration::from_millis(200);
@@ -36,9 +36,6 @@ const POLL_EVERY: Duration = Duration::from_millis(200);
 const NO_GROUP: &str = "";
 
 pub(super) type CopyPositions = BTreeMap<TopicPartition, CopyPosition>;
-
-/// The topics that have to be copied again, each with the reason.
-pub(super) type TopicsToRecopy = BTreeMap<String, String>;
 
 /// Compares and repairs the copies during one cut-over. A topic is read again only if it has changed since.
 #[derive(Debug, Default)]
@@ -73,10 +70,11 @@ impl CopyReconciler {
     /// Deletes from the target what the source has deleted, and compares the rest. The flow must have resumed all partitions.
     pub(super) async fn reconcile(
         &mut self,
-        (pair, flow_state): (&ClusterPair, &FlowState),
+        hand_over: &HandOver<'_>,
         snapshot: &SourceSnapshot,
         progress: impl Fn(usize, usize),
     ) -> Result<TopicsToRecopy> {
+        let (pair, flow_state) = (hand_over.pair, &**hand_over.flow_state);
         let positions = stored_positions(pair, flow_state, snapshot).await?;
         let ledger = MigrationLedger::read(pair).await?;
         let (deleted, _kept) = orphans(pair, &ledger, &positions, &snapshot.listed).await?;
@@ -91,27 +89,27 @@ impl CopyReconciler {
         for name in deleted {
             flow_state.notify(format!("deleted {name}, which was deleted in the source"));
         }
-        let here =
-            write_block::describe(&pair.source, topics::source_names(&snapshot.listed)).await?;
-        let compacted = here
-            .iter()
-            .filter(|(_, entries)| configs::is_compacted(entries));
-        let compacted: HashSet<&str> = compacted.map(|(name, _)| name.as_str()).collect();
         let mut differences = TopicsToRecopy::new();
         if !pair.rules.preserves_offsets {
-            differences = self.trim((pair, flow_state), snapshot, &compacted).await?;
+            differences = self.trim((pair, flow_state), snapshot).await?;
         }
-        let is_due = |topic: &&TopicToCopy| {
-            let name = topic.remote.as_str();
-            (self.compares_all || compacted.contains(name))
-                && !differences.contains_key(name)
+        let is_due = |topic: &TopicToCopy, is_compacted| {
+            (self.compares_all || is_compacted)
+                && !differences.contains_key(&topic.remote)
                 && self.comparison(snapshot, topic).is_none()
         };
-        let due: Vec<&TopicToCopy> = snapshot.listed.iter().filter(is_due).collect();
-        if !due.is_empty() {
-            let compared = self.compare((pair, flow_state), snapshot, &due, progress);
-            differences.extend(Box::pin(compared).await?);
+        let comparison = Box::pin(hand_over.compare(&snapshot.listed, is_due, progress)).await?;
+        for topic in &snapshot.listed {
+            if let Some(&(same_count, lag)) = comparison.totals.get(&topic.remote) {
+                let compared = ComparedTopic {
+                    ids: ids(topic),
+                    ends: (lag == 0).then(|| snapshot.ends_of(&topic.remote).to_vec()),
+                    same_count,
+                };
+                self.compared.insert(topic.remote.clone(), compared);
+            }
         }
+        differences.extend(comparison.differences);
         Ok(differences)
     }
 
@@ -129,72 +127,20 @@ impl CopyReconciler {
         (compared.ids == ids(topic) && (is_unchanged || !self.compares_all)).then_some(compared)
     }
 
-    async fn compare(
-        &mut self,
-        (pair, flow_state): (&ClusterPair, &FlowState),
-        snapshot: &SourceSnapshot,
-        due: &[&TopicToCopy],
-        progress: impl Fn(usize, usize),
-    ) -> Result<TopicsToRecopy> {
-        let names: HashSet<&str> = due.iter().map(|topic| topic.remote.as_str()).collect();
-        let (mut differences, mut totals) = (TopicsToRecopy::new(), HashMap::new());
-        for verified in verify(pair, |name| names.contains(name), progress).await? {
-            let partition = &verified.partition;
-            let findings = match verified.findings {
-                Err(Error::Diverged(why)) => {
-                    differences.insert(verified.remote, why);
-                    continue;
-                }
-                Err(Error::State(why)) if !self.compares_all => {
-                    flow_state.warn(format!(
-                        "{partition} was not checked for deleted keys: {why}"
-                    ));
-                    VerificationFindings::default()
-                }
-                Err(Error::State(why)) => {
-                    let message =
-                        format!("{partition} cannot be compared: {why}; see --no-compare");
-                    return Err(Error::State(message));
-                }
-                findings => findings?,
-            };
-            if let Some(offset) = findings.missing {
-                let why = format!("the copy lacks the record at offset {offset} of {partition}");
-                differences.insert(verified.remote, why);
-            } else if findings.extra_count > 0 {
-                let count = findings.extra_count;
-                let why =
-                    format!("the copy of {partition} has {count} records that the source lacks");
-                differences.insert(verified.remote, why);
-            } else {
-                let (same_count, lag) = totals.entry(verified.remote).or_insert((0, 0));
-                (*same_count, *lag) = (*same_count + findings.same_count, *lag + findings.lag);
-            }
-        }
-        for topic in due
-            .iter()
-            .filter(|topic| !differences.contains_key(&topic.remote))
-        {
-            if let Some(&(same_count, lag)) = totals.get(&topic.remote) {
-                let compared = ComparedTopic {
-                    ids: ids(topic),
-                    ends: (lag == 0).then(|| snapshot.ends_of(&topic.remote).to_vec()),
-                    same_count,
-                };
-                self.compared.insert(topic.remote.clone(), compared);
-            }
-        }
-        Ok(differences)
-    }
-
     /// Deletes the records of each copy that precede the source's first record. Returns the copies for which that cannot be
     /// done.
     async fn trim(
         &mut self,
         (pair, flow_state): (&ClusterPair, &FlowState),
         snapshot: &SourceSnapshot,
-        compacted: &HashSet<&str>,
     ) -> Result<TopicsToRecopy> {
+        let here =
+            write_block::describe(&pair.source, topics::source_names(&snapshot.listed)).await?;
+        let compacted = here
+            .iter()
+            .filter(|(_, entries)| configs::is_compacted(entries));
+        let compacted: HashSet<&str> = compacted.map(|(name, _)| name.as_str()).collect();
+
         let partitions: Vec<_> = snapshot.ends.iter().map(|(key, _)| key.clone()).collect();
         let (earliest, all) = (OffsetSpec::Earliest, IsolationLevel::ReadUncommitted);
         let mut source_starts = pair.source.offsets(&partitions, earliest, all).await?;
@@ -203,17 +149,6 @@ impl CopyReconciler {
             write_block::describe(&pair.target, topics::remote_names(&snapshot.listed)).await?;
         let (mut differences, mut cuts) = (TopicsToRecopy::new(), Vec::new());
         for (topic, (name, copy_configs)) in snapshot.listed.iter().zip(there) {
-            let copy_count = topic
-                .target
-                .as_ref()
-                .map_or(0, |copy| copy.partitions.len());
-            if copy_count > topic.source.partitions.len() {
-                differences.insert(
-                    name,
-                    "the copy has more partitions than the source".to_owned(),
-                );
-                continue;
-            }
             // Brokers reject `DeleteRecords` for a topic that is only compacted.
             let is_trimmable =
                 configs::is_expiring(&copy_configs) || !configs::is_compacted(&copy_configs);
@@ -405,26 +340,16 @@ pub(super) async fn adopt(pair: &ClusterPair) -> Result<()> {
     mirror_topic::set_links(&pair.target, changes).await
 }
 
-/// Opens the mirror topics for writes, once each has the source's start and end. The flow must be stopped.
-pub(super) async fn open(pair: &ClusterPair, snapshot: &SourceSnapshot) -> Result<()> {
-    if !pair.rules.preserves_offsets {
-        return Ok(());
-    }
-    let ends = snapshot.ends.iter().cloned().collect();
-    Box::pin(continuity::require_complete(pair, &snapshot.listed, &ends)).await?;
-    let links = snapshot.listed.iter();
-    let links = links.map(|topic| {
-        (
-            topic.remote.clone(),
-            MirrorLink::to(&pair.source, &topic.source),
-        )
-    });
-    let mut links: BTreeMap<_, _> = links.collect();
-    // No later cut-over would open a copy that has outlived its original.
+/// The mirror topics that have outlived their originals. No later cut-over would open them.
+pub(super) async fn outliving(
+    pair: &ClusterPair,
+    snapshot: &SourceSnapshot,
+) -> Result<BTreeMap<String, MirrorLink>> {
+    let mut links = BTreeMap::new();
     let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
     let others = positions
         .keys()
-        .filter(|key| key.partition == 0 && !links.contains_key(&*key.topic));
+        .filter(|key| key.partition == 0 && snapshot.topic(&key.topic).is_none());
     let others = Vec::from_iter(others.map(|key| key.topic.to_string()));
     for (name, link) in mirror_topic::links(&pair.target, &others).await? {
         if let Some(link) = link.filter(|link| link.is_to(&pair.source))
@@ -433,7 +358,7 @@ pub(super) async fn open(pair: &ClusterPair, snapshot: &SourceSnapshot) -> Resul
             links.insert(name, link);
         }
     }
-    Box::pin(mirror_topic::open(&pair.target, &links)).await
+    Ok(links)
 }
 
 /// Creates a copy that was deleted to be recreated, unless it exists.
@@ -536,12 +461,16 @@ async fn has_other_writers(
 
 /// A group of the target that has committed offsets for a copy itself. Recreating the copy would delete them.
 async fn group_with_own_offsets(pair: &ClusterPair, topic: &str) -> Result<Option<String>> {
-    let ledger = MigrationLedger::read(pair).await?;
+    let ledger = Box::pin(OffsetLedger::read(
+        &pair.target,
+        &pair.source.alias,
+        &pair.rules,
+    ))
+    .await?;
     let all = groups::read(&pair.target, &NameFilter::all()).await?;
     let found = all.into_iter().find(|group| {
         group.offsets.iter().any(|(partition, committed)| {
-            *partition.topic == *topic
-                && !ledger.has_committed(&group.name, partition, committed.offset)
+            *partition.topic == *topic && ledger.origin(&group.name, partition, committed).is_none()
         })
     });
     Ok(found.map(|group| group.name))

@@ -6,19 +6,22 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::copies::{self, CopyReconciler, TopicsToRecopy};
+use super::copies::{self, CopyReconciler};
 use super::snapshot::{SourceSnapshot, ids};
-use super::{
-    ClusterMigration, MigrationProgress, POLL_INTERVAL, access, offsets, settings, write_block,
-};
+use super::{ClusterMigration, MigrationProgress, POLL_INTERVAL, access};
 use crate::flow::FlowTasks;
 use crate::flow_state::FlowState;
 use crate::groups::{self, GroupWithOffsets};
+use crate::hand_over::moved_groups::CheckpointsByGroup;
+use crate::hand_over::{HandOver, SourceClosing, TopicsToRecopy, write_block};
+use crate::offset_ledger::OffsetLedger;
 use crate::offset_translator::OffsetTranslator;
 use crate::{Error, Result, acls, hidden_resources, topics};
 
 /// With fewer offsets left, it is the producers that a cut-over waits for, not the copying.
 const BEHIND_MAX: i64 = 100_000;
+/// How long a step of closing the source is retried.
+const CLOSING_TIMEOUT: Duration = Duration::from_mins(2);
 /// The subject of warnings about requests that are retried.
 const SUBJECT: &str = "the cut-over";
 
@@ -83,6 +86,8 @@ enum ClosingOutcome {
 struct CutOverRun<'a> {
     migration: &'a ClusterMigration,
     how: CutOver,
+    hand_over: HandOver<'a>,
+    ledger: OffsetLedger,
     flow_state: &'a FlowState,
     progress: &'a dyn Fn(MigrationProgress),
     reconciler: CopyReconciler,
@@ -99,8 +104,28 @@ impl ClusterMigration {
         flow_state: &Arc<FlowState>,
         progress: &dyn Fn(MigrationProgress),
     ) -> Result<MigrationSummary> {
+        let pair = &self.pair;
+        let on_retry = |why| progress(MigrationProgress::Waiting(format!("a retry: {why}")));
         let mut run = CutOverRun {
             migration: self,
+            hand_over: HandOver {
+                pair,
+                flow_state,
+                closing: if how.closes_source {
+                    SourceClosing::SizeLimit
+                } else {
+                    SourceClosing::LeaveOpen
+                },
+                syncs_schemas: false,
+                timeout: CLOSING_TIMEOUT,
+                progress: &on_retry,
+            },
+            ledger: Box::pin(OffsetLedger::read(
+                &pair.target,
+                &pair.source.alias,
+                &pair.rules,
+            ))
+            .await?,
             reconciler: CopyReconciler::new(how.compares, how.deleted_topics.clone()),
             how,
             flow_state,
@@ -152,13 +177,10 @@ impl ClusterMigration {
     }
 
     /// Keeps the offsets in the topics that move, and the groups that have any.
-    pub(super) fn moving_groups(&self, mut groups: Vec<GroupWithOffsets>) -> Vec<GroupWithOffsets> {
-        for group in &mut groups {
-            let offsets = &mut group.offsets;
-            offsets.retain(|partition, _| topics::is_chosen(&self.pair, &partition.topic));
-        }
-        groups.retain(|group| !group.offsets.is_empty());
-        groups
+    pub(super) fn moving_groups(&self, groups: Vec<GroupWithOffsets>) -> Vec<GroupWithOffsets> {
+        groups::with_offsets_in(groups, |partition| {
+            topics::is_chosen(&self.pair, &partition.topic)
+        })
     }
 
     /// Those of these groups that have members in the target, where a coordinator then rejects the cut-over's offsets.
@@ -200,10 +222,10 @@ impl CutOverRun<'_> {
             if !differences.is_empty() {
                 return Ok(ClosingOutcome::Differs(differences));
             }
-            let sides = (&migration.pair, self.flow_state);
-            let committing =
-                offsets::commit_all(sides, &mut self.translator, &idle.snapshot, &idle.groups);
-            let warnings = committing.await?;
+            if !is_closed {
+                Box::pin(self.move_groups(&idle, true)).await?;
+            }
+            let warnings = Box::pin(self.move_groups(&idle, false)).await?;
             // The comparison may have taken long enough for a client to come back.
             let now = self.wait_until_idle(Duration::ZERO).await;
             if !idle.is_same_as(&now.snapshot, &now.groups) {
@@ -211,7 +233,7 @@ impl CutOverRun<'_> {
                 is_closed = false;
                 idle = self.wait_until_idle(self.how.quiet_for).await;
             } else if self.how.closes_source && !is_closed {
-                idle = self.close_topics(idle).await?;
+                idle = Box::pin(self.close_topics(&idle)).await?;
                 is_closed = true;
             } else {
                 warnings
@@ -239,20 +261,45 @@ impl CutOverRun<'_> {
         let progress = self.progress;
         let report =
             |done_count, count| progress(MigrationProgress::Comparing { done_count, count });
-        let sides = (&self.migration.pair, self.flow_state);
-        Box::pin(self.reconciler.reconcile(sides, snapshot, report)).await
+        Box::pin(self.reconciler.reconcile(&self.hand_over, snapshot, report)).await
+    }
+
+    /// Returns the warnings.
+    async fn move_groups(&mut self, idle: &IdleSource, is_check: bool) -> Result<Vec<String>> {
+        let (pair, listed) = (&self.migration.pair, &idle.snapshot.listed);
+        let mut all = CheckpointsByGroup::new();
+        for group in &idle.groups {
+            let checkpoints = self
+                .translator
+                .checkpoints(pair, self.flow_state, group)
+                .await?;
+            let existing = group
+                .offsets
+                .keys()
+                .filter(|partition| idle.snapshot.has(partition));
+            let name = &group.name;
+            if checkpoints.len() < existing.count() {
+                return Err(Error::State(format!(
+                    "a topic of group {name} has just changed; run the cut-over again"
+                )));
+            }
+            all.extend((!checkpoints.is_empty()).then(|| (name.clone(), checkpoints)));
+        }
+        let moving =
+            self.hand_over
+                .move_groups(&mut self.ledger, listed, (&idle.groups, all), is_check);
+        Ok(moving.await?.warnings)
     }
 
     /// Returns when all topics are closed, and the records that came before that are copied.
-    async fn close_topics(&self, mut idle: IdleSource) -> Result<IdleSource> {
-        let (pair, flow_state) = (&self.migration.pair, self.flow_state);
-        while write_block::close_further(pair, &idle.snapshot.listed, flow_state).await? > 0 {
-            (self.progress)(MigrationProgress::Waiting("the topics to close".to_owned()));
-            sleep(write_block::CLOSING_TAKES).await;
-            idle = self.wait_until_idle(Duration::ZERO).await;
-        }
-        flow_state.notify("the source topics are closed to writes".to_owned());
-        Ok(idle)
+    async fn close_topics(&self, idle: &IdleSource) -> Result<IdleSource> {
+        (self.progress)(MigrationProgress::Waiting("the topics to close".to_owned()));
+        self.hand_over
+            .close(&topics::source_names(&idle.snapshot.listed))
+            .await?;
+        self.flow_state
+            .notify("the source topics are closed to writes".to_owned());
+        Ok(self.wait_until_idle(Duration::ZERO).await)
     }
 
     /// Applies the settings, quotas and ACLs. The flow is stopped, so it does not undo the settings.
@@ -265,13 +312,17 @@ impl CutOverRun<'_> {
                 "the source was used during the cut-over; stop its clients, and run it again";
             return Err(Error::State(message.to_owned()));
         }
-        settings::take_over(pair, self.flow_state, &snapshot.listed).await?;
+        let ends = snapshot.ends.iter().cloned().collect();
+        Box::pin(self.hand_over.sync(&snapshot.listed, &ends)).await?;
         let quotas = access::source_quotas(pair).await?.unwrap_or_default();
         access::copy_quotas(&pair.target, &quotas, false).await?;
         // The ACLs may deny the last record. This one keeps a later migration from deleting topics that are in use.
         let names = topics::source_names(&snapshot.listed);
         migration.record_moved(&names, false).await?;
-        Box::pin(copies::open(pair, &snapshot)).await?;
+        if pair.rules.preserves_offsets {
+            let outliving = Box::pin(copies::outliving(pair, &snapshot)).await?;
+            self.hand_over.open(&snapshot.listed, outliving).await?;
+        }
         let mut acl_count = 0;
         if migration.copies_acls {
             let (all, _unknown_count) = access::moving_acls(pair).await?;
@@ -279,7 +330,7 @@ impl CutOverRun<'_> {
             acl_count = all.len();
         }
         match migration.record_moved(&names, true).await {
-            Err(error) if acl_count > 0 && access::is_denied(&error) => {
+            Err(error) if acl_count > 0 && error.is_denied() => {
                 self.flow_state.warn(format!(
                     "the migration is complete, but the copied ACLs do not allow this principal to \
                  record that: {error}"

@@ -11,13 +11,9 @@
 mod access;
 mod copies;
 mod cut_over;
-mod ledger;
-mod offsets;
 mod plan;
 mod plugins;
-mod settings;
 mod snapshot;
-pub(crate) mod write_block;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -31,15 +27,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::flow::{FlowTasks, LeaderElection};
 use crate::flow_state::FlowState;
+use crate::hand_over::ledger::{self, MigrationLedger};
+pub use crate::hand_over::write_block::ReopenedTopics;
+use crate::hand_over::{settings, write_block};
 use crate::journal::{self, HistoryRetention};
 use crate::settings::names::{RenamedTopics, ReplicationPolicy};
 use crate::settings::{FlowPolicy, FlowPurpose, NameFilter, NamePatterns, OwnTopics};
 use crate::{AliasedCluster, ClusterPair, Error, FlowNoticeListener, Result, mirror_topic, topics};
 pub use cut_over::{CutOver, MigrationSummary};
-use ledger::MigrationLedger;
 pub use plan::MigrationPlan;
 use snapshot::SourceSnapshot;
-pub use write_block::ReopenedTopics;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How often the flow lists the topics, and how often it syncs their settings.
@@ -179,7 +176,7 @@ impl ClusterMigration {
             let seated = async {
                 match election.lost().await {
                     // The copied ACLs may deny this principal its own topics. If that matters, `moving` fails, too.
-                    Err(error) if access::is_denied(&error) => std::future::pending().await,
+                    Err(error) if error.is_denied() => std::future::pending().await,
                     lost => lost,
                 }
             };
@@ -271,7 +268,7 @@ async fn can_preserve_offsets(pair: &ClusterPair) -> Result<bool> {
     }
     let positions = match journal::positions(&pair.target, &pair.source.alias, &pair.rules).await {
         // The plan names the missing permission.
-        Err(error) if access::is_denied(&error) => BTreeMap::new(),
+        Err(error) if error.is_denied() => BTreeMap::new(),
         positions => positions?,
     };
     if let Some(position) = positions.values().find(|it| it.target_end.is_some()) {

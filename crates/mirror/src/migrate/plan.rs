@@ -6,11 +6,12 @@ use security::acl::Operation::{self, AlterConfigs, Delete, DescribeConfigs, Read
 use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, TopicPartition};
 
 use super::copies::{self, CopyPositions};
-use super::ledger::MigrationLedger;
 use super::snapshot::SourceSnapshot;
-use super::{ClusterMigration, access, plugins, settings, write_block};
+use super::{ClusterMigration, access, plugins};
 use crate::acls::GroupDenialCheck;
 use crate::groups::{self, GroupWithOffsets, offline_partitions};
+use crate::hand_over::ledger::MigrationLedger;
+use crate::hand_over::{settings, write_block};
 use crate::topics::{self, PlannedTopic, TopicToCopy, configs};
 use crate::{AliasedCluster, Result, acls, group_configs, hidden_resources, journal, left_behind};
 
@@ -47,7 +48,7 @@ impl MigrationPlan {
     /// Turns a denied request into an obstacle, so that the other checks still run.
     fn unless_denied<T>(&mut self, result: Result<T>) -> Result<Option<T>> {
         match result {
-            Err(error) if access::is_denied(&error) => {
+            Err(error) if error.is_denied() => {
                 self.cut_over_obstacles.push(error.to_string());
                 Ok(None)
             }
@@ -215,7 +216,7 @@ impl ClusterMigration {
         let errors = topics::create(target, &new, true).await?;
         let denied = errors
             .values()
-            .filter(|error| access::is_denied(error) || topics::violates_policy(error));
+            .filter(|error| error.is_denied() || topics::violates_policy(error));
         plan.obstacles.extend(denied.map(ToString::to_string));
         Ok(is_permitted)
     }
@@ -446,7 +447,7 @@ impl ClusterMigration {
         }
         let (pair, target) = (&self.pair, &self.pair.target);
         let (all, staying, unknown_count) = match access::sort_acls(pair).await {
-            Err(error) if access::is_denied(&error) => {
+            Err(error) if error.is_denied() => {
                 plan.obstacles.push(format!(
                     "{error}; allow DESCRIBE on the cluster, or add --without-acls"
                 ));

@@ -60,6 +60,12 @@ impl SourceSnapshot {
         &self.ends[from..to]
     }
 
+    pub(super) fn has(&self, partition: &TopicPartition) -> bool {
+        self.ends
+            .binary_search_by(|(known, _)| known.cmp(partition))
+            .is_ok()
+    }
+
     pub(super) fn topic(&self, name: &str) -> Option<&TopicToCopy> {
         let index = self
             .listed

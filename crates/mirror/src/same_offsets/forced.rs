@@ -6,12 +6,14 @@ use std::ops::Range;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use types::{Offset, TopicPartition, Uuid};
 
-use super::moved_groups::{self, CheckpointsByGroup};
 use super::record::{self, PromotionRecord};
-use super::{PromoteOptions, PromotionOutcome, require_preserving, retry};
+use super::{PromoteOptions, PromotionOutcome, require_preserving};
 use crate::formats::GroupCheckpoint;
 use crate::group_configs::{self, GroupConfigWriter};
+use crate::hand_over::moved_groups::{self, CheckpointsByGroup};
+use crate::hand_over::retry;
 use crate::mirror_topic::{self, AT_ONCE, LinkState, MirrorLink};
+use crate::offset_ledger::OffsetLedger;
 use crate::pair::{PartitionEndpoint, is_same_topic};
 use crate::settings::FlowConfig;
 use crate::{AliasedCluster, Error, Result, groups, journal};
@@ -166,7 +168,7 @@ impl ForcedPromotion<'_> {
 async fn move_groups(
     flow: &FlowConfig,
     target: &AliasedCluster,
-    checkpoints: CheckpointsByGroup,
+    mut checkpoints: CheckpointsByGroup,
     records: &BTreeMap<String, PromotionRecord>,
     promotion: &mut PromotionOutcome,
 ) {
@@ -178,9 +180,13 @@ async fn move_groups(
         return;
     }
     let moving = async {
-        let failures =
-            moved_groups::commit(target, checkpoints, Some(&ends.collect()), promotion).await?;
-        let problems = failures
+        moved_groups::limit(&mut checkpoints, &ends.collect());
+        let ledger = OffsetLedger::read(target, &flow.source.alias, &flow.rules).await?;
+        let moved = Box::pin(moved_groups::commit(&ledger, checkpoints, false)).await?;
+        promotion.groups = moved.names;
+        promotion.warnings.extend(moved.warnings);
+        let problems = moved
+            .failures
             .iter()
             .map(|(name, error)| format!("group {name} has not got its last checkpoint: {error}"));
         promotion.problems.extend(problems);
@@ -255,7 +261,7 @@ pub(super) async fn select(
     }
 }
 
-/// In a topic that is promoted already, a group gets only the offsets that it lacks.
+/// In a topic that is promoted already, a group gets only the offsets that it lacks, or that were synced from an earlier checkpoint.
 async fn last_checkpoints(
     flow: &FlowConfig,
     target: &AliasedCluster,
@@ -287,10 +293,22 @@ async fn last_checkpoints(
     let names = Vec::from_iter(
         of_promoted.map(|(name, of_group)| (name.clone(), groups::are_share(of_group))),
     );
+    if names.is_empty() {
+        return Ok(all);
+    }
+    let ledger = OffsetLedger::read(target, &flow.source.alias, &flow.rules).await?;
     for (name, offsets) in groups::fetch_offsets(target, &names).await? {
         let offsets = offsets?;
         if let Some(checkpoints) = all.get_mut(&name) {
-            checkpoints.retain(|it| !(is_promoted(it) && offsets.contains_key(&it.partition)));
+            checkpoints.retain(|checkpoint| {
+                let had = offsets
+                    .get(&checkpoint.partition)
+                    .filter(|_| is_promoted(checkpoint));
+                had.is_none_or(|had| {
+                    had.offset < checkpoint.offsets.downstream
+                        && ledger.origin(&name, &checkpoint.partition, had).is_some()
+                })
+            });
         }
     }
     all.retain(|_, checkpoints| !checkpoints.is_empty());

@@ -10,29 +10,21 @@
 
 mod forced;
 mod forced_losses;
-mod moved_groups;
 mod planned;
 mod record;
 mod resync;
 mod reverse;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
-
 use crate::settings::FlowConfig;
-use crate::topics::{self, TopicToCopy};
-use crate::{ClusterPair, Error, Result};
+use crate::{Error, Result};
 pub use forced::{DEFAULT_GAP, promote_by_force};
 pub use forced_losses::forced_losses;
-pub use planned::promote;
+pub use planned::{promote, promote_leaving_open};
 pub use resync::resync;
 pub use reverse::{ReversedTopic, UncopiedRecords, reverse};
-
-/// The first pause between two attempts. It doubles up to [`RETRY_INTERVAL_MAX`].
-const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(10);
-const RETRY_INTERVAL_MAX: Duration = Duration::from_millis(500);
 
 /// The parameters of a promotion or a reversal.
 #[derive(Clone, Debug)]
@@ -50,9 +42,9 @@ pub struct PromoteOptions {
 pub struct PromotionOutcome {
     /// The topics by name, each with whether it had been promoted before.
     pub topics: BTreeMap<String, bool>,
-    /// The groups whose offsets were committed.
+    /// The groups that have their offsets in the target.
     pub groups: Vec<String>,
-    /// The time from closing the source's topics to opening their copies. `None` for a forced promotion.
+    /// The time from closing the source's topics to opening their copies. `None` if the source was not closed.
     pub pause: Option<Duration>,
     /// The topics that a forced promotion has not opened, and the groups that it could not give their last checkpoint. It has
     /// to be repeated then.
@@ -69,37 +61,4 @@ fn require_preserving(flow: &FlowConfig) -> Result<()> {
         "{} translates offsets; use `kcli mirror failover`, or set preserve.offsets = true for a new flow",
         flow.name()
     )))
-}
-
-/// The named topics of the flow as both clusters describe them now, or all its topics if none is named.
-async fn list_named(pair: &ClusterPair, names: &[String]) -> Result<Vec<TopicToCopy>> {
-    let mut listed = topics::list_chosen(pair).await?;
-    let mut unlisted = BTreeSet::from_iter(names);
-    listed.retain(|topic| unlisted.remove(&topic.remote) || names.is_empty());
-    match unlisted.first() {
-        Some(name) => Err(Error::State(format!(
-            "{} has no topic {name} that the flow selects",
-            pair.source.alias
-        ))),
-        None => Ok(listed),
-    }
-}
-
-/// Repeats a step until it succeeds, fails for good, or `timeout` has passed. `progress` gets the reason of each wait.
-async fn retry<T>(
-    timeout: Duration,
-    progress: &dyn Fn(String),
-    mut step: impl AsyncFnMut() -> Result<T>,
-) -> Result<T> {
-    let (deadline, mut pause) = (Instant::now() + timeout, RETRY_INTERVAL_MIN);
-    loop {
-        match Box::pin(step()).await {
-            Err(error) if error.may_pass() && Instant::now() < deadline => {
-                progress(error.to_string());
-            }
-            result => return result,
-        }
-        sleep(pause).await;
-        pause = RETRY_INTERVAL_MAX.min(pause * 2);
-    }
 }

@@ -1,32 +1,34 @@
-//! The promotion that loses nothing. All that can be checked or waited for comes before the source is closed.
+//! The promotion that loses nothing: a [`HandOver`] of the copies that a running mirror fills.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
-use client::{IsolationLevel, OffsetSpec};
+use client::IsolationLevel;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
-use types::{Offset, TopicPartition};
+use types::Offset;
 
 use super::record::{self, PromotionRecord};
-use super::{
-    PromoteOptions, PromotionOutcome, list_named, moved_groups, require_preserving, retry,
-};
+use super::{PromoteOptions, PromotionOutcome, require_preserving};
+use crate::anchors::OffsetAnchor;
 use crate::continuity::{self, LazyPositions, MirroredPartition};
 use crate::flow_state::FlowState;
-use crate::groups::GroupWithOffsets;
-use crate::migrate::write_block;
-use crate::mirror_topic::{self, AT_ONCE, LinkState, MirrorLink};
-use crate::pair::{PartitionEndpoint, partitions_of};
+use crate::formats::GroupCheckpoint;
+use crate::groups::{self, GroupWithOffsets};
+use crate::hand_over::moved_groups::{self, CheckpointsByGroup, MovedGroups};
+use crate::hand_over::{HandOver, PartitionEnds, SourceClosing, ends, list_named};
+use crate::mirror_topic::{self, AT_ONCE, MirrorLink};
+use crate::offset_ledger::OffsetLedger;
+use crate::pair::{partitions_of, topic_id};
 use crate::settings::FlowConfig;
-use crate::topics::{self, TopicToCopy, configs, handed_over};
-use crate::{
-    AliasedCluster, ClusterPair, Error, FlowNotice, Result, group_configs, schema_sync,
-    skipped_records, verify,
-};
+use crate::topics::{self, TopicToCopy, configs, handed_over, shortened};
+use crate::{ClusterPair, Error, FlowNotice, Result, acl_sync, hidden_resources, skipped_records};
 
-type PartitionEnds = BTreeMap<TopicPartition, Offset>;
+/// The producers of a source that stays open count as stopped when no record has arrived for this long.
+const QUIET_PERIOD: Duration = Duration::from_secs(10);
 
 /// Closes the source's topics, waits until the mirror has copied their last records, commits the offsets of their groups, and
 /// opens the copies. `progress` is told what it waits for.
@@ -38,6 +40,27 @@ pub async fn promote(
     options: &PromoteOptions,
     progress: &dyn Fn(String),
 ) -> Result<PromotionOutcome> {
+    Box::pin(run(flow, options, progress, true)).await
+}
+
+/// As [`promote`], but waits until the producers have stopped instead of closing the source.
+///
+/// # Errors
+/// A step has failed or timed out.
+pub async fn promote_leaving_open(
+    flow: &FlowConfig,
+    options: &PromoteOptions,
+    progress: &dyn Fn(String),
+) -> Result<PromotionOutcome> {
+    Box::pin(run(flow, options, progress, false)).await
+}
+
+async fn run(
+    flow: &FlowConfig,
+    options: &PromoteOptions,
+    progress: &dyn Fn(String),
+    closes_source: bool,
+) -> Result<PromotionOutcome> {
     require_preserving(flow)?;
     let pair = &ClusterPair::connect(flow).await?;
     let mut promotion = PromotionOutcome {
@@ -48,35 +71,62 @@ pub async fn promote(
         .topics
         .iter()
         .filter(|(_, was_promoted)| !**was_promoted);
+    let names = Vec::from_iter(pending.map(|(name, _)| name.clone()));
+    if names.is_empty() {
+        return Ok(promotion);
+    }
+    let warnings = Arc::new(Mutex::new(BTreeSet::new()));
+    let collected = Arc::clone(&warnings);
+    let flow_state = &Arc::new(FlowState::new(Arc::new(move |notice| match notice {
+        // The operator needs the former size limits to abandon the promotion.
+        FlowNotice::News(text) if !text.contains(configs::SIZE_LIMIT) => {}
+        FlowNotice::News(text) | FlowNotice::Warning(text) => _ = collected.lock().insert(text),
+    })));
+    let (closing, closing_key) = if !closes_source {
+        (SourceClosing::LeaveOpen, None)
+    } else if mirror_topic::is_supported(&pair.source).await? {
+        (SourceClosing::Freeze, Some(config::MIRROR_SOURCE_CONFIG))
+    } else {
+        (SourceClosing::SizeLimit, Some(configs::SIZE_LIMIT))
+    };
+    let hand_over = HandOver {
+        pair,
+        flow_state,
+        closing,
+        syncs_schemas: flow.syncs_schemas,
+        timeout: options.timeout,
+        progress,
+    };
     let run = PromotionRun {
         flow,
         pair,
-        names: pending.map(|(name, _)| name.clone()).collect(),
-        is_source_freezable: mirror_topic::is_supported(&pair.source).await?,
-        options,
-        progress,
+        hand_over,
+        names,
     };
-    if run.names.is_empty() {
-        return Ok(promotion);
+    let read = async || OffsetLedger::read(&pair.target, &pair.source.alias, &pair.rules).await;
+    let ledger = &mut run.hand_over.retry(read).await?;
+    let mut moved = Box::pin(run.check(ledger)).await?;
+    promotion.warnings = hidden_resources::warnings(pair).await;
+    if !options.is_dry_run {
+        run.require_acls().await?;
+        let closed_at = Instant::now();
+        moved = Box::pin(run.complete(ledger)).await.map_err(|error| {
+            let (source, target) = (&pair.source.alias, &pair.target.alias);
+            match closing_key {
+                Some(key) => Error::State(format!(
+                    "{error}; the topics may be closed in {source}, so run the promotion again, or reset {key} there for those \
+                     that {target} has not opened"
+                )),
+                None => error,
+            }
+        })?;
+        promotion.pause = closes_source.then(|| closed_at.elapsed());
     }
-    Box::pin(run.prepare(&mut promotion)).await?;
-    if options.is_dry_run {
-        return Ok(promotion);
-    }
-    let closed_at = Instant::now();
-    if let Err(error) = Box::pin(run.hand_over(&mut promotion)).await {
-        let (source, target) = (&pair.source.alias, &pair.target.alias);
-        let key = if run.is_source_freezable {
-            config::MIRROR_SOURCE_CONFIG
-        } else {
-            configs::SIZE_LIMIT
-        };
-        return Err(Error::State(format!(
-            "{error}; the topics may be closed in {source}, so run the promotion again, or reset {key} there for those that \
-             {target} has not opened"
-        )));
-    }
-    promotion.pause = Some(closed_at.elapsed());
+    promotion.groups = moved.names;
+    promotion.warnings.extend(moved.warnings);
+    promotion
+        .warnings
+        .extend(std::mem::take(&mut *warnings.lock()));
     Ok(promotion)
 }
 
@@ -115,137 +165,119 @@ async fn select(pair: &ClusterPair, names: &[String]) -> Result<BTreeMap<String,
 struct PromotionRun<'a> {
     flow: &'a FlowConfig,
     pair: &'a ClusterPair,
+    hand_over: HandOver<'a>,
     /// The topics that are still mirror topics.
     names: Vec<String>,
-    /// Otherwise the source is closed by its size limit, as in a migration.
-    is_source_freezable: bool,
-    options: &'a PromoteOptions,
-    progress: &'a dyn Fn(String),
 }
 
 impl PromotionRun<'_> {
-    async fn retry<T>(&self, step: impl AsyncFnMut() -> Result<T>) -> Result<T> {
-        retry(self.options.timeout, self.progress, step).await
-    }
-
     async fn list(&self) -> Result<Vec<TopicToCopy>> {
         list_named(self.pair, &self.names).await
     }
 
-    /// Changes nothing but the configs of groups in the target.
-    async fn prepare(&self, promotion: &mut PromotionOutcome) -> Result<()> {
-        let pair = self.pair;
-        self.retry(async || self.require_closable().await).await?;
-        self.retry(async || self.require_same_keys().await).await?;
-        let mut first_ends = None;
-        let groups = self.retry(async || {
+    /// Changes nothing.
+    async fn check(&self, ledger: &mut OffsetLedger) -> Result<MovedGroups> {
+        let (pair, hand_over) = (self.pair, &self.hand_over);
+        let progress = |done, count| {
+            (hand_over.progress)(format!(
+                "{done} of {count} compacted partitions are compared"
+            ));
+        };
+        let comparing = hand_over.retry(async || {
             let listed = self.list().await?;
-            let groups = Box::pin(self.move_groups(&listed, None, promotion)).await?;
+            hand_over.require_closable(&listed).await?;
+            hand_over
+                .compare(&listed, |_, is_compacted| is_compacted, progress)
+                .await
+        });
+        if let Some((_name, why)) = comparing.await?.differences.pop_first() {
+            return Err(Error::Diverged(why));
+        }
+        let mut first_ends = None;
+        let checking = hand_over.retry(async || {
+            let listed = self.list().await?;
+            let (groups, mut checkpoints) = Box::pin(self.read_groups(&listed)).await?;
+            let all = checkpoints.values().flatten();
+            let (all, positions) = (all.map(|known| (known.clone(), 0)), BTreeMap::new());
+            let skipped = skipped_records::of_checkpoints(pair, &listed, &positions, all.collect());
+            if let Some(sentence) = Box::pin(skipped).await?.pop() {
+                return Err(Error::State(sentence));
+            }
             let ends = match &first_ends {
                 Some(ends) => ends,
                 None => first_ends
                     .insert(ends(&pair.source, &listed, IsolationLevel::ReadUncommitted).await?),
             };
             self.require_copied(&listed, ends).await?;
-            self.require_schemas().await?;
-            Ok(groups)
+            moved_groups::limit(&mut checkpoints, ends);
+            hand_over
+                .move_groups(ledger, &listed, (&groups, checkpoints), true)
+                .await
         });
-        let groups = groups.await?;
-        let warnings = group_configs::copy(pair, &groups, self.options.is_dry_run).await;
-        promotion.warnings.extend(warnings);
-        let hidden = crate::hidden_resources::warnings(pair).await;
-        promotion.warnings.extend(hidden);
-        Ok(())
+        checking.await
     }
 
-    /// Commits the offsets of the topics' groups up to `ends`, or without them checks that it could.
-    async fn move_groups(
+    /// A sync of the ACLs that fails only after the source is closed would keep the producers waiting.
+    async fn require_acls(&self) -> Result<()> {
+        let sync = async || acl_sync::sync_once(self.pair, self.hand_over.flow_state).await;
+        self.hand_over.retry(sync).await.map_err(|error| {
+            Error::State(format!(
+                "{error}; to promote without the ACLs, set sync.topic.acls.enabled = false"
+            ))
+        })
+    }
+
+    /// The source's groups with their offsets in these topics, and where they would resume there. Fails while one has members.
+    async fn read_groups(
         &self,
         listed: &[TopicToCopy],
-        ends: Option<&PartitionEnds>,
-        promotion: &mut PromotionOutcome,
-    ) -> Result<Vec<GroupWithOffsets>> {
-        let groups = moved_groups::read(self.pair, listed).await?;
-        let checkpoints = moved_groups::checkpoints(self.pair, listed, &groups).await?;
-        if ends.is_none() {
-            let all = checkpoints
-                .values()
-                .flatten()
-                .map(|checkpoint| (checkpoint.clone(), 0));
-            let positions = BTreeMap::new();
-            let skipped =
-                skipped_records::of_checkpoints(self.pair, listed, &positions, all.collect());
-            if let Some(sentence) = Box::pin(skipped).await?.pop() {
-                return Err(Error::State(sentence));
-            }
-        }
-        let failures = moved_groups::commit(&self.pair.target, checkpoints, ends, promotion);
-        failures
-            .await?
-            .pop()
-            .map_or(Ok(groups), |(_, error)| Err(error))
-    }
-
-    /// Fails if the principal could not close the source, or a frozen partition could not confirm its end.
-    async fn require_closable(&self) -> Result<()> {
+    ) -> Result<(Vec<GroupWithOffsets>, CheckpointsByGroup)> {
         let source = &self.pair.source;
-        if !self.is_source_freezable {
-            let errors = write_block::rehearse(source, &self.names).await;
-            return errors.into_iter().next().map_or(Ok(()), Err);
-        }
-        let listed = self.list().await?;
-        let described = topics::describe(source, topics::source_names(&listed)).await?;
-        for (topic, entries) in listed.iter().zip(described) {
-            let min_isr =
-                configs::value(&entries?, configs::IN_SYNC).and_then(|it| it.parse().ok());
-            for endpoint in PartitionEndpoint::all_of(&topic.source) {
-                let partition = &endpoint.partition;
-                if partition.isr.len() < partition.replicas.len().min(min_isr.unwrap_or(1)) {
-                    let (alias, name) = (&source.alias, endpoint.name());
-                    return Err(Error::State(format!(
-                        "{alias}: {name} is below min.insync.replicas"
-                    )));
-                }
-                // Only the permissions matter here.
-                if partition.index == 0 {
-                    mirror_topic::log_end(
-                        source,
-                        &endpoint,
-                        &MirrorLink::to(source, &topic.source),
-                    )
-                    .await?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Only a comparison reveals a tombstone that the source removed before it was copied.
-    async fn require_same_keys(&self) -> Result<()> {
-        let described = topics::describe(&self.pair.source, self.names.clone()).await?;
-        let mut compacted = HashSet::new();
-        for (name, entries) in self.names.iter().zip(described) {
-            compacted.extend(configs::is_compacted(&entries?).then_some(name.as_str()));
-        }
-        let progress = |done, count| {
-            (self.progress)(format!(
-                "{done} of {count} compacted partitions are compared"
-            ));
-        };
-        for verified in verify::verify(self.pair, |name| compacted.contains(name), progress).await?
-        {
-            let findings = verified.findings?;
-            if findings.extra_count > 0 || findings.missing.is_some() {
-                let partition = verified.partition;
-                return Err(Error::Diverged(format!(
-                    "the copy of {partition} has other keys than its source"
+        let is_moving = |partition: &_| moved_groups::find(listed, partition).is_some();
+        let groups = groups::with_offsets_in(
+            groups::read(source, &self.pair.rules.groups).await?,
+            is_moving,
+        );
+        let (mut all, mut epoch_ends) = (CheckpointsByGroup::new(), HashMap::new());
+        for group in &groups {
+            let name = &group.name;
+            if group.has_members {
+                let alias = &source.alias;
+                return Err(Error::State(format!(
+                    "group {name} has members in {alias}; stop them"
                 )));
             }
+            for (partition, committed) in &group.offsets {
+                let topic = moved_groups::find(listed, partition);
+                let Some(leader) =
+                    topic.and_then(|topic| topic.source.partition(partition.partition))
+                else {
+                    continue;
+                };
+                // An unclean election may have replaced the records before the committed offset.
+                let epoch_end = match epoch_ends.entry((partition, committed.leader_epoch)) {
+                    Entry::Occupied(known) => *known.get(),
+                    Entry::Vacant(unknown) => *unknown.insert(
+                        source
+                            .epoch_end(partition, leader, committed.leader_epoch)
+                            .await?,
+                    ),
+                };
+                let offset = committed.offset.min(epoch_end.unwrap_or(Offset::MAX));
+                all.entry(name.clone()).or_default().push(GroupCheckpoint {
+                    group: name.clone(),
+                    partition: partition.clone(),
+                    offsets: OffsetAnchor::new(offset, offset),
+                    metadata: committed.metadata.clone(),
+                    is_share: group.is_share,
+                    target_id: topic.and_then(|topic| topic_id(topic.target.as_ref()?)),
+                });
+            }
         }
-        Ok(())
+        Ok((groups, all))
     }
 
-    /// Shows that the mirror works, and that no transaction hangs.
+    /// Shows that the mirror works, that no transaction hangs, and that the copies have kept their records.
     async fn require_copied(
         &self,
         listed: &[TopicToCopy],
@@ -269,155 +301,74 @@ impl PromotionRun<'_> {
             }
             Ok(())
         });
-        checks.buffer_unordered(AT_ONCE).try_collect().await
-    }
-
-    /// Records name their schema by its ID.
-    async fn require_schemas(&self) -> Result<()> {
-        if !self.flow.syncs_schemas {
-            return Ok(());
+        checks.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+        // A former source may have deleted more than the topic that it now copies.
+        match Box::pin(shortened::find(pair, copy_ends))
+            .await?
+            .pop_first()
+        {
+            Some((partition, offset)) => Err(Error::Diverged(format!(
+                "{} has deleted offset {offset} of {partition}, which {} still keeps",
+                pair.target.alias, pair.source.alias
+            ))),
+            None => Ok(()),
         }
-        let Some(comparison) = Box::pin(schema_sync::compare(self.pair)).await? else {
-            return Ok(());
-        };
-        let (target, count) = (&self.pair.target.alias, comparison.missing_count);
-        let missing = (count > 0).then(|| format!("{target} lacks {count} schema versions"));
-        comparison
-            .conflict_summary()
-            .or(missing)
-            .map(Error::State)
-            .map_or(Ok(()), Err)
     }
 
     /// The producers have no writable topic while this runs.
-    async fn hand_over(&self, promotion: &mut PromotionOutcome) -> Result<()> {
-        let (pair, target) = (self.pair, &self.pair.target);
-        if self.is_source_freezable {
-            self.retry(async || self.freeze_source().await).await?;
-        } else {
-            Box::pin(self.close_source(promotion)).await?;
-        }
-        let (listed, ends) = self
-            .retry(async || {
-                let listed = self.list().await?;
-                let ends = self.final_ends(&listed).await?;
-                Box::pin(continuity::require_complete(pair, &listed, &ends)).await?;
-                self.require_schemas().await?;
-                Box::pin(self.move_groups(&listed, Some(&ends), promotion)).await?;
-                Ok((listed, ends))
-            })
-            .await?;
-        let (mut records, mut links) = (BTreeMap::new(), BTreeMap::new());
+    async fn complete(&self, ledger: &mut OffsetLedger) -> Result<MovedGroups> {
+        let (target, hand_over) = (&self.pair.target, &self.hand_over);
+        let is_left_open = hand_over.closing == SourceClosing::LeaveOpen;
+        Box::pin(hand_over.close(&self.names)).await?;
+        let syncing = hand_over.retry(async || {
+            let listed = self.list().await?;
+            let ends = hand_over.final_ends(&listed).await?;
+            if is_left_open {
+                (hand_over.progress)("the source must stay idle".to_owned());
+                sleep(QUIET_PERIOD).await;
+                self.require_idle(&listed, &ends).await?;
+            }
+            hand_over.sync(&listed, &ends).await?;
+            let (groups, mut checkpoints) = Box::pin(self.read_groups(&listed)).await?;
+            moved_groups::limit(&mut checkpoints, &ends);
+            let moved = hand_over
+                .move_groups(ledger, &listed, (&groups, checkpoints), false)
+                .await?;
+            if is_left_open {
+                self.require_idle(&listed, &ends).await?;
+            }
+            Ok((listed, ends, moved))
+        });
+        let (listed, ends, moved) = syncing.await?;
+        let mut records = BTreeMap::new();
         for topic in &listed {
             let ends = partitions_of(&topic.source).filter_map(|partition| ends.get(&partition));
             let record = PromotionRecord {
                 source_id: topic.source.id.to_string(),
-                target_id: topic
-                    .target
-                    .as_ref()
+                target_id: (topic.target.as_ref())
                     .map(|copy| copy.id.to_string())
                     .unwrap_or_default(),
                 gaps: ends.map(|end| *end..*end).collect(),
-                is_left_open: false,
+                is_left_open,
             };
             records.insert(topic.remote.clone(), record);
-            links.insert(
-                topic.remote.clone(),
-                MirrorLink::to(&pair.source, &topic.source),
-            );
         }
-        self.retry(async || {
-            record::write(
-                self.flow,
-                target,
-                records.iter().map(|(name, it)| (name, Some(it))),
-            )
-            .await?;
-            mirror_topic::open(target, &links).await
-        })
-        .await
-    }
-
-    async fn freeze_source(&self) -> Result<()> {
-        let listed = self.list().await?;
-        let links = listed.iter().filter_map(|topic| {
-            let link = MirrorLink::to(&self.pair.target, topic.target.as_ref()?);
-            Some((
-                topic.remote.clone(),
-                Some(link.with_state(LinkState::Frozen)),
-            ))
+        let opening = hand_over.retry(async || {
+            let records = records.iter().map(|(name, record)| (name, Some(record)));
+            record::write(self.flow, target, records).await?;
+            hand_over.open(&listed, BTreeMap::new()).await
         });
-        mirror_topic::set_links(&self.pair.source, links.collect()).await
+        opening.await.map(|()| moved)
     }
 
-    /// Lowers the size limit in two steps, each while no transaction is open.
-    async fn close_source(&self, promotion: &mut PromotionOutcome) -> Result<()> {
-        let notices = Arc::new(Mutex::new(Vec::new()));
-        let collected = Arc::clone(&notices);
-        let flow_state = FlowState::new(Arc::new(
-            move |(FlowNotice::News(text) | FlowNotice::Warning(text))| {
-                collected.lock().push(text);
-            },
-        ));
-        let mut has_begun = false;
-        loop {
-            let changed_count = self.retry(async || {
-                let listed = self.list().await?;
-                // Busy producers always have a transaction open, until the first step rejects their records.
-                if has_begun && let Err(error) = self.final_ends(&listed).await {
-                    write_block::admit_markers(self.pair, &listed).await?;
-                    return Err(error);
-                }
-                write_block::close_further(self.pair, &listed, &flow_state).await
-            });
-            if changed_count.await? > 0 {
-                sleep(write_block::CLOSING_TAKES).await;
-            } else if has_begun {
-                promotion.warnings.append(&mut notices.lock());
-                return Ok(());
-            }
-            has_begun = true;
-        }
-    }
-
-    /// The ends of the closed topics. Fails while a transaction is open.
-    async fn final_ends(&self, listed: &[TopicToCopy]) -> Result<PartitionEnds> {
-        let (pair, source) = (self.pair, &self.pair.source);
-        if self.is_source_freezable {
-            let probes =
-                stream::iter(MirroredPartition::all_of(pair, listed)?).map(async |partition| {
-                    let link = MirrorLink::to(&pair.target, &partition.target.topic)
-                        .with_state(LinkState::Frozen);
-                    let end = mirror_topic::require_end(source, &partition.source, &link).await?;
-                    Ok((partition.source.name(), end))
-                });
-            return probes.buffer_unordered(AT_ONCE).try_collect().await;
-        }
-        let stable_ends = ends(source, listed, IsolationLevel::ReadCommitted).await?;
-        let ends = ends(source, listed, IsolationLevel::ReadUncommitted).await?;
-        match ends
-            .iter()
-            .find(|(name, end)| stable_ends.get(*name) != Some(*end))
-        {
-            Some((name, _)) => Err(Error::State(format!(
-                "{}: {name} has an open transaction",
-                source.alias
+    async fn require_idle(&self, listed: &[TopicToCopy], earlier: &PartitionEnds) -> Result<()> {
+        let mut ends = self.hand_over.final_ends(listed).await?.into_iter();
+        match ends.find(|(partition, end)| earlier.get(partition) != Some(end)) {
+            Some((partition, _end)) => Err(Error::State(format!(
+                "{}: {partition} has new records; stop its producers",
+                self.pair.source.alias
             ))),
-            None => Ok(ends),
+            None => Ok(()),
         }
     }
-}
-
-async fn ends(
-    side: &AliasedCluster,
-    listed: &[TopicToCopy],
-    isolation_level: IsolationLevel,
-) -> Result<PartitionEnds> {
-    let partitions = Vec::from_iter(listed.iter().flat_map(|topic| partitions_of(&topic.source)));
-    let ends = side
-        .offsets(&partitions, OffsetSpec::Latest, isolation_level)
-        .await?;
-    ends.into_iter()
-        .map(|(name, end)| Ok((name, end?)))
-        .collect()
 }

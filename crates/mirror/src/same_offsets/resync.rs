@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use types::ErrorCode;
 
-use super::{list_named, require_preserving, retry};
+use super::require_preserving;
 use crate::flow_state::FlowState;
+use crate::hand_over::{list_named, retry};
 use crate::mirror_topic::{self, LinkState};
 use crate::settings::FlowConfig;
 use crate::topics::{self, handed_over};

@@ -1,19 +1,23 @@
 //! Turns the former source of a promoted topic into its mirror topic. No log is truncated.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use client::IsolationLevel;
 use types::Offset;
 
 use super::record::{self, PromotionRecord};
-use super::{PromoteOptions, require_preserving, resync, retry};
+use super::{PromoteOptions, require_preserving, resync};
 use crate::continuity::{self, LazyPositions, MirroredPartition};
+use crate::hand_over::retry;
+use crate::journal::{self, HistoryRetention};
 use crate::mirror_topic::{self, LinkState, MirrorLink};
+use crate::offset_ledger::OffsetLedger;
 use crate::pair::PartitionEndpoint;
 use crate::range_reader::LogRangeReader;
 use crate::settings::FlowConfig;
 use crate::topics::{self, configs};
-use crate::{ClusterPair, Error, Result, acl_sync};
+use crate::{ClusterPair, Error, Result, acl_sync, groups};
 
 /// The result for one topic.
 #[derive(Clone, Debug, Default)]
@@ -98,11 +102,36 @@ pub async fn reverse(
             acl_sync::reverse(pair, back, &names).await
         })
         .await?;
+        let pending = reversals.iter().filter(|reversal| !reversal.is_done);
+        let pending = BTreeSet::from_iter(pending.map(|reversal| reversal.result.name.clone()));
+        if !pending.is_empty() {
+            retry(timeout, progress, async || {
+                claim_offsets(back, &pending).await
+            })
+            .await?;
+        }
         for reversal in &mut reversals {
             retry(timeout, progress, async || reversal.apply(back).await).await?;
         }
     }
     Ok(reversals.into_iter().map(|it| it.result).collect())
+}
+
+/// Lets the flow `back` replace the offsets that groups have left in these topics of the former source.
+async fn claim_offsets(back: &ClusterPair, names: &BTreeSet<String>) -> Result<()> {
+    let (source, own) = (&back.target, &back.rules.own_topics);
+    let all = groups::read(source, &back.rules.groups).await?;
+    let all = groups::with_offsets_in(all, |partition| names.contains(&*partition.topic));
+    let all = BTreeMap::from_iter(all.into_iter().map(|group| (group.name, group.offsets)));
+    journal::ensure(
+        source,
+        &own.positions,
+        own.positions_factor,
+        HistoryRetention::Short,
+    )
+    .await?;
+    let ledger = OffsetLedger::read(source, &back.source.alias, &back.rules).await?;
+    ledger.claim(&all).await
 }
 
 /// The promoted topics that are writable, each with its record and with the link for its copy.

@@ -134,13 +134,9 @@ fn flow(
     }
     own_topics.has_syncs &= !preserves_offsets;
     let naming = naming(&keys, [source, target], preserves_offsets)?;
-    // Such a copy takes the place of its original one day.
-    let configs_excluded = if preserves_offsets {
-        ""
-    } else {
-        CONFIGS_EXCLUDED
-    };
-    let mut topics = choice(&keys, "topics", TOPICS_EXCLUDED)?;
+    // Such a copy takes the place of its original one day, so nothing is excluded by default, as in a migration.
+    let excluded = |by_default| if preserves_offsets { "" } else { by_default };
+    let mut topics = choice(&keys, "topics", excluded(TOPICS_EXCLUDED))?;
     // A file that excludes `_schemas` means to keep the registries apart.
     let is_allowed = !topics.excluded.matches(SCHEMAS_TOPIC);
     let syncs_schemas = keys.switch("sync.schemas.enabled", is_allowed)?;
@@ -161,8 +157,8 @@ fn flow(
         preserves_offsets,
         naming,
         topics,
-        groups: choice(&keys, "groups", GROUPS_EXCLUDED)?,
-        configs_excluded: exclusions(&keys, "config.properties", configs_excluded)?,
+        groups: choice(&keys, "groups", excluded(GROUPS_EXCLUDED))?,
+        configs_excluded: exclusions(&keys, "config.properties", excluded(CONFIGS_EXCLUDED))?,
         defaults: match keys.maybe_either("use.defaults.from", ["target", "source"])? {
             Some(true) => TopicDefaultsOrigin::Source,
             Some(false) => TopicDefaultsOrigin::Target,

@@ -30,6 +30,26 @@ fn a_flow_that_preserves_offsets_excludes_the_position_topic_in_its_source() {
 }
 
 #[test]
+fn a_flow_that_preserves_offsets_excludes_only_what_the_file_names() {
+    for (lines, is_selected) in [
+        ("", false),
+        ("preserve.offsets=true", true),
+        (
+            "preserve.offsets=true\ntopics.exclude=db.*\ngroups.exclude=connect-.*",
+            false,
+        ),
+    ] {
+        let settings = read(&format!("A->B.enabled=true\n{lines}")).unwrap();
+        let rules = &settings.flows[0].rules;
+        let selected = [
+            rules.topics.has("db.replica"),
+            rules.groups.has("connect-s3"),
+        ];
+        assert_eq!(selected, [is_selected; 2], "{lines}");
+    }
+}
+
+#[test]
 fn the_keys_of_a_flow_count_before_those_of_all() {
     let text = "A->B.enabled = TRUE \ntopics = x\nA->B.topics = orders, pay-.*\nreplication.factor=1\n\
                 B.security.protocol=SSL\nemit.checkpoints.interval.seconds=-1\ntasks.max=4\nA->B.topic=t";

@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use mirror::same_offsets::{
     DEFAULT_GAP, PromoteOptions, PromotionOutcome, forced_losses, promote, promote_by_force,
+    promote_leaving_open,
 };
 
 use super::file::MirrorFlowArgs;
@@ -68,6 +69,9 @@ pub(crate) struct MirrorPromoteArgs {
     /// The offsets that --force leaves unused in each partition; they must exceed its lag [default: 16777216]
     #[arg(long, value_name = "COUNT", requires = "force", value_parser = clap::value_parser!(i32).range(1..))]
     gap: Option<i32>,
+    /// Do not close the source's topics; wait until no record has arrived for 10 seconds
+    #[arg(long, conflicts_with = "force")]
+    leave_open: bool,
 }
 
 /// Promotes the topics, and shows what has moved.
@@ -91,12 +95,17 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
     if !context.is_dry_run {
         let question = if arguments.force {
             format!("open {topics} in {target} without the records that only {source} has")
+        } else if arguments.leave_open {
+            format!(
+                "open {topics} in {target}, while {source} still accepts records that nothing copies"
+            )
         } else {
             format!("close {topics} in {source}, and open the copies in {target}")
         };
         context.confirm(&question).await?;
     }
     let line = ProgressLine::new(context);
+    let progress = |reason| line.show(&format!("waiting: {reason}"));
     let promoting = async {
         if arguments.force {
             Box::pin(promote_by_force(
@@ -105,11 +114,10 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
                 arguments.gap.unwrap_or(DEFAULT_GAP),
             ))
             .await
+        } else if arguments.leave_open {
+            Box::pin(promote_leaving_open(flow, &options, &progress)).await
         } else {
-            Box::pin(promote(flow, &options, &|reason| {
-                line.show(&format!("waiting: {reason}"));
-            }))
-            .await
+            Box::pin(promote(flow, &options, &progress)).await
         }
     };
     let promotion = context.interrupt.run_until_cancelled(promoting).await;

@@ -180,7 +180,7 @@ pub(crate) fn a_cut_over_leaves_no_group_behind_and_moves_none_back(binary: &Pat
     member.interrupt();
     assert_has(
         &cut_over.exits(0),
-        &["group g1 keeps the later offsets", "4 instead of 1"],
+        &["group g1 keeps the offsets", "4 instead of 1"],
     );
     assert_eq!(
         [offset(target, "g1"), offset(target, "g2")],

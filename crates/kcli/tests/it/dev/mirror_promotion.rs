@@ -123,4 +123,10 @@ fn assert_a_forced_promotion_reuses_no_offset(a: &Cluster, b: &Cluster) {
         let refusal = b.kcli(promote).exits(1).stderr;
         refusal.contains("group late skips 3 unread records")
     });
+    a.kcli("group delete late --yes").ok();
+    let refusal = b.kcli(promote).exits(1).stderr;
+    assert!(
+        refusal.contains("B has deleted offset 4 of orders-0"),
+        "{refusal}"
+    );
 }

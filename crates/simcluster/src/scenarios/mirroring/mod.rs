@@ -2,6 +2,7 @@
 
 mod copying;
 mod failover;
+mod hand_over;
 mod identity;
 mod migration;
 mod other_product;
@@ -10,6 +11,7 @@ mod same_offsets;
 mod share_groups;
 mod sources;
 mod steps;
+mod wrong_copies;
 
 use super::ScriptedScenario;
 
@@ -18,11 +20,13 @@ pub(super) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         copying::ALL,
         failover::ALL,
         identity::ALL,
+        hand_over::ALL,
         migration::ALL,
         same_offsets::ALL,
         reports::ALL,
         share_groups::ALL,
         sources::ALL,
+        wrong_copies::ALL,
     ]
     .into_iter()
     .flatten()

@@ -10,9 +10,10 @@ use super::ledger::{self, MigrationLedger};
 use super::write_block;
 use crate::flow_state::FlowState;
 use crate::pair::partitions_of;
+use crate::settings::FlowPurpose;
 use crate::topics::configs::{self, CopyStage, SIZE_LIMIT};
 use crate::topics::{self, TopicToCopy, retention};
-use crate::{ClusterPair, Result};
+use crate::{ClusterPair, Error, Result};
 
 /// The registry creates its topic with these, because a lost schema makes all of its records unreadable.
 const REGISTRY_CONFIGS: [(&str, &str); 2] = [
@@ -23,19 +24,19 @@ const REGISTRY_CONFIGS: [(&str, &str); 2] = [
 /// Kafka's default, which is larger than any request.
 const LARGE_SEGMENTS: (&str, &str) = ("segment.bytes", "1073741824");
 
-/// What the cut-over does to the settings of one copy.
+/// What a hand-over does to the settings of one copy.
 #[derive(Debug)]
-pub(super) struct FinalSettings {
-    pub(super) topic: String,
+pub(crate) struct FinalSettings {
+    pub(crate) topic: String,
     /// The source's settings before it was closed.
-    pub(super) source: Vec<ConfigEntry>,
+    pub(crate) source: Vec<ConfigEntry>,
     /// The copy's settings now; empty if it does not exist.
     copy: Vec<ConfigEntry>,
     /// The keys that the migration has set on the copy, or may have.
     copied_keys: BTreeSet<String>,
     /// The changes that the target accepts.
     changes: BTreeMap<String, AlterOp>,
-    pub(super) refused_keys: Vec<String>,
+    pub(crate) refused_keys: Vec<String>,
 }
 
 impl FinalSettings {
@@ -66,6 +67,9 @@ impl FinalSettings {
         ));
         let required = required_by_registry(topic);
         changes.extend(required.map(|(key, value)| (key, AlterOp::Set(value))));
+        if pair.rules.sync_configs.is_none() {
+            changes.clear();
+        }
         Self {
             topic: topic.to_owned(),
             source,
@@ -91,9 +95,33 @@ impl FinalSettings {
         Ok(self)
     }
 
+    /// Fails if the opened copy would remove records that the source keeps.
+    fn require_retention(self, pair: &ClusterPair) -> Result<Self> {
+        let mut copy = self.copy.clone();
+        for entry in copy
+            .iter_mut()
+            .filter(|entry| self.changes.contains_key(&entry.name))
+        {
+            entry.value = configs::value(&self.source, &entry.name).map(str::to_owned);
+        }
+        if let Some((key, original, copied)) = retention::shortfalls(&self.source, &copy).next() {
+            let (topic, source, target) = (&self.topic, &pair.source.alias, &pair.target.alias);
+            let why = if self.refused_keys.iter().any(|refused| refused == key) {
+                format!("{target} rejects that value")
+            } else {
+                "the flow does not sync that config".to_owned()
+            };
+            return Err(Error::Incompatible(format!(
+                "{topic} would lose records with {key}={copied} in {target}: it has {original} in {source}, and {why}; give \
+                 both topics the same value"
+            )));
+        }
+        Ok(self)
+    }
+
     /// Names the settings that the operator has given the copy, and what becomes of them. With `is_fresh`, no migration has
     /// worked on the copy yet, so all of its settings are the operator's.
-    pub(super) fn remarks(&self, pair: &ClusterPair, is_fresh: bool) -> Vec<String> {
+    pub(crate) fn remarks(&self, pair: &ClusterPair, is_fresh: bool) -> Vec<String> {
         let (topic, both) = (&self.topic, (&self.source[..], &self.copy[..]));
         let at_start = configs::changes(both, &pair.rules, CopyStage::Copying);
         let (mut replaced, mut kept) = (Vec::new(), Vec::new());
@@ -137,7 +165,7 @@ impl FinalSettings {
 }
 
 /// The settings that this topic gets whatever the source has.
-pub(super) fn required_by_registry(topic: &str) -> impl Iterator<Item = (String, String)> {
+pub(crate) fn required_by_registry(topic: &str) -> impl Iterator<Item = (String, String)> {
     let required = REGISTRY_CONFIGS
         .iter()
         .filter(move |_| topic == SCHEMAS_TOPIC);
@@ -167,8 +195,11 @@ async fn is_accepted(
 ) -> Result<bool> {
     match alter(pair, topic, changes, true).await {
         Ok(()) => Ok(true),
-        // Without the source's retention, the copy would delete records.
-        Err(error) if topics::violates_policy(&error) => Err(error),
+        // A standby is promoted with the values that the policy allows, unless those would remove records.
+        Err(error) if topics::violates_policy(&error) => match pair.rules.purpose {
+            FlowPurpose::Mirror => Ok(false),
+            FlowPurpose::Migration => Err(error),
+        },
         Err(error) if matches!(changes, [(key, _)] if retention::KEYS.contains(&key.as_str())) => {
             Err(error)
         }
@@ -198,7 +229,7 @@ async fn alter(
 }
 
 /// Works out the final settings of these topics, in their order, and has the target validate them. Nothing is changed.
-pub(super) async fn plan(
+pub(crate) async fn plan(
     pair: &ClusterPair,
     ledger: &MigrationLedger,
     listed: &[TopicToCopy],
@@ -222,14 +253,15 @@ pub(super) async fn plan(
         };
         planned.push(here.and_then(new));
     }
-    let validated = stream::iter(planned)
-        .map(async |settings: Result<FinalSettings>| settings?.validate(pair).await);
+    let validated = stream::iter(planned).map(async |settings: Result<FinalSettings>| {
+        settings?.validate(pair).await?.require_retention(pair)
+    });
     Ok(validated.buffered(write_block::AT_ONCE).collect().await)
 }
 
 /// Gives the copies the settings with which applications use them. Each topic changes in one request, so that retention
 /// never applies to a copy whose compaction is still suspended.
-pub(super) async fn take_over(
+pub(crate) async fn take_over(
     pair: &ClusterPair,
     flow_state: &FlowState,
     listed: &[TopicToCopy],
@@ -245,7 +277,7 @@ pub(super) async fn take_over(
         if !refused_keys.is_empty() {
             let keys = refused_keys.join(", ");
             flow_state.warn(format!(
-                "{topic} is migrated without {keys}: the target rejects the values"
+                "{topic} is opened without {keys}: the target rejects the values"
             ));
         }
         alter(pair, &topic, &Vec::from_iter(changes), false).await
@@ -258,7 +290,7 @@ pub(super) async fn take_over(
 
 /// Records the keys that the flow copies, so that the cut-over can tell them from the operator's. For a topic that 0.2.0 has
 /// closed, it also saves the size limit of the copy before the flow lifts it.
-pub(super) async fn record(pair: &ClusterPair) -> Result<()> {
+pub(crate) async fn record(pair: &ClusterPair) -> Result<()> {
     let (ledger, listed) = (
         MigrationLedger::read(pair).await?,
         topics::list(pair).await?,
@@ -289,7 +321,7 @@ pub(super) async fn record(pair: &ClusterPair) -> Result<()> {
 
 /// Relaxes the settings of copies that reject records which the source accepted under former settings. It is done only when
 /// needed, because a copy without compaction, or with large segments, takes more disk space than its source.
-pub(super) async fn admit_rejected(
+pub(crate) async fn admit_rejected(
     pair: &ClusterPair,
     flow_state: &FlowState,
     listed: &[TopicToCopy],

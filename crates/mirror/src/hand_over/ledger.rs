@@ -1,4 +1,4 @@
-//! What a migration records about itself. The records are in the topic of positions, under connector names that Kafka
+//! What a migration, or a promotion from Kafka, records about its topics. The records are in the topic of positions, under connector names that Kafka
 //! Connect does not run and therefore ignores.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use client::admin::NewTopic;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use types::{Offset, TopicPartition};
 
 use crate::formats::MirrorStateRecord;
 use crate::journal::{self, StateTopicWriter};
@@ -17,39 +16,35 @@ use crate::{ClusterPair, Error, Result};
 const MOVED: &str = "RaudalMigration";
 const SIZE_LIMIT: &str = "RaudalMigrationSizeLimit";
 const COPIED_KEYS: &str = "RaudalMigrationConfigs";
-const COMMITTED: &str = "RaudalMigrationOffset";
 const RECREATING: &str = "RaudalMigrationRecreating";
 const SOURCE: &str = "RaudalMigrationSource";
 
 /// The `max.message.bytes` of a source topic before it was closed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct FormerSizeLimit {
-    pub(super) value: String,
+pub(crate) struct FormerSizeLimit {
+    pub(crate) value: String,
     /// Whether it was set on the topic, and not inherited from the brokers.
-    pub(super) is_own: bool,
+    pub(crate) is_own: bool,
 }
 
 /// The newest record of each key.
 #[derive(Debug, Default)]
-pub(super) struct MigrationLedger {
+pub(crate) struct MigrationLedger {
     /// The ID of the source cluster. The topic's name has only its beginning, which another cluster may share.
     source_id: Option<String>,
     /// The topics that have had a cut-over: `true` while it holds, `false` once it was taken back.
-    pub(super) moved: BTreeMap<String, bool>,
-    pub(super) size_limits: HashMap<String, FormerSizeLimit>,
+    pub(crate) moved: BTreeMap<String, bool>,
+    pub(crate) size_limits: HashMap<String, FormerSizeLimit>,
     /// The topic-level keys that each source topic has had during the migration.
-    pub(super) copied_keys: HashMap<String, BTreeSet<String>>,
-    /// By group and partition: the offset that a cut-over has set out to commit in the target, and the one of an earlier
-    /// cut-over that it replaces. After a kill the target may have either.
-    pub(super) committed: BTreeMap<(String, TopicPartition), [Option<Offset>; 2]>,
+    pub(crate) copied_keys: HashMap<String, BTreeSet<String>>,
     /// The copies that a cut-over has set out to delete and create again.
-    pub(super) recreating: BTreeMap<String, NewTopic>,
+    pub(crate) recreating: BTreeMap<String, NewTopic>,
 }
 
 impl MigrationLedger {
     /// Fails if the records are those of another source cluster, whose copies this migration would take for its own.
-    pub(super) async fn read(pair: &ClusterPair) -> Result<Self> {
+    pub(crate) async fn read(pair: &ClusterPair) -> Result<Self> {
         let mut ledger = Self::default();
         let see = |item: PositionedRecord| {
             ledger.replay(journal::parts(&item));
@@ -67,24 +62,13 @@ impl MigrationLedger {
     }
 
     /// Reads the ledger, and records the source cluster in it.
-    pub(super) async fn claim(pair: &ClusterPair) -> Result<Self> {
+    pub(crate) async fn claim(pair: &ClusterPair) -> Result<Self> {
         let ledger = Self::read(pair).await?;
         if let (None, Some(id)) = (&ledger.source_id, pair.source.cluster_id()) {
             let record = entry(SOURCE, &json!({}), &json!({"clusterId": id}));
             write(pair, vec![record]).await?;
         }
         Ok(ledger)
-    }
-
-    /// Whether a cut-over has committed this offset, and not the group itself.
-    pub(super) fn has_committed(
-        &self,
-        group: &str,
-        partition: &TopicPartition,
-        offset: Offset,
-    ) -> bool {
-        let recorded = self.committed.get(&(group.to_owned(), partition.clone()));
-        recorded.is_some_and(|offsets| offsets.contains(&Some(offset)))
     }
 
     /// Returns `None` for a record of another kind, such as a position.
@@ -108,13 +92,6 @@ impl MigrationLedger {
                 let keys = BTreeSet::deserialize(&value["keys"]).ok()?;
                 self.copied_keys.insert(topic, keys);
             }
-            COMMITTED => {
-                let index = i32::deserialize(&key[1]["partition"]).ok()?;
-                let group = key[1]["group"].as_str()?.to_owned();
-                let place = (group, TopicPartition::new(topic, index));
-                let offsets = ["offset", "previous"].map(|name| value[name].as_i64());
-                self.committed.insert(place, offsets);
-            }
             RECREATING if value.is_null() => drop(self.recreating.remove(&topic)),
             RECREATING => {
                 let (partition_count, replication_factor, configs) =
@@ -135,7 +112,7 @@ impl MigrationLedger {
 }
 
 /// Returns when the records are committed.
-pub(super) async fn write(pair: &ClusterPair, entries: Vec<MirrorStateRecord>) -> Result<()> {
+pub(crate) async fn write(pair: &ClusterPair, entries: Vec<MirrorStateRecord>) -> Result<()> {
     if entries.is_empty() {
         return Ok(());
     }
@@ -143,7 +120,7 @@ pub(super) async fn write(pair: &ClusterPair, entries: Vec<MirrorStateRecord>) -
     pen.write(entries).await
 }
 
-pub(super) fn moved(topic: &str, has_moved: bool) -> MirrorStateRecord {
+pub(crate) fn moved(topic: &str, has_moved: bool) -> MirrorStateRecord {
     entry(
         MOVED,
         &json!({"topic": topic}),
@@ -151,11 +128,11 @@ pub(super) fn moved(topic: &str, has_moved: bool) -> MirrorStateRecord {
     )
 }
 
-pub(super) fn size_limit(topic: &str, limit: &FormerSizeLimit) -> MirrorStateRecord {
+pub(crate) fn size_limit(topic: &str, limit: &FormerSizeLimit) -> MirrorStateRecord {
     entry(SIZE_LIMIT, &json!({"topic": topic}), &json!(limit))
 }
 
-pub(super) fn copied_keys(topic: &str, keys: &BTreeSet<String>) -> MirrorStateRecord {
+pub(crate) fn copied_keys(topic: &str, keys: &BTreeSet<String>) -> MirrorStateRecord {
     entry(
         COPIED_KEYS,
         &json!({"topic": topic}),
@@ -163,22 +140,8 @@ pub(super) fn copied_keys(topic: &str, keys: &BTreeSet<String>) -> MirrorStateRe
     )
 }
 
-pub(super) fn committed(
-    group: &str,
-    partition: &TopicPartition,
-    [offset, previous]: [Option<Offset>; 2],
-) -> MirrorStateRecord {
-    let (topic, index) = (&*partition.topic, partition.partition);
-    let subject = json!({"group": group, "partition": index, "topic": topic});
-    entry(
-        COMMITTED,
-        &subject,
-        &json!({"offset": offset, "previous": previous}),
-    )
-}
-
 /// `None` records that the copy exists again.
-pub(super) fn recreating(topic: &str, new: Option<&NewTopic>) -> MirrorStateRecord {
+pub(crate) fn recreating(topic: &str, new: Option<&NewTopic>) -> MirrorStateRecord {
     let shape = new.map(|new| (new.partition_count, new.replication_factor, &new.configs));
     entry(RECREATING, &json!({"topic": topic}), &json!(shape))
 }
@@ -210,13 +173,5 @@ mod tests {
         let records = [recreating("t", Some(&new)), recreating("t", None)];
         assert_eq!(replayed(&records[..1]).recreating["t"].configs, new.configs);
         assert!(replayed(&records).recreating.is_empty());
-    }
-
-    #[test]
-    fn an_offset_belongs_to_the_cut_over_before_and_after_its_commit() {
-        let partition = TopicPartition::new("t", 0);
-        let ledger = replayed(&[committed("g", &partition, [Some(40), Some(100)])]);
-        let is_ours = [40, 100, 101].map(|offset| ledger.has_committed("g", &partition, offset));
-        assert_eq!(is_ours, [true, true, false]);
     }
 }

@@ -12,7 +12,6 @@ use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, SCHEMAS_TOPIC};
 
-use super::access::is_denied;
 use super::ledger::{self, FormerSizeLimit, MigrationLedger};
 use crate::flow_state::FlowState;
 use crate::mirror_topic::{self, LinkState};
@@ -24,7 +23,7 @@ use crate::topics::{self, TopicToCopy};
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// Topics whose settings are changed at the same time.
-pub(super) const AT_ONCE: usize = 32;
+pub(crate) const AT_ONCE: usize = 32;
 /// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all reject records.
 pub(crate) const CLOSING_TAKES: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -68,7 +67,7 @@ pub(crate) async fn closable(source: &AliasedCluster, names: &[String]) -> Vec<S
     let mut names = names.to_vec();
     if let Some(index) = names.iter().position(|name| name == SCHEMAS_TOPIC) {
         let errors = try_alter(source, set_all(&names[index..=index], NARROW), true).await;
-        if errors.iter().any(is_denied) {
+        if errors.iter().any(Error::is_denied) {
             names.remove(index);
         }
     }
@@ -92,7 +91,7 @@ pub(crate) async fn rehearse(source: &AliasedCluster, names: &[String]) -> Vec<E
     }
     errors.dedup_by(|a, b| a.is_missing_api() && b.is_missing_api());
     let with_advice = |error: Error| {
-        let advice = if is_denied(&error) {
+        let advice = if error.is_denied() {
             "allow ALTER_CONFIGS on it, or add --leave-open"
         } else if error.may_pass() {
             return error;
@@ -119,7 +118,7 @@ pub(crate) async fn admit_markers(pair: &ClusterPair, listed: &[TopicToCopy]) ->
 
 /// Gives closed and narrow topics their former limit, which only the target knows. It opens all that it can, and then
 /// fails unless every chosen topic is known to accept records.
-pub(super) async fn open(
+pub(crate) async fn open(
     source: &AliasedCluster,
     target: Option<(&AliasedCluster, &MigrationLedger)>,
     choice: &NameFilter,
@@ -232,7 +231,7 @@ fn set_all(names: &[String], limit: &str) -> Vec<(String, AlterOp)> {
 }
 
 /// The limit that a closed topic had. Version 0.2.0 kept it only as the limit of the copy.
-pub(super) fn former_limit(
+pub(crate) fn former_limit(
     ledger: &MigrationLedger,
     topic: &str,
     copy: &[ConfigEntry],
@@ -242,7 +241,7 @@ pub(super) fn former_limit(
 }
 
 /// The settings of a source topic as they were before it was closed. An unknown limit counts as the target's default.
-pub(super) fn before_closing(
+pub(crate) fn before_closing(
     source: &[ConfigEntry],
     former: Option<FormerSizeLimit>,
 ) -> Vec<ConfigEntry> {
@@ -265,7 +264,7 @@ fn limit_of(entries: &[ConfigEntry]) -> Option<FormerSizeLimit> {
 }
 
 /// The settings of these topics with their names. Fails if one of them cannot be described.
-pub(super) async fn describe(
+pub(crate) async fn describe(
     side: &AliasedCluster,
     names: Vec<String>,
 ) -> Result<Vec<(String, Vec<ConfigEntry>)>> {
