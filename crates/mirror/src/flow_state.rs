@@ -9,21 +9,20 @@ use client::metadata::Topic;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use types::{Offset, TopicPartition};
+use types::{Clock as _, Offset, SystemClock, TopicPartition};
 
 use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
 use crate::failover_watch::FailoverWatch;
-use crate::formats::{CopyPosition, OffsetSync};
+use crate::formats::{CopyPosition, INCIDENT_DURATION, OffsetSync};
 use crate::pair::is_same_topic;
 use crate::schema_hold::SchemaHold;
+use crate::tombstone_window::TombstoneWindow;
 use crate::{Error, Result};
 
 /// Elections take less than this. A partition or a task that fails for longer appears in the status and the metrics.
 const FAILURE_GRACE: Duration = Duration::from_secs(10);
 /// A trouble that lasts is told again after this time, if its words have changed.
 const WARNING_INTERVAL: Duration = Duration::from_mins(1);
-/// For this long, an event that cannot be undone counts as a problem.
-const INCIDENT_DURATION: Duration = Duration::from_hours(1);
 /// The subject of whatever keeps a whole flow from running.
 pub(crate) const FLOW_SUBJECT: &str = "flow";
 /// The subject of the warning about stalled partitions, which are reported one by one and not as a failing task.
@@ -70,6 +69,7 @@ pub(crate) struct PartitionCopyState {
     /// `None` before the first start.
     pub(crate) position: Option<CopyPosition>,
     pub(crate) anchors: OffsetAnchors,
+    pub(crate) tombstones: TombstoneWindow,
     /// Whether this process has compared the logs, so that the position is about the topics that exist.
     pub(crate) is_resumed: bool,
     /// The source's leader epoch under which the running partition copy fetches.
@@ -133,6 +133,8 @@ impl PartitionCopyState {
         if end != self.own_offsets.end || old.is_none() {
             self.own_offsets = end..end;
         }
+        self.tombstones.on_restart(end == 0);
+        position.loss = position.loss.or_else(|| old?.loss);
         if let Some(old) = old
             && let Some(old_end) = old.target_end
         {
@@ -166,6 +168,7 @@ impl PartitionCopyState {
     /// The partition is copied up to here, and nothing stands in the way.
     pub(crate) fn on_progress(&mut self, anchor: OffsetAnchor, leader_epoch: i32) {
         self.trouble = None;
+        self.tombstones.on_copied(anchor.upstream);
         if let Some(position) = &mut self.position {
             let had_trouble = position.trouble.take().is_some();
             self.is_changed |= had_trouble || position.anchor() != Some(anchor);
@@ -182,7 +185,17 @@ impl PartitionCopyState {
         }
     }
 
-    pub(crate) fn on_source_end(&mut self, end: Offset) {
+    /// Compaction has removed records before they were copied, perhaps tombstones. The source ends at `end`.
+    pub(crate) fn on_source_gap(&mut self, end: Offset, delete_retention: Duration) {
+        if let Some(position) = &mut self.position
+            && !self.tombstones.is_open(delete_retention)
+        {
+            (position.compare_keys_at, self.is_changed) = (Some(end), true);
+        }
+    }
+
+    pub(crate) fn on_source_end(&mut self, end: Offset, requested_at: Instant) {
+        self.tombstones.on_source_end(end, requested_at);
         if let Some(position) = &mut self.position {
             self.is_changed |= position.source_end.replace(end) != Some(end);
         }
@@ -190,10 +203,12 @@ impl PartitionCopyState {
 
     pub(crate) fn on_failure(&mut self, error: &Error) {
         let since = self.trouble.take().map_or_else(Instant::now, |it| it.0);
-        self.trouble = Some((since, error.to_string()));
         if let Error::Diverged(why) = error {
             self.divergence = Some(why.clone());
         }
+        // A divergence matters more than a later error, such as the loss of the source.
+        let diverged = self.divergence.clone().map(Error::Diverged);
+        self.trouble = Some((since, diverged.as_ref().unwrap_or(error).to_string()));
     }
 
     fn lasting_trouble(&self) -> Option<&String> {
@@ -295,6 +310,49 @@ impl FlowState {
         Some(copy_states.get(partition)?.position.as_ref()?.copied_end())
     }
 
+    /// The partitions that have reached the offset at which their keys are to be compared.
+    pub(crate) fn due_key_comparisons(&self) -> Vec<(TopicPartition, CopyPosition)> {
+        self.of_resumed(|position| {
+            (position.compare_keys_at? <= position.copied_end()).then(|| position.clone())
+        })
+    }
+
+    /// Stores the result of a comparison, unless the copy was replaced or has passed another gap since it was at `compared`.
+    pub(crate) fn on_keys_compared(
+        &self,
+        partition: &TopicPartition,
+        compared: &CopyPosition,
+        wrong_count: u64,
+    ) {
+        let damage = self.track(partition, |copy_state| {
+            let position = copy_state.position.as_mut().filter(|position| {
+                position.compare_keys_at == compared.compare_keys_at
+                    && position.target_id == compared.target_id
+            })?;
+            copy_state.is_changed = true;
+            position.compare_keys_at.take_if(|_| wrong_count == 0);
+            position.wrong_key_count = Some(wrong_count).filter(|count| *count > 0);
+            position.wrong_key_count?;
+            position.damage(SystemClock::new().wall_ms())
+        });
+        if let Some(damage) = damage {
+            self.warn(format!("{partition}: {damage}"));
+        }
+    }
+
+    fn of_resumed<T>(&self, pick: impl Fn(&CopyPosition) -> Option<T>) -> Vec<(TopicPartition, T)> {
+        let copy_states = self.copy_states.lock();
+        let picked = copy_states.iter().filter_map(|(partition, copy_state)| {
+            let position = copy_state
+                .position
+                .as_ref()
+                .filter(|_| copy_state.is_resumed);
+            let picked = pick(position?)?;
+            Some((partition.clone(), picked))
+        });
+        picked.collect()
+    }
+
     /// Whether any partition has a position.
     pub(crate) fn has_positions(&self) -> bool {
         let copy_states = self.copy_states.lock();
@@ -319,8 +377,13 @@ impl FlowState {
             .count()
     }
 
-    /// The last error of each task that has been failing for [`FAILURE_GRACE`], and the recent incidents, by subject.
+    /// The last error of each task that has been failing for [`FAILURE_GRACE`], the recent incidents and the wrong copies, by subject.
     pub(crate) fn lasting_problems(&self) -> BTreeMap<String, String> {
+        let now_ms = SystemClock::new().wall_ms();
+        let damaged = self
+            .of_resumed(|position| position.damage(now_ms))
+            .into_iter();
+        let damaged = damaged.map(|(partition, text)| (partition.to_string(), text));
         let failures = self.failures.lock();
         let lasting = failures.iter().filter(|(subject, failure)| {
             *subject != COPYING && failure.since.elapsed() >= FAILURE_GRACE
@@ -332,7 +395,7 @@ impl FlowState {
         let recent = incidents
             .iter()
             .map(|(subject, (_, text))| (subject.clone(), text.clone()));
-        lasting.chain(recent).collect()
+        lasting.chain(recent).chain(damaged).collect()
     }
 
     /// Warns of an event that cannot be undone, and reports it as a problem for [`INCIDENT_DURATION`].
@@ -534,6 +597,19 @@ mod tests {
             stored.extend(positions.filter_map(|(_, position)| position.trouble));
         }
         assert_eq!(stored, ["no leader", "diverged"]);
+    }
+
+    #[tokio::test]
+    async fn a_later_error_does_not_hide_a_divergence() {
+        let mut copy_state = PartitionCopyState::default();
+        copy_state.on_failure(&Error::Diverged("truncated".to_owned()));
+        copy_state.on_failure(&Error::State("no leader".to_owned()));
+        assert!(
+            copy_state
+                .lasting_trouble()
+                .unwrap()
+                .starts_with("truncated")
+        );
     }
 
     #[test]

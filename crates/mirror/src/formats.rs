@@ -1,7 +1,9 @@
 //! The records of MirrorMaker 2's own topics, byte for byte, and those that the mirror adds to the position topic.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::ops::Range;
+use std::time::Duration;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use client::metadata::Cluster;
@@ -32,6 +34,8 @@ const TARGET_ID_HEADER: &str = "raudal.target.topic.id";
 const GROUP_HEADER: &str = "raudal.group.id";
 /// Keeps the status record small when thousands of topics have a problem.
 pub(crate) const STATUS_PROBLEMS_MAX: usize = 100;
+/// For this long, an event that cannot be undone counts as a problem.
+pub(crate) const INCIDENT_DURATION: Duration = Duration::from_hours(1);
 /// The version of heartbeats and checkpoints.
 const VERSION: i16 = 0;
 
@@ -241,6 +245,15 @@ pub(crate) struct CopyPosition {
     /// The producer epoch that fences the batches which were in flight when the source deleted their records.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) fence_epoch: Option<i16>,
+    /// The keys of a compacted copy have to be compared with those of the source once it has reached this offset.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) compare_keys_at: Option<Offset>,
+    /// The number of keys in which the last comparison has found the copy wrong, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) wrong_key_count: Option<u64>,
+    /// The last offsets that the source has deleted before they were copied.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) loss: Option<UncopiedOffsets>,
     /// The source's high watermark, as last seen.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) source_end: Option<Offset>,
@@ -253,6 +266,36 @@ pub(crate) struct CopyPosition {
     /// Why the partition is not copied now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) trouble: Option<String>,
+}
+
+/// Offsets that the source has deleted before they were copied, and when the mirror noticed that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct UncopiedOffsets {
+    pub(crate) first: Offset,
+    pub(crate) last: Offset,
+    pub(crate) at_ms: TimestampMs,
+}
+
+impl fmt::Display for UncopiedOffsets {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { first, last, .. } = self;
+        write!(
+            f,
+            "the source has deleted offsets {first} to {last} before they were copied"
+        )
+    }
+}
+
+/// The sentence with which all commands report a compacted copy with wrong keys.
+pub(crate) fn describe_wrong_keys(count: u64, preserves_offsets: bool) -> String {
+    let noun = if count == 1 { "key" } else { "keys" };
+    let remedy = if preserves_offsets {
+        "replace it with `kcli mirror resync`"
+    } else {
+        "delete the remote topic to copy it again"
+    };
+    format!("the copy differs from its source in {count} {noun}; {remedy}")
 }
 
 /// Connect finds a position by the bytes of its key, so the fields stand in the order of Java's hash map.
@@ -283,6 +326,22 @@ impl CopyPosition {
             self.copied_end(),
             self.target_end.unwrap_or(copy_end).max(0),
         )
+    }
+
+    /// The loss, for [`INCIDENT_DURATION`].
+    pub(crate) fn recent_loss(&self, now_ms: TimestampMs) -> Option<UncopiedOffsets> {
+        self.loss.filter(|loss| {
+            i128::from(now_ms.saturating_sub(loss.at_ms))
+                < INCIDENT_DURATION.as_millis().cast_signed()
+        })
+    }
+
+    /// What is known to be wrong with the records that are copied so far.
+    pub(crate) fn damage(&self, now_ms: TimestampMs) -> Option<String> {
+        let Some(count) = self.wrong_key_count else {
+            return self.recent_loss(now_ms).map(|loss| loss.to_string());
+        };
+        Some(describe_wrong_keys(count, self.preserves_offsets))
     }
 
     /// Notes offsets of the copy that the mirror may not have written.

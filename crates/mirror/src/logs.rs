@@ -3,7 +3,7 @@
 //! Positions and offset syncs outlive the logs that they describe: a topic can be recreated or truncated while no mirror
 //! runs, and brokers before 2.8 report no topic ID that would reveal it. The records themselves are the evidence.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher as _, DefaultHasher, Hash as _, Hasher as _, RandomState};
 use std::ops::Range;
 
@@ -116,8 +116,48 @@ impl<'a> PartitionLogs<'a> {
         Ok(false)
     }
 
+    /// The last record from `anchor` on that both logs have, as a place and with its leader epoch in the source. Unlike a
+    /// comparison in order, this passes the records that compaction has removed from the copy for later ones of their keys.
+    pub(crate) async fn last_shared_after_compaction(
+        &self,
+        anchor: OffsetAnchor,
+    ) -> Result<Option<(OffsetAnchor, i32)>> {
+        let hasher = RandomState::new();
+        let key_of = |item: &PositionedRecord| hasher.hash_one(&item.record.key);
+        let mut copies = self.copies(anchor.downstream..self.there.end);
+        let mut newest = HashMap::new();
+        while let Some(copy) = copies.next().await? {
+            newest.insert(key_of(&copy), (fingerprint(&copy), copy.offset));
+            if newest.len() > OVERWRITTEN_KEYS_MAX {
+                return Ok(None);
+            }
+        }
+        let mut originals = self.originals(anchor.upstream..self.here.end);
+        // A key that the copy lacks was not copied, unless a tombstone follows which the copy has removed too.
+        let (mut uncopied, mut last, mut next_copy) = (HashSet::new(), None, anchor.downstream);
+        while next_copy < self.there.end
+            && uncopied.len() < OVERWRITTEN_KEYS_MAX
+            && let Some(original) = originals.next().await?
+        {
+            let key = key_of(&original);
+            if let Some(&(copy, offset)) = newest.get(&key) {
+                let is_copy = Fingerprints([copy].into()).has_copy(&original);
+                if is_copy && offset >= next_copy && uncopied.is_empty() {
+                    next_copy = offset + 1;
+                    let place = OffsetAnchor::new(original.offset + 1, next_copy);
+                    last = Some((place, original.leader_epoch));
+                }
+            } else if original.record.value.is_some() {
+                uncopied.insert(key);
+            } else {
+                uncopied.remove(&key);
+            }
+        }
+        Ok(last)
+    }
+
     /// The first record before `anchor` that is the newest of its key, but that a mirror has overwritten in the copy
-    /// since. That remains of a second mirror which stopped while it repeated older records.
+    /// since. That remains of a record which was taken for an identical earlier one, or of a second mirror's late batch.
     pub(crate) async fn first_overwritten(
         &self,
         anchor: OffsetAnchor,

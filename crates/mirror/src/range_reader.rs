@@ -28,6 +28,7 @@ pub(crate) struct LogRangeReader {
     offsets: Range<Offset>,
     isolation_level: IsolationLevel,
     skips_deleted: bool,
+    has_seen_gap: bool,
     fetch_bytes: i32,
     fetched: VecDeque<Batch>,
 }
@@ -45,6 +46,7 @@ impl LogRangeReader {
             offsets,
             isolation_level,
             skips_deleted: true,
+            has_seen_gap: false,
             fetch_bytes: FIRST_BYTES,
             fetched: VecDeque::new(),
         }
@@ -88,14 +90,25 @@ impl LogRangeReader {
         RecordCursor::new(self, offsets)
     }
 
+    /// Whether compaction may have removed a record of the range.
+    pub(crate) async fn has_gap(mut self) -> Result<bool> {
+        while !self.has_seen_gap && !self.offsets.is_empty() {
+            self.advance().await?;
+        }
+        Ok(self.has_seen_gap)
+    }
+
     /// Gets further, within `default.api.timeout.ms`.
     async fn advance(&mut self) -> Result<()> {
         let deadline = Instant::now() + self.side.client().config().api_timeout;
         loop {
-            let failure = match self.fetch().await {
+            let (fetched, offset) = (self.fetch().await, self.offsets.start);
+            self.has_seen_gap |= fetched.as_ref().is_ok_and(|slice| slice.has_gap(offset));
+            let failure = match fetched {
                 Ok(Slice {
                     span: Some(span),
                     batches,
+                    ..
                 }) => {
                     let batches = batches.into_iter().map(|batch| batch.into_batch());
                     let end = self.offsets.end;

@@ -16,7 +16,7 @@ use crate::pair::partitions_of;
 use crate::records::PositionedRecord;
 use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::FlowConfig;
-use crate::topics::{self, TopicToCopy};
+use crate::topics::{self, TopicToCopy, shortened};
 use crate::{
     AliasedCluster, ClusterPair, Error, Result, failover_watch, groups, hidden_resources, journal,
     skipped_records,
@@ -56,7 +56,7 @@ pub struct FlowStatus {
     pub checkpoints: Option<BTreeMap<String, TimestampMs>>,
     /// `None` if the flow copies no schemas, or the registries could not be compared.
     pub schemas: Option<SchemaComparison>,
-    /// Every reason why something is not being copied, or why a group would skip records. Empty if the flow is healthy.
+    /// Every reason why something is not being copied, why a copy is wrong, or why a group would skip records. Empty if the flow is healthy.
     pub problems: Vec<String>,
     /// The brokers of the target that do not respond, and what the source's ACLs may hide from the flow.
     pub warnings: Vec<String>,
@@ -172,7 +172,9 @@ async fn observe(
         let skipped =
             skipped_records::of_checkpoints(&pair, &listed, &positions, stored_checkpoints);
         let skipped = Box::pin(skipped).await;
-        let skipped = skipped.unwrap_or_else(|error| vec![format!("groups: {error}")]);
+        let mut skipped = skipped.unwrap_or_else(|error| vec![format!("groups: {error}")]);
+        skipped.extend(Box::pin(shortened_summary(&pair, &partitions)).await);
+        problems.extend(doubts(&pair, &listed, &positions));
         Ok::<_, Error>((partitions, skipped, pair))
     };
     let (partitions, skipped, pair, source_error) = match compared.await {
@@ -182,6 +184,10 @@ async fn observe(
                 let source = SourcePartition::unknown(partition.clone());
                 source.status(flow, Some(position), Ok(0), runner)
             });
+            let current = positions
+                .iter()
+                .filter(|(_, position)| !position.is_dropped);
+            problems.extend(current.filter_map(doubt).take(formats::STATUS_PROBLEMS_MAX));
             let is_of_target =
                 matches!(&error, Error::Cluster { alias, .. } if *alias == target.alias);
             unread.extend(is_of_target.then(|| format!("cannot read the remote topics: {error}")));
@@ -304,6 +310,57 @@ async fn compare_logs(
         status
     });
     Ok(statuses.collect())
+}
+
+/// The copies that the mirror has found wrong or has yet to compare, and mirror topics with too many partitions, by subject.
+fn doubts(
+    pair: &ClusterPair,
+    listed: &[TopicToCopy],
+    positions: &BTreeMap<TopicPartition, CopyPosition>,
+) -> Vec<(String, String)> {
+    let mut doubts = Vec::new();
+    for topic in listed {
+        let copy_count = topic
+            .target
+            .as_ref()
+            .map_or(0, |copy| copy.partitions.len());
+        if pair.rules.preserves_offsets && copy_count > topic.source.partitions.len() {
+            let text = "the copy has more partitions than its source";
+            doubts.push((topic.remote.clone(), text.to_owned()));
+        }
+        doubts.extend(partitions_of(&topic.source).filter_map(|partition| {
+            let position = positions.get(&partition).filter(|it| topic.has(it))?;
+            doubt((&partition, position))
+        }));
+    }
+    doubts.truncate(formats::STATUS_PROBLEMS_MAX);
+    doubts
+}
+
+fn doubt((partition, position): (&TopicPartition, &CopyPosition)) -> Option<(String, String)> {
+    let pending = "the copy may have missed tombstones, and its keys are not compared yet";
+    let pending = position.compare_keys_at.map(|_| pending.to_owned());
+    let damage = position.damage(SystemClock::new().wall_ms());
+    Some((partition.to_string(), damage.or(pending)?))
+}
+
+async fn shortened_summary(pair: &ClusterPair, partitions: &[PartitionStatus]) -> Option<String> {
+    let healthy = partitions.iter().filter(|status| status.trouble.is_none());
+    let ends = healthy.filter_map(|status| Some((status.partition.clone(), status.copied_end?)));
+    let ends = BTreeMap::from_iter(ends);
+    let found = match shortened::find(pair, &ends).await {
+        Ok(found) => found,
+        Err(error) => return Some(format!("cannot check the retention of the copies: {error}")),
+    };
+    let (first, offset) = found.first_key_value()?;
+    let more = match found.len() - 1 {
+        0 => String::new(),
+        count => format!(", and records of {count} more partitions"),
+    };
+    let (source, target) = (&pair.source.alias, &pair.target.alias);
+    Some(format!(
+        "{first}: {target} has deleted the copy of offset {offset}, which {source} still keeps{more}"
+    ))
 }
 
 /// A broker that does not respond matters only if no other broker has the flow's group.

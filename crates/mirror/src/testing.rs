@@ -12,6 +12,7 @@ pub(crate) const fn route(is_compacted: bool, batch_bytes_max: usize) -> TopicRo
         ids: (Uuid::ZERO, Uuid::ZERO),
         partition_count: 1,
         is_compacted,
+        delete_retention: std::time::Duration::ZERO,
         batch_bytes_max,
         is_refused: false,
     }

@@ -1,30 +1,28 @@
 //! Compares the copies with their originals, record by record, as far as they are copied.
 
-use std::collections::HashMap;
-use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
 use client::IsolationLevel;
-use client::admin::ConfigEntry;
 use futures_util::{StreamExt as _, stream};
-use types::{Offset, TopicPartition};
+use types::{Clock as _, Offset, SystemClock, TopicPartition};
 
 use crate::anchors::OffsetAnchor;
 use crate::compare::{LogComparison, TargetRemainder, compare};
 use crate::continuity::{self, LazyPositions, MirroredPartition};
-use crate::formats::CopyPosition;
+use crate::copy::MirrorProducerIds;
+use crate::formats::{CopyPosition, describe_wrong_keys};
+use crate::key_comparison::{KeyComparison, KeyTolerance, PASS_KEYS_MAX};
 use crate::pair::partitions_of;
 use crate::range_reader::LogRangeReader;
 use crate::records::{BatchSource as _, RecordCursor};
-use crate::topics::{self, TopicToCopy, configs};
+use crate::topics::shortened::{self, CopyCleanup};
+use crate::topics::{self, TopicToCopy};
 use crate::{ClusterPair, Error, Result, journal, mirror_batch, skipped_records};
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 4;
 /// How often a partition is read while retention deletes from it.
 const TRIES_MAX: usize = 3;
-/// The keys of one compacted partition that are compared, in about 1 GB.
-const KEYS_MAX: usize = 14_000_000;
 
 /// What the comparison of a partition found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,8 +35,14 @@ pub struct VerificationFindings {
     pub extra_count: u64,
     /// The offset of the first record of the source that the copy lacks.
     pub missing: Option<Offset>,
+    /// Keys that differ or that only the copy has, unless another producer has written them.
+    pub wrong_key_count: u64,
     /// Offsets of the source that were not compared, because they are not copied yet.
     pub lag: i64,
+    /// Whether the copy does not exist, or has none of the records yet.
+    pub is_uncopied: bool,
+    /// Why the copy is wrong or stalled, where [`Self::missing`] does not tell.
+    pub problem: Option<String>,
 }
 
 /// A partition of the source, and what its comparison found.
@@ -64,38 +68,37 @@ pub async fn verify(
     let mut listed = topics::list(pair).await?;
     listed.retain(|it| is_wanted(&it.source.name) || is_wanted(&it.remote));
     let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
-    let here = topics::describe(&pair.source, topics::source_names(&listed)).await?;
-    let there = topics::describe(&pair.target, topics::remote_names(&listed)).await?;
+    let cleanups = &CopyCleanup::describe(pair, topics::source_names(&listed)).await?;
     let mut checks = Vec::new();
-    for ((topic, here), there) in listed.iter().zip(here).zip(there) {
-        let both = [here, there];
-        let has = |policy: fn(&[ConfigEntry]) -> bool| both.iter().flatten().any(|it| policy(it));
-        let policy = Policy {
-            is_compacted: has(configs::is_compacted),
-            is_expiring: has(configs::is_expiring),
-        };
-        let source_id = topic.source.id.to_string();
-        for partition in partitions_of(&topic.source) {
-            let position = positions.get(&partition);
-            let position =
-                position.filter(|it| it.source_id.as_ref().is_none_or(|id| *id == source_id));
-            checks.push((topic, partition, position, policy));
-        }
+    for topic in &listed {
+        checks.extend(partitions_of(&topic.source).map(|partition| (topic, partition)));
     }
     let (count, stored) = (
         checks.len(),
         &LazyPositions::new_with(Some(positions.clone())),
     );
     let mut checking = stream::iter(checks)
-        .map(async |(topic, partition, position, policy)| {
+        .map(async |(topic, partition)| {
             let findings = async {
-                let mut position = position.filter(|_| !pair.rules.preserves_offsets).cloned();
-                if pair.rules.preserves_offsets && topic.has_partition(partition.partition) {
+                if !topic.has_partition(partition.partition) {
+                    return uncopied(pair, &partition, true).await;
+                }
+                let cleanup = cleanups[&*partition.topic].clone()?;
+                let known = positions.get(&partition);
+                let mut position = known.filter(|position| topic.has(position)).cloned();
+                let now_ms = SystemClock::new().wall_ms();
+                let loss = position.as_ref().and_then(|it| it.recent_loss(now_ms));
+                if pair.rules.preserves_offsets {
                     position = Some(
                         Box::pin(mirror_topic_position(pair, topic, &partition, stored)).await?,
                     );
                 }
-                Box::pin(check_at_rest(pair, &partition, position.as_ref(), policy)).await
+                let checked = check_at_rest(pair, &partition, position.as_ref(), cleanup);
+                let mut findings = Box::pin(checked).await?;
+                let trouble = known.and_then(|position| position.trouble.clone());
+                let loss = loss.map(|loss| loss.to_string());
+                findings.problem = findings.problem.or(loss).or(trouble);
+                Ok(findings)
             };
             let findings = findings.await;
             let remote = pair.remote_name(&partition.topic);
@@ -113,6 +116,18 @@ pub async fn verify(
     }
     verified.sort_by(|a, b| a.partition.cmp(&b.partition));
     Ok(verified)
+}
+
+/// The [wrong keys](VerificationFindings::wrong_key_count) of one partition of a running flow.
+pub(crate) async fn count_wrong_keys(
+    pair: &ClusterPair,
+    partition: &TopicPartition,
+    position: &CopyPosition,
+) -> Result<u64> {
+    let cleanups = CopyCleanup::describe(pair, vec![partition.topic.to_string()]).await?;
+    let cleanup = cleanups[&*partition.topic].clone()?;
+    let findings = Box::pin(check_at_rest(pair, partition, Some(position), cleanup)).await?;
+    Ok(findings.wrong_key_count)
 }
 
 /// A sentence for each group that has yet to read records of the chosen topics whose copies the target has deleted.
@@ -156,10 +171,14 @@ async fn check_at_rest(
     pair: &ClusterPair,
     partition: &TopicPartition,
     position: Option<&CopyPosition>,
-    policy: Policy,
+    cleanup: CopyCleanup,
 ) -> Result<VerificationFindings> {
+    // A compacted copy without a position may still have keys that the source lacks.
+    if position.is_none() && !cleanup.is_compacted {
+        return uncopied(pair, partition, false).await;
+    }
     for _ in 0..TRIES_MAX {
-        let (findings, starts) = check(pair, partition, position, policy).await?;
+        let (findings, starts) = check(pair, partition, position, cleanup).await?;
         if findings.missing.is_none() && findings.extra_count == 0 {
             return Ok(findings);
         }
@@ -174,13 +193,29 @@ async fn check_at_rest(
     )))
 }
 
+async fn uncopied(
+    pair: &ClusterPair,
+    partition: &TopicPartition,
+    is_copy_missing: bool,
+) -> Result<VerificationFindings> {
+    let all = IsolationLevel::ReadUncommitted;
+    let whole = pair.source.bounds(partition, all).await?;
+    Ok(VerificationFindings {
+        lag: whole.end - whole.start,
+        is_uncopied: is_copy_missing || !whole.is_empty(),
+        ..VerificationFindings::default()
+    })
+}
+
 /// The findings, and where the logs began.
 async fn check(
     pair: &ClusterPair,
     partition: &TopicPartition,
     position: Option<&CopyPosition>,
-    policy: Policy,
+    cleanup: CopyCleanup,
 ) -> Result<(VerificationFindings, OffsetAnchor)> {
+    // The copy first: the source has by then deleted whatever made the mirror trim it.
+    let there = pair.copy_bounds(partition).await?;
     let here = pair.source_bounds(partition).await?;
     let copied_end = position
         .map_or(0, CopyPosition::copied_end)
@@ -190,14 +225,12 @@ async fn check(
         .source
         .bounds(partition, IsolationLevel::ReadUncommitted);
     let lag = whole.await?.end - copied_end;
-    if position.is_none() {
-        let findings = VerificationFindings {
-            lag,
-            ..VerificationFindings::default()
-        };
-        return Ok((findings, OffsetAnchor::ORIGIN));
+    // An empty copy is not the same as its source, however old the records are.
+    let mut kept_from = 0;
+    if there.start > 0 && (!there.is_empty() || cleanup.has_own_retention) {
+        kept_from =
+            shortened::kept_offsets(pair, &[(partition, cleanup, there.is_empty())]).await?[0];
     }
-    let there = pair.copy_bounds(partition).await?;
     let logs = Logs {
         pair,
         partition,
@@ -207,30 +240,28 @@ async fn check(
         here,
         there,
         copied_end,
+        kept_from,
     };
-    let findings = if policy.is_compacted {
-        logs.by_key(policy.is_expiring).await
+    let findings = if cleanup.is_compacted {
+        let foreign_from = position.and_then(CopyPosition::unverified_start);
+        logs.by_key(cleanup.is_expiring, foreign_from).await?
     } else if pair.rules.preserves_offsets {
-        logs.by_offset().await
+        logs.by_offset().await?
     } else {
-        logs.in_order().await
+        logs.in_order().await?
     };
+    // Where keys are compared, each of them may have a newer record.
+    let may_be_newer = cleanup.is_compacted && position.is_some() && !logs.there.is_empty();
     let findings = VerificationFindings {
-        is_by_key: policy.is_compacted,
+        is_by_key: cleanup.is_compacted,
+        is_uncopied: findings.same_count == 0 && lag > 0 && !may_be_newer,
         lag,
-        ..findings?
+        ..findings
     };
     Ok((
         findings,
         OffsetAnchor::new(logs.here.start, logs.there.start),
     ))
-}
-
-/// The `cleanup.policy` of a topic and of its copy together.
-#[derive(Clone, Copy)]
-struct Policy {
-    is_compacted: bool,
-    is_expiring: bool,
 }
 
 /// A partition and its copy.
@@ -243,6 +274,8 @@ struct Logs<'a> {
     copied_end: Offset,
     /// Where that is in the target. MirrorMaker 2 does not tell.
     copies_end: Option<Offset>,
+    /// The target may have deleted the copies of the records before this offset of the source.
+    kept_from: Offset,
 }
 
 impl Logs<'_> {
@@ -254,9 +287,16 @@ impl Logs<'_> {
         LogRangeReader::of_copy(self.pair, self.partition, offsets).records()
     }
 
-    /// Every record of the source has to be in the copy at its own offset, unless it precedes the copy's start.
+    /// Every record of the source has to be in the copy at its own offset, unless it has expired.
     async fn by_offset(&self) -> Result<VerificationFindings> {
         let offsets = self.here.start.max(self.there.start)..self.copied_end;
+        let deleted = self.here.start.max(self.kept_from)..offsets.start.min(offsets.end);
+        if let Some(original) = self.originals(deleted).next().await? {
+            return Ok(VerificationFindings {
+                missing: Some(original.offset),
+                ..VerificationFindings::default()
+            });
+        }
         let mut originals = self.originals(offsets.clone());
         let mut copies = self.copies(offsets.start..offsets.end.min(self.there.end));
         let (mut findings, mut copy) = (VerificationFindings::default(), copies.next().await?);
@@ -298,7 +338,7 @@ impl Logs<'_> {
         Ok(gap.map(|header| header.next_offset()))
     }
 
-    /// Every record of the source has to be in the copy, in order, unless the target's retention has deleted it.
+    /// Every record of the source has to be in the copy, in order, unless it has expired.
     async fn in_order(&self) -> Result<VerificationFindings> {
         let (first, left_count) = self.compare_after(0, 0).await?;
         let (is_source_cut, is_target_cut) = (self.here.start > 0, self.there.start > 0);
@@ -334,16 +374,28 @@ impl Logs<'_> {
         Ok(whole.await?.unwrap_or(findings))
     }
 
-    /// The findings without the first records of the logs, unless a record is missing.
+    /// The findings if the first records of one log have been deleted in the other, unless a later record is missing.
     async fn whole_after(
         &self,
         source_count: u64,
         target_count: u64,
     ) -> Result<Option<VerificationFindings>> {
         let (compared, _left_count) = self.compare_after(source_count, target_count).await?;
-        Ok(compared.missing.is_none().then(|| VerificationFindings {
+        if compared.missing.is_some() {
+            return Ok(None);
+        }
+        let (mut originals, mut missing) = (self.originals(self.here.start..self.copied_end), None);
+        for _ in 0..source_count {
+            let offset = originals.next().await?.map(|deleted| deleted.offset);
+            missing = offset.filter(|offset| *offset >= self.kept_from);
+            if missing.is_some() {
+                break;
+            }
+        }
+        Ok(Some(VerificationFindings {
             same_count: compared.same_count,
             extra_count: compared.earlier_count + compared.other_count,
+            missing,
             ..VerificationFindings::default()
         }))
     }
@@ -382,101 +434,53 @@ impl Logs<'_> {
         Ok(if first.is_none() { count } else { 0 })
     }
 
-    /// Compaction runs at other times in each cluster, so only the newest record of each key is compared. Keys that are
-    /// written to meanwhile are left out.
-    async fn by_key(&self, is_expiring: bool) -> Result<VerificationFindings> {
-        let mut keys = Keys::default();
-        let first = self.originals(self.here.clone()).next().await?;
-        let mut copy_of_first = None;
-        let mut copies = self.copies(self.there.clone());
-        while let Some(copy) = copies.next().await? {
-            let (key, digest) = keys.of(&copy.record)?;
-            (key.copy, key.copy_offset) = (digest, copy.offset);
-            let is_first = first.as_ref().is_some_and(|first| copy.is_copy_of(first));
-            copy_of_first = copy_of_first.or(is_first.then_some(copy.offset));
-        }
-        // Asked again: the source may have dropped a record by now for one that came after the first look.
-        let here = self.pair.source_bounds(self.partition);
-        let mut originals = self.originals(here.await?);
-        while let Some(original) = originals.next().await? {
-            let (key, digest) = keys.of(&original.record)?;
-            (key.original, key.offset) = (digest, original.offset);
-        }
-        let copied = || keys.all.values().filter(|key| key.offset < self.copied_end);
-        // Retention deletes from the start, so it cannot explain a key that follows a record which the source still has.
-        let shared = copied().filter(|key| key.original == key.copy);
-        let first_shared = shared.map(|key| key.copy_offset).chain(copy_of_first).min();
-        let may_have_expired = |key: &Key| {
-            if self.pair.rules.preserves_offsets {
-                return key.copy_offset < self.here.start;
-            }
-            is_expiring
-                && self.here.start > 0
-                && first_shared.is_none_or(|first| key.copy_offset < first)
+    /// Keys that are written to meanwhile are left out. Other producers have written nothing before `foreign_from`.
+    async fn by_key(
+        &self,
+        is_expiring: bool,
+        foreign_from: Option<Offset>,
+    ) -> Result<VerificationFindings> {
+        let (pair, preserves_offsets) = (self.pair, self.pair.rules.preserves_offsets);
+        let tolerance = KeyTolerance {
+            copied_end: self.copied_end,
+            kept_from: self.kept_from,
+            expired_end: if is_expiring || preserves_offsets {
+                self.here.start
+            } else {
+                0
+            },
+            preserves_offsets,
         };
-        let is_in_place =
-            |key: &Key| !self.pair.rules.preserves_offsets || key.offset == key.copy_offset;
-        let mut findings = VerificationFindings::default();
-        for key in copied() {
-            match (key.original, key.copy) {
-                (NO_RECORD | TOMBSTONE, NO_RECORD | TOMBSTONE) => {}
-                (original, copy) if original == copy && is_in_place(key) => {
-                    findings.same_count += 1;
-                }
-                (NO_RECORD, _) if may_have_expired(key) => {}
-                (NO_RECORD, _) => findings.extra_count += 1,
-                (_, NO_RECORD) if is_expiring && self.there.start > 0 => {}
-                _ => {
-                    findings.missing =
-                        Some(findings.missing.map_or(key.offset, |it| it.min(key.offset)));
+        let foreign_from = foreign_from.filter(|_| !preserves_offsets);
+        let family = MirrorProducerIds::of(&pair.source.alias);
+        let first = self.originals(self.here.clone()).next().await?;
+        let mut keys = KeyComparison::new(tolerance, PASS_KEYS_MAX);
+        let counts = loop {
+            // The bounds are read again, because either log may have dropped a record by now for a later one.
+            let mut copies = self.copies(pair.copy_bounds(self.partition).await?);
+            while let Some(copy) = copies.next().await? {
+                let may_be_foreign = foreign_from.is_some_and(|from| copy.offset >= from);
+                keys.add_copy(&copy, may_be_foreign && !family.has(copy.producer_id));
+                if first.as_ref().is_some_and(|first| copy.is_copy_of(first)) {
+                    keys.note_shared(copy.offset);
                 }
             }
-        }
-        Ok(findings)
-    }
-}
-
-/// Digests that no value has, because those are odd.
-const NO_RECORD: u64 = 0;
-const TOMBSTONE: u64 = 2;
-
-/// The keys of a partition by their hash.
-#[derive(Default)]
-struct Keys {
-    hasher: RandomState,
-    all: HashMap<u64, Key>,
-}
-
-/// The digests of a key's newest record in each log, and its offsets in the source and in the copy.
-#[derive(Default)]
-struct Key {
-    original: u64,
-    copy: u64,
-    offset: Offset,
-    copy_offset: Offset,
-}
-
-impl Keys {
-    /// The entry of a record's key, and the digest of its value and headers.
-    fn of(&mut self, record: &protocol::records::Record) -> Result<(&mut Key, u64)> {
-        if self.all.len() >= KEYS_MAX {
-            let message =
-                format!("more than {KEYS_MAX} keys in a compacted partition are not compared");
-            return Err(Error::State(message));
-        }
-        let headers: Vec<_> = record
-            .headers
-            .iter()
-            .map(|it| (&*it.key, &it.value))
-            .collect();
-        let digest = record
-            .value
-            .as_ref()
-            .map(|it| self.hasher.hash_one((it, headers)) | 1);
-        let key = self
-            .all
-            .entry(self.hasher.hash_one(&record.key))
-            .or_default();
-        Ok((key, digest.unwrap_or(TOMBSTONE)))
+            let mut originals = self.originals(pair.source_bounds(self.partition).await?);
+            while let Some(original) = originals.next().await? {
+                keys.add_original(&original);
+            }
+            if let Some(counts) = keys.end_pass() {
+                break counts;
+            }
+        };
+        Ok(VerificationFindings {
+            same_count: counts.same,
+            extra_count: counts.extra,
+            missing: counts.missing,
+            wrong_key_count: counts.wrong,
+            problem: (counts.wrong > 0)
+                .then(|| describe_wrong_keys(counts.wrong, preserves_offsets)),
+            ..VerificationFindings::default()
+        })
     }
 }

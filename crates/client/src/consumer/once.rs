@@ -46,6 +46,17 @@ pub struct Slice {
     /// The batches with records for applications: without markers, and without aborted transactions for
     /// `read_committed`.
     pub batches: Vec<FetchedBatch>,
+    /// The records of the whole batches, hidden ones included.
+    pub record_count: i64,
+}
+
+impl Slice {
+    /// Whether an offset between the fetch offset and the end of the slice may have lost its record, as by compaction.
+    #[must_use]
+    pub fn has_gap(&self, fetch_offset: Offset) -> bool {
+        let span = self.span.as_ref();
+        span.is_some_and(|span| self.record_count < span.end - span.start.min(fetch_offset))
+    }
 }
 
 /// A slice, with the state of its log at the time of the fetch.
@@ -191,6 +202,7 @@ impl BoundedSlice {
             };
             let start = slice.span.map_or(batch.header.base_offset, |it| it.start);
             slice.span = Some(start..batch.header.next_offset());
+            slice.record_count += i64::from(batch.header.record_count);
             leader_epoch = batch.header.partition_leader_epoch.0;
             let is_committed = isolation_level == IsolationLevel::ReadCommitted;
             let is_hidden = is_committed && aborted.hides(&batch);

@@ -14,9 +14,11 @@ use futures_util::stream::FuturesUnordered;
 use protocol::ApiKey;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use types::{ErrorCode, ExponentialBackoff, Offset, TopicPartition};
+use types::{
+    Clock as _, ErrorCode, ExponentialBackoff, Offset, SystemClock, TimestampMs, TopicPartition,
+};
 
 use super::bounds_check;
 use super::delivery::{BatchDelivery, deliver, deliver_with_offsets};
@@ -24,7 +26,7 @@ use super::fetch_window::FetchWindow;
 use super::start::{CopyFailureHints, CopyStartAttempt, StartedCopy};
 use crate::flow_state::FlowState;
 use crate::topics::{TopicRoute, TopicRoutes};
-use crate::{AliasedCluster, ClusterPair, Error, Result};
+use crate::{AliasedCluster, ClusterPair, Error, Result, mirror_topic};
 
 /// No fetch is sent while this much is unacknowledged.
 const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -46,6 +48,11 @@ const REFUSALS_MAX: u32 = 64;
 const BY_NAME_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// The first version of `Fetch` with topic IDs, that of Kafka 3.1.
 const FETCH_BY_ID_SINCE: i16 = 13;
+/// After a longer pause of the process, another mirror may have copied its batches, and the target may have forgotten their producer.
+const PROCESS_PAUSE_MAX: Duration = Duration::from_secs(6);
+const PAUSE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Kafka's default `producer.id.expiration.ms`, less an hour for clock skew.
+const PRODUCER_EXPIRY_MS: i64 = 23 * 3_600_000;
 /// How long a stop waits for acknowledgements.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 
@@ -72,6 +79,9 @@ pub(crate) struct FlowCopier {
     begun: Instant,
     /// Whether the copies have the same offsets, and the source cannot check topic IDs.
     needs_steady_fetches: bool,
+    /// Kafka expires a producer by the timestamps of its last batch, and Raudal by the time of the append.
+    expires_by_timestamp: bool,
+    clock: SystemClock,
 }
 
 /// A partition that is to be copied.
@@ -86,7 +96,7 @@ struct Slot {
 struct Running {
     partition: TopicPartition,
     started: StartedCopy,
-    is_compacted: bool,
+    route: TopicRoute,
     fetched_at: Instant,
     sent_batch_count: usize,
 }
@@ -130,6 +140,8 @@ impl FlowCopier {
         Ok(Self {
             needs_steady_fetches: pair.rules.preserves_offsets
                 && fetch_versions.is_none_or(|(_, newest)| *newest < FETCH_BY_ID_SINCE),
+            expires_by_timestamp: !mirror_topic::has_level(&pair.target, 1).await?,
+            clock: SystemClock::new(),
             pair: pair.clone(),
             reading: pair.source.again().await?,
             writing: pair.target.again().await?,
@@ -155,6 +167,8 @@ impl FlowCopier {
         stop: CancellationToken,
     ) {
         self.check_bounds();
+        let (mut ticks, mut awake_at) = (interval(PAUSE_CHECK_INTERVAL), Instant::now());
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             // A fixed order keeps the simulation deterministic. Responses come last, because only they never run out.
             tokio::select! {
@@ -164,7 +178,15 @@ impl FlowCopier {
                 Some(Ok((partition, ticket, started))) = self.starts.join_next() => {
                     self.on_started(partition, ticket, started);
                 }
+                _ = ticks.tick() => {}
                 Some(answer) = self.requests.next() => self.on_answer(answer),
+            }
+            let pause = std::mem::replace(&mut awake_at, Instant::now()).elapsed();
+            if pause > PROCESS_PAUSE_MAX && !self.pair.rules.preserves_offsets {
+                let error = Error::State("the logs are compared again after a pause".to_owned());
+                for partition in BTreeSet::from_iter(self.slots.keys().cloned()) {
+                    self.on_failure(partition, &error);
+                }
             }
             self.send();
             self.fetch();
@@ -260,7 +282,7 @@ impl FlowCopier {
         let running = Running {
             partition,
             started,
-            is_compacted: slot.route.is_compacted,
+            route: slot.route.clone(),
             fetched_at: Instant::now(),
             sent_batch_count: 0,
         };
@@ -486,6 +508,7 @@ impl FlowCopier {
         let Some(Running {
             partition,
             started,
+            route,
             fetched_at,
             ..
         }) = self.partition_copies.get_mut(&ticket)
@@ -497,15 +520,24 @@ impl FlowCopier {
         // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
         let has_progress = match step {
             Step::Fetched(fetched) => fetched.and_then(|fetched| {
-                let pause = std::mem::replace(fetched_at, Instant::now()).elapsed();
-                if self.needs_steady_fetches && pause > BY_NAME_PAUSE_MAX {
+                let previous_at = std::mem::replace(fetched_at, Instant::now());
+                if self.needs_steady_fetches && previous_at.elapsed() > BY_NAME_PAUSE_MAX {
                     return Err(Error::State(
                         "the source is checked again after a pause".to_owned(),
                     ));
                 }
-                self.flow_state
-                    .track(partition, |it| it.on_source_end(fetched.log.end));
-                partition_copy.on_fetched(fetched)?;
+                self.flow_state.track(partition, |copy_state| {
+                    if route.is_compacted && partition_copy.has_gap(&fetched) {
+                        copy_state.on_source_gap(fetched.log.end, route.delete_retention);
+                    }
+                    copy_state.on_source_end(fetched.log.end, previous_at);
+                });
+                let expiry_ms = if self.expires_by_timestamp {
+                    self.clock.wall_ms() - PRODUCER_EXPIRY_MS
+                } else {
+                    TimestampMs::MIN
+                };
+                partition_copy.on_fetched(fetched, expiry_ms)?;
                 Ok(partition_copy.held_bytes() == 0)
             }),
             Step::Written(sequence, written) => written.and_then(|base_offset| {
@@ -554,6 +586,6 @@ impl Running {
     /// Whether another mirror, or an earlier partition copy, may have seen other records at the
     /// same offsets. After any start, its last requests may still arrive with records that the source has lost since.
     fn reads_back(&self) -> bool {
-        self.is_compacted || self.sent_batch_count < IN_FLIGHT_MAX
+        self.route.is_compacted || self.sent_batch_count < IN_FLIGHT_MAX
     }
 }

@@ -24,6 +24,8 @@ pub(super) struct PackedRecords {
     pub(super) offsets: Vec<Range<Offset>>,
     /// The source's leader epoch at their end.
     pub(super) leader_epoch: i32,
+    /// Whether its records are so old that the target may forget their producer at any time.
+    pub(super) is_expired: bool,
     /// `None` for `Produce`.
     pub(super) mirror_append: Option<MirrorAppendFields>,
 }

@@ -10,7 +10,7 @@ use protocol::records::{
     Batch, BatchBuilder, BatchHeader, BuildError, Compression, TimestampType, header_for_producer,
     next_sequence,
 };
-use types::{Offset, ProducerIdAndEpoch};
+use types::{Offset, ProducerIdAndEpoch, TimestampMs};
 
 use super::outbound::PackedRecords;
 use crate::records::{PositionedRecord, PositionedRecords};
@@ -37,9 +37,9 @@ pub(super) struct BatchPacker {
     writer: ProducerSequence,
     /// The target's `max.message.bytes`.
     batch_bytes_max: usize,
-    /// The size below which a batch counts as small. It is larger for a compacted topic, which has
-    /// only one batch in flight.
-    small_bytes: usize,
+    is_compacted: bool,
+    /// The target may forget a producer whose last batch is older.
+    pub(super) expiry_ms: TimestampMs,
     open: Option<Open>,
     /// Whether the next batch begins a new producer epoch. No sequence makes its append conditional, so it has only one record.
     is_fencing: bool,
@@ -59,10 +59,8 @@ impl BatchPacker {
         Self {
             writer,
             batch_bytes_max: route.batch_bytes_max,
-            small_bytes: match route.is_compacted {
-                true => JOINED_BYTES / 2,
-                false => SMALL_BYTES,
-            },
+            is_compacted: route.is_compacted,
+            expiry_ms: TimestampMs::MIN,
             open: None,
             is_fencing: writer.producer.epoch.0 > 0 && writer.next_sequence == 0,
         }
@@ -95,11 +93,14 @@ impl BatchPacker {
     fn is_small(&self, header: &BatchHeader) -> bool {
         let has_few =
             header.record_count < FEW_RECORDS && header.compression() == Ok(Compression::None);
+        let is_sent_alone = self.is_compacted || header.max_timestamp < self.expiry_ms;
         header.size_in_bytes()
             < if has_few {
                 JOINED_BYTES / 4
+            } else if is_sent_alone {
+                JOINED_BYTES / 2
             } else {
-                self.small_bytes
+                SMALL_BYTES
             }
     }
 
@@ -174,6 +175,7 @@ impl BatchPacker {
             sequence: header.base_sequence,
             offsets,
             leader_epoch,
+            is_expired: header.max_timestamp < self.expiry_ms,
             mirror_append: None,
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use client::consumer::BoundedSlice;
 use protocol::records::Batch;
-use types::Offset;
+use types::{Offset, TimestampMs};
 
 use super::outbound::PackedRecords;
 use super::pack::BatchPacker;
@@ -21,8 +21,7 @@ use crate::{Error, Result};
 const HELD_BYTES_MAX: usize = 1024 * 1024;
 /// A broker takes any sequence from a producer that it does not know, or has forgotten after a day. It might then take
 /// the second batch after refusing the first. So several are in flight only this soon after an acknowledgement.
-/// Kafka measures that day by the times of the records, so while old ones are copied it can still forget the producer
-/// between two batches. If it refuses one just then, records are doubled; none is lost.
+/// Kafka measures that day by the timestamps of the records, so a batch with old ones has no successor in flight.
 const KNOWN_FOR: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
@@ -109,14 +108,24 @@ impl PartitionCopy {
         (self.held_bytes < fetch_bytes + HELD_BYTES_MAX).then_some(self.fetch_offset)
     }
 
-    /// Takes the response to a fetch.
-    pub(super) fn on_fetched(&mut self, fetched: BoundedSlice) -> Result<()> {
+    /// Whether the response to a fetch skips records that compaction has removed.
+    pub(super) fn has_gap(&self, fetched: &BoundedSlice) -> bool {
+        fetched.slice.has_gap(self.fetch_offset)
+    }
+
+    /// Takes the response to a fetch. The target may forget a producer whose last batch is older than `expiry_ms`.
+    pub(super) fn on_fetched(
+        &mut self,
+        fetched: BoundedSlice,
+        expiry_ms: TimestampMs,
+    ) -> Result<()> {
         let batches = fetched.slice.batches.into_iter();
         let batches: Vec<Batch> = batches.map(|batch| batch.into_batch()).collect();
         let from = self.fetch_offset;
         self.fetch_offset = fetched.slice.span.map_or(from, |span| span.end.max(from));
         match &mut self.packer {
             Packer::Translating(packer) => {
+                packer.expiry_ms = expiry_ms;
                 for outbound in packer.pack(&batches, from)? {
                     // The fence is not conditional, so it must directly follow a comparison.
                     if let Some(ends) = self.fence_ends.filter(|_| self.held_bytes == 0)
@@ -152,7 +161,8 @@ impl PartitionCopy {
     /// The next batch, if it may be sent now. While batches are read back, only one is in flight: its successor would
     /// also be appended after another mirror's batch with the same sequences.
     pub(super) fn send(&mut self, now: Duration, reads_back: bool) -> Option<PackedRecords> {
-        let is_known = self.acknowledged_at.is_some_and(|at| now < at + KNOWN_FOR);
+        let is_known = self.acknowledged_at.is_some_and(|at| now < at + KNOWN_FOR)
+            && self.sent.back().is_none_or(|(last, _)| !last.is_expired);
         let may_send = (is_known && self.is_pipelined && !reads_back) || self.sent.is_empty();
         let outbound = self.waiting.pop_front_if(|_next| may_send)?;
         self.sent.push_back((outbound.clone(), None));
@@ -202,7 +212,7 @@ impl PartitionCopy {
                 .mirror_append
                 .and_then(|fields| fields.log_start_offset);
             self.trimmed_to = start.unwrap_or(self.trimmed_to);
-            self.acknowledged_at = Some(now);
+            self.acknowledged_at = (!outbound.is_expired).then_some(now);
             record_count += outbound.record_count;
         }
         Ok(record_count)
@@ -238,5 +248,42 @@ impl PartitionCopy {
 
     pub(super) fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::copy::MirrorProducerIds;
+    use crate::testing::{batch, route};
+
+    /// The number of batches in flight after the first one is acknowledged. Only the batch at `old_index` has old records.
+    fn in_flight_count(old_index: i64) -> usize {
+        let writer = MirrorProducerIds::of("A").beginning_at(0);
+        let packer = || BatchPacker::new(writer, &route(false, 1 << 20));
+        let mut copy = PartitionCopy {
+            is_pipelined: true,
+            ..PartitionCopy::new(
+                Packer::Translating(Box::new(packer())),
+                OffsetAnchor::ORIGIN,
+                0,
+            )
+        };
+        let mut packer = packer();
+        for index in 0..5 {
+            packer.expiry_ms = if index == old_index { 2 } else { 0 };
+            let packed = packer.pack(&[batch(index, &["v"])], index).unwrap();
+            copy.held_bytes += packed[0].size_bytes;
+            copy.waiting.extend(packed);
+        }
+        let first = copy.send(Duration::ZERO, false).unwrap();
+        copy.on_written((first.sequence, 0), Duration::ZERO, drop)
+            .unwrap();
+        std::iter::from_fn(|| copy.send(Duration::ZERO, false)).count()
+    }
+
+    #[test]
+    fn no_batch_is_pipelined_while_the_target_may_forget_its_producer() {
+        assert_eq!([0, 1, 2, 9].map(in_flight_count), [1, 1, 2, 4]);
     }
 }

@@ -63,6 +63,8 @@ pub(super) struct ResumePoint {
     pub(super) leader_epoch: i32,
     /// The records that are not sent again, because the comparison found them in the target.
     pub(super) found_count: u64,
+    /// Whether the comparison has found records in the target that the source lacks, or has in another order.
+    pub(super) has_unmatched: bool,
     /// Whether records that a compacted copy may have already are copied again.
     pub(super) is_repeating: bool,
     /// The records that mirrors have written after the anchor of the comparison, whether or not the source still has them.
@@ -116,22 +118,25 @@ pub(super) async fn resume(
         writer: None,
         counted_from: anchor.downstream,
         mirrored_count: 0,
+        has_foreign: false,
     };
     let mut target = RecordCursor::new(watched, anchor.downstream..resume_input.target_end);
     let compared = compare(&mut source, &mut target, TargetRemainder::Read).await?;
+    let watched = target.into_batches();
     // With a key's values a, b, a of which the source has kept only the last, the first copy would pass for it, and b
-    // would stay the newest. So compacted logs have to agree in every record, or all since the anchor is copied again.
-    let is_doubtful =
-        resume_input.is_compacted && compared.earlier_count + compared.other_count > 0;
+    // would stay the newest. The caller looks for that among a mirror's records. After those of MirrorMaker 2 or another
+    // producer, all since the anchor is copied again.
+    let has_unmatched = compared.earlier_count + compared.other_count > 0;
+    let is_doubtful = resume_input.is_compacted && has_unmatched && watched.has_foreign;
     let reached = compared.reached.filter(|_| !is_doubtful).unwrap_or(anchor);
     let target_end = resume_input.target_end;
-    let watched = target.into_batches();
     let new_writer = || (family.beginning_at(target_end), target_end);
     let (writer, writer_end) = watched.writer.unwrap_or_else(new_writer);
     let ends_with_fence = writer.producer.epoch.0 > 0 && writer.next_sequence == 1;
     let is_found = compared.reached == Some(reached) && reached.upstream >= resume_input.copied_end;
     Ok(ResumePoint {
         found_count: if is_doubtful { 0 } else { compared.same_count },
+        has_unmatched,
         is_repeating: is_doubtful,
         leader_epoch: if is_found { compared.leader_epoch } else { -1 },
         anchor: match reached.upstream < resume_input.copied_end {
@@ -157,6 +162,8 @@ struct Watched<B> {
     /// The offset from which on `mirrored_count` counts the records of such batches.
     counted_from: Offset,
     mirrored_count: i64,
+    /// Whether there is any other batch from that offset on.
+    has_foreign: bool,
 }
 
 impl<B: BatchSource> BatchSource for Watched<B> {
@@ -171,6 +178,8 @@ impl<B: BatchSource> BatchSource for Watched<B> {
             self.writer = Some((writer, header.next_offset()));
             let start = header.base_offset.max(self.counted_from);
             self.mirrored_count += (header.next_offset() - start).max(0);
+        } else if let Some(header) = header {
+            self.has_foreign |= header.record_count > 0 && header.next_offset() > self.counted_from;
         }
         Ok(batch)
     }

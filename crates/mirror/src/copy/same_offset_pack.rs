@@ -75,6 +75,7 @@ impl SameOffsetPacker {
             pieces: writer.pieces,
             record_count: writer.record_count,
             sequence: 0,
+            is_expired: false,
             offsets: std::iter::once(before.end..offsets.end).collect(),
             leader_epoch: if last_epoch == NO_EPOCH {
                 self.fetch_epoch

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use client::IsolationLevel;
 use client::producer::Appender;
-use types::{Offset, TopicPartition};
+use types::{Clock as _, Offset, SystemClock, TopicPartition};
 
 use super::partition_copy::PartitionCopy;
 use super::resume::{MirrorProducerIds, ResumeInput, ResumePoint, resume};
@@ -13,11 +13,12 @@ use super::same_offset_pack::SameOffsetPacker;
 use crate::anchors::{OffsetAnchor, OffsetAnchors};
 use crate::continuity::{self, MirroredPartition};
 use crate::flow_state::{FlowState, PartitionCopyState};
-use crate::formats::CopyPosition;
+use crate::formats::{CopyPosition, UncopiedOffsets};
 use crate::logs::PartitionLogs;
 use crate::mirror_topic::{self, MirrorLink};
 use crate::pair::{PartitionEndpoint, is_same_topic, topic_id};
 use crate::range_reader::LogRangeReader;
+use crate::settings::FlowPurpose;
 use crate::topics::TopicRoute;
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 
@@ -96,6 +97,10 @@ impl CopyStartAttempt {
             .flow_state
             .track(partition, |copy_state| copy_state.position.clone());
         let stored_fence = stored.as_ref().and_then(|position| position.fence_epoch);
+        let continued = stored.clone().filter(|position| {
+            position.anchor() == Some(resume_input.anchor)
+                && is_same_topic(&target.topic, position.target_id.as_ref()) != Some(false)
+        });
         let stored = stored.filter(|position| position.offset >= 0);
         let is_takeover = stored
             .as_ref()
@@ -104,16 +109,9 @@ impl CopyStartAttempt {
             is_same_topic(&source.topic, position.source_id.as_ref()) == Some(false)
         });
         let mut recopy_end = stored.and_then(|position| position.recopy_end);
-        if resumed.is_repeating {
-            recopy_end = Some(here.end);
-        }
-        if self.route.is_compacted
-            && let Some(offset) = logs
-                .first_overwritten(resumed.anchor, |id| family.has(id))
-                .await?
-        {
-            recopy_end = recopy_end.max(Some(resumed.anchor.upstream));
-            (resumed.anchor.upstream, resumed.leader_epoch) = (offset, -1);
+        if self.route.is_compacted {
+            let aligned = align_compacted(&logs, resume_input, &mut resumed);
+            recopy_end = recopy_end.max(Box::pin(aligned).await?);
         }
         if self.doubts.is_sequence_lost {
             resumed.writer = family.beginning_at(there.end);
@@ -122,17 +120,15 @@ impl CopyStartAttempt {
             self.report_unmatched(&there);
         }
         let has_skipped = resumed.anchor.upstream < here.start;
-        if has_skipped && resumed.anchor.upstream > 0 {
-            self.warn(&format!(
-                "offsets {} to {} were deleted in the source, perhaps before they were copied",
-                resumed.anchor.upstream,
-                here.start - 1
-            ));
-        }
+        let is_all_copied = resume_input.anchor.upstream + resumed.mirrored_count == here.start;
+        // A new copy begins where its source does. MirrorMaker 2's position precedes the marker of a last transaction.
+        let is_new = resumed.anchor == OffsetAnchor::ORIGIN && continued.is_none();
+        let is_marker = is_takeover && resumed.anchor.upstream + 1 == here.start;
+        let loss = (has_skipped && !is_all_copied && !is_new && !is_marker)
+            .then(|| self.report_loss(resumed.anchor.upstream..here.start));
         // A compacted partition needs no fence, because each batch is read back before the next is sent.
         let mut fence_epoch = None;
         if !self.route.is_compacted {
-            let is_all_copied = resume_input.anchor.upstream + resumed.mirrored_count == here.start;
             let has_lost =
                 (has_skipped && !is_all_copied) || (is_recreated && resumed.found_count == 0);
             let ends = OffsetAnchor::new(here.end, there.end);
@@ -161,9 +157,14 @@ impl CopyStartAttempt {
             takeover_end: is_takeover.then_some(there.end),
             recopy_end: recopy_end.map(|end| end.min(here.end)),
             fence_epoch,
+            loss,
             ..CopyPosition::default()
         };
         position.move_to(resumed.anchor, leader_epoch);
+        if there.end > 0 {
+            let continued = continued.filter(|_| !resumed.has_unmatched);
+            Box::pin(self.plan_key_comparison(continued, &mut position)).await?;
+        }
         let appender = self
             .writing
             .client()
@@ -205,7 +206,7 @@ impl CopyStartAttempt {
             ..CopyPosition::default()
         };
         // A new copy begins where its source does.
-        let first_start = stored
+        let first_start = (stored.as_ref())
             .filter(|_| stored_epoch.is_some())
             .and_then(|it| it.source_start);
         let first = if end > 0 {
@@ -213,14 +214,14 @@ impl CopyStartAttempt {
         } else {
             first_start.unwrap_or(source_start)
         };
-        if first < source_start {
-            let last = source_start - 1;
-            let text =
-                format!("the source has deleted offsets {first} to {last} before they were copied");
-            self.flow_state
-                .report_incident(partition.to_string(), &text);
-        }
+        position.loss = (first < source_start).then(|| self.report_loss(first..source_start));
         position.move_to(OffsetAnchor::new(end, end), leader_epoch);
+        if end > 0 {
+            let continued = stored.filter(|stored| {
+                stored.source_id == position.source_id && stored.target_id == position.target_id
+            });
+            Box::pin(self.plan_key_comparison(continued, &mut position)).await?;
+        }
         let packer = SameOffsetPacker::new(&link, end, leader_epoch);
         Ok(StartedCopy {
             partition_copy: PartitionCopy::preserving(packer, end, source_start, leader_epoch),
@@ -230,6 +231,34 @@ impl CopyStartAttempt {
             position,
             found_count: 0,
         })
+    }
+
+    /// Has the keys of a compacted copy compared, unless `position` continues a stored one, and no tombstone can have been
+    /// missed between the two.
+    async fn plan_key_comparison(
+        &self,
+        continued: Option<CopyPosition>,
+        position: &mut CopyPosition,
+    ) -> Result<()> {
+        if !self.route.is_compacted {
+            return Ok(());
+        }
+        let (partition, end) = (&self.partition, position.copied_end());
+        let mut is_due = true;
+        if let Some(stored) = continued.filter(|stored| stored.copied_end() <= end) {
+            position.wrong_key_count = stored.wrong_key_count;
+            let is_in_time = self.flow_state.track(partition, |copy_state| {
+                copy_state.tombstones.is_open(self.route.delete_retention)
+            });
+            let unstored =
+                LogRangeReader::of_source(&self.pair, partition, stored.copied_end()..end);
+            is_due =
+                stored.compare_keys_at.is_some() || (!is_in_time && unstored.has_gap().await?);
+        }
+        if is_due {
+            position.compare_keys_at = Some(self.pair.source_bounds(partition).await?.end);
+        }
+        Ok(())
     }
 
     /// What the stored position says about these two logs, and the source's leader epoch there. Each case follows from the
@@ -271,6 +300,17 @@ impl CopyStartAttempt {
             );
         }
         if is_same_source == Some(false) {
+            let may_have_keys = !logs.there.is_empty()
+                || target.topic.partitions.len() > source.topic.partitions.len();
+            // A migration's cut-over replaces such a copy by itself.
+            let is_mirror = self.pair.rules.purpose == FlowPurpose::Mirror;
+            if self.route.is_compacted && may_have_keys && is_mirror {
+                let (remote, alias) = (&target.topic.name, &self.pair.target.alias);
+                return Err(Error::State(format!(
+                    "the compacted topic was recreated, and its copy has the former keys; delete {remote} in {alias} to \
+                     copy it again"
+                )));
+            }
             let downstream = position.anchor().map_or(0, |anchor| anchor.downstream);
             return begin_again(
                 "the source partition was recreated; its records are appended after the old ones",
@@ -362,6 +402,16 @@ impl CopyStartAttempt {
         }
     }
 
+    fn report_loss(&self, offsets: Range<Offset>) -> UncopiedOffsets {
+        let loss = UncopiedOffsets {
+            first: offsets.start,
+            last: offsets.end - 1,
+            at_ms: SystemClock::new().wall_ms(),
+        };
+        self.warn(&loss.to_string());
+        loss
+    }
+
     fn report_duplicate(&self, offset: Offset) {
         let text = format!(
             "the record at offset {offset} of the target is a duplicate, because a late batch arrived after the \
@@ -383,6 +433,33 @@ async fn compare(logs: &PartitionLogs<'_>, input: ResumeInput) -> Result<ResumeP
     let copies = LogRangeReader::of_copy(logs.pair, logs.partition, downstream).without_skipping();
     let family = MirrorProducerIds::of(&logs.pair.source.alias);
     resume(family, input, originals, copies).await
+}
+
+/// Moves the result of a comparison of compacted logs past the records that the copy no longer has, and back to a key whose
+/// newest record is not the newest in the copy. Returns the offset up to which records may then be copied again.
+async fn align_compacted(
+    logs: &PartitionLogs<'_>,
+    input: ResumeInput,
+    resumed: &mut ResumePoint,
+) -> Result<Option<Offset>> {
+    if resumed.has_unmatched
+        && !resumed.is_repeating
+        && let Some(last) = logs.last_shared_after_compaction(resumed.anchor).await?
+    {
+        (resumed.anchor, resumed.leader_epoch) = last;
+    }
+    let (mut searched, mut recopy_end) = (resumed.anchor, resumed.anchor.upstream);
+    if resumed.has_unmatched {
+        (searched.downstream, recopy_end) = (input.anchor.downstream, logs.here.end);
+    }
+    let family = MirrorProducerIds::of(&logs.pair.source.alias);
+    let overwritten = logs
+        .first_overwritten(searched, |id| family.has(id))
+        .await?;
+    if let Some(offset) = overwritten {
+        (resumed.anchor.upstream, resumed.leader_epoch) = (offset, -1);
+    }
+    Ok((resumed.is_repeating || overwritten.is_some()).then_some(recopy_end))
 }
 
 /// Stays ahead of retention, which would overtake every comparison from the start of a large copy. `None` if retention has

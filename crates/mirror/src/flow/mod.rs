@@ -1,6 +1,7 @@
 //! Runs a flow, and keeps it running through failures of its clusters.
 
 mod checkpoints;
+mod key_checks;
 mod leader_election;
 mod monitor;
 mod schema_gate;

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{checkpoints, schema_gate};
+use super::{checkpoints, key_checks, schema_gate};
 use crate::copy::FlowCopier;
 use crate::flow_state::FlowState;
 use crate::journal::{self, FlowJournal};
@@ -48,6 +48,7 @@ impl FlowTasks {
         chores.spawn(topics::watch(pair.clone(), Arc::clone(flow_state), routes));
         chores.spawn(schema_gate::run(Arc::clone(flow_state), prepared, admitted));
         chores.spawn(repair_positions(pair.clone(), Arc::clone(flow_state)));
+        chores.spawn(key_checks::watch(pair.clone(), Arc::clone(flow_state)));
         if let Some(every) = pair.rules.emit_checkpoints {
             chores.spawn(checkpoints::watch(
                 pair.clone(),

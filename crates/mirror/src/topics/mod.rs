@@ -4,6 +4,7 @@ pub(crate) mod configs;
 pub(crate) mod handed_over;
 mod plan;
 pub(crate) mod retention;
+pub(crate) mod shortened;
 mod system_topics;
 mod translation;
 
@@ -48,6 +49,8 @@ pub(crate) struct TopicRoute {
     pub(crate) ids: (Uuid, Uuid),
     pub(crate) partition_count: i32,
     pub(crate) is_compacted: bool,
+    /// The source's `delete.retention.ms`; zero if it is unknown.
+    pub(crate) delete_retention: Duration,
     pub(crate) batch_bytes_max: usize,
     /// Whether the copy has a [refusal](TopicToCopy::refusal). Idle partitions would not notice a promotion otherwise.
     pub(crate) is_refused: bool,
@@ -351,6 +354,7 @@ pub(crate) async fn prepare(
                 ids: (topic.source.id, copy.map_or(Uuid::ZERO, |it| it.id)),
                 partition_count: count,
                 is_compacted: configs::is_compacted(&here) || configs::is_compacted(&there),
+                delete_retention: retention::of_tombstones(&here),
                 batch_bytes_max: limit.unwrap_or(usize::MAX),
                 is_refused: !is_copy,
             })

@@ -1,5 +1,7 @@
 //! Finds the copies that would remove records which their originals keep.
 
+use std::time::Duration;
+
 use client::admin::{AlterOp, ConfigEntry, ConfigSynonym, Resource};
 
 use super::configs::{
@@ -122,12 +124,18 @@ async fn broker_retention(side: &AliasedCluster) -> Option<i64> {
     keys.find_map(|(key, unit_ms)| duration_ms(&entries, key, unit_ms))
 }
 
+/// The time for which compaction keeps a tombstone; zero if it is unknown.
+pub(super) fn of_tombstones(entries: &[ConfigEntry]) -> Duration {
+    let ms = duration_ms(entries, DELETE_RETENTION_MS, 1).unwrap_or(0);
+    Duration::from_millis(ms.unsigned_abs())
+}
+
 fn duration_ms(entries: &[ConfigEntry], key: &str, unit_ms: i64) -> Option<i64> {
     limit(configs::value(entries, key)?, unit_ms)
 }
 
 /// A negative value means no limit.
-fn limit(value: &str, unit: i64) -> Option<i64> {
+pub(super) fn limit(value: &str, unit: i64) -> Option<i64> {
     let value: i64 = value.trim().parse().ok()?;
     Some(if value < 0 {
         i64::MAX

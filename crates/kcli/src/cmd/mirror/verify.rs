@@ -15,8 +15,10 @@ use crate::progress::ProgressLine;
 /// so far. For a compacted topic, only the latest record of each key is compared.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "The exit code is 11 if a mirrored topic lacks a record, or has deleted one that a group has yet to read. \
-                  Records found only in the target are counted, because MirrorMaker 2 writes duplicates after a crash."
+    after_help = "The exit code is 11 if a mirrored topic lacks a record that has not expired, or has a key that the source has \
+                  deleted. It is 10 if a partition is stalled, is not copied yet, cannot be compared, or has lost uncopied records \
+                  in the last hour. Other records found only in the target are counted, because MirrorMaker 2 writes duplicates \
+                  after a crash."
 )]
 pub(crate) struct MirrorVerifyArgs {
     #[command(flatten)]
@@ -40,20 +42,6 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
         let pair = ClusterPair::connect(flow).await?;
         warnings.extend(hidden_resources::warnings(&pair).await);
         let verified = verify(&pair, is_wanted, progress).await?;
-        let stale = verified.iter().filter(|it| {
-            flow.preserves_offsets()
-                && it
-                    .findings
-                    .as_ref()
-                    .is_ok_and(|it| it.is_by_key && it.extra_count > 0)
-        });
-        let stale = stale.map(|it| {
-            format!(
-                "{} has missed tombstones; run `kcli mirror resync`",
-                it.partition
-            )
-        });
-        skipped.push(Ok(stale.collect()));
         let groups = skipping_groups(&pair, is_wanted).await;
         skipped
             .push(groups.map_err(|error| format!("{name}: the groups cannot be checked: {error}")));
@@ -73,8 +61,17 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
     context.output.print(&rows().report(&all))?;
     let findings = || all.iter().map(|(_, it)| it.findings.as_ref());
     let mut skipping = skipped.iter().flatten().flatten().peekable();
-    let is_broken =
-        skipping.peek().is_some() || findings().flatten().any(|it| it.missing.is_some());
+    let is_wrong = |it: &VerificationFindings| it.missing.is_some() || it.wrong_key_count > 0;
+    let is_broken = skipping.peek().is_some() || findings().flatten().any(is_wrong);
+    for (_, verified) in &all {
+        if let Ok(VerificationFindings {
+            problem: Some(problem),
+            ..
+        }) = &verified.findings
+        {
+            note(&format!("error: {}: {problem}", verified.partition));
+        }
+    }
     for reason in skipping.chain(skipped.iter().filter_map(|groups| groups.as_ref().err())) {
         note(&format!("error: {reason}"));
     }
@@ -82,17 +79,12 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
         return Err(CommandFailure::reported(ExitReason::Broken));
     }
     if skipped.iter().all(std::result::Result::is_ok)
-        && findings().all(|it| it.is_ok_and(|it| !is_uncopied(it)))
+        && findings().all(|it| it.is_ok_and(|it| !it.is_uncopied && it.problem.is_none()))
     {
         Ok(())
     } else {
         Err(CommandFailure::reported(ExitReason::Unhealthy))
     }
-}
-
-/// Where keys are compared, each of them may have a newer record.
-fn is_uncopied(findings: &VerificationFindings) -> bool {
-    findings.same_count == 0 && findings.lag > 0 && !findings.is_by_key
 }
 
 fn rows<'a>() -> RowFields<'a, (String, VerifiedPartition)> {
@@ -135,9 +127,15 @@ fn result(verified: &VerifiedPartition) -> FieldValue {
         }) => fact("missing")
             .shown(format!("lacks offset {offset}"))
             .toned(ColorTone::Bad),
-        Ok(findings) if is_uncopied(findings) => fact("uncopied")
+        Ok(findings) if findings.wrong_key_count > 0 => {
+            fact("more").shown("has deleted keys").toned(ColorTone::Bad)
+        }
+        Ok(findings) if findings.is_uncopied => fact("uncopied")
             .shown("not copied yet")
             .toned(ColorTone::Warn),
+        Ok(findings) if findings.problem.is_some() => {
+            fact("unknown").shown("incomplete").toned(ColorTone::Warn)
+        }
         Ok(findings) if findings.extra_count > 0 => fact("more")
             .shown("complete, with extra records")
             .toned(ColorTone::Warn),

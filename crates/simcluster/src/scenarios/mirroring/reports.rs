@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use client::admin::ResourceKind;
 use client::producer::Record;
 use client::{ProducerConfig, TransactionConfig, TransactionalProducer};
 use mirror::verify::skipping_groups;
@@ -13,7 +14,7 @@ use super::steps::{
     check_reports,
 };
 use crate::mirrored_clusters::MirroredClusterLayout::{SingleNode, TwoBrokers};
-use crate::topic::create_topic;
+use crate::topic::{create_topic, set_configs};
 
 scenarios![
     mirror_verify_takes_concurrent_retention_for_no_difference,
@@ -33,6 +34,9 @@ async fn mirror_verify_takes_concurrent_retention_for_no_difference() -> Result<
     let clusters = MirrorFixture::new(DEFAULTS).await?;
     clusters.produce(1..=150).await?;
     clusters.run_mirror().await;
+    // All records have expired, and only the rounds below delete them.
+    let expired = "retention.ms=1000";
+    set_configs(&clusters.source.admin, ResourceKind::Topic, TOPIC, expired).await?;
     let begun = Instant::now();
     clusters.verify().await?;
     let duration = begun.elapsed();
