@@ -36,7 +36,7 @@ const LOCAL_READS: &str = "replica.selector.class=org.apache.kafka.common.replic
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SearchArgs {
-    /// Run a mirror that preserves offsets between two clusters
+    /// Run a mirror between two clusters, with preserved or translated offsets
     #[arg(long, conflicts_with_all = ["scenario", "workloads", "faults", "overlap"])]
     pub(super) mirror: bool,
     /// Damage any files of a small cluster, and account for every committed record

@@ -120,6 +120,15 @@ impl MirrorSearch<'_> {
             let copy = self
                 .check_partition(self.standby(), topic, &partition)
                 .await?;
+            // `status` rightly reports a former source that has deleted more, until the operator trims the new one too.
+            let is_reversed = self.history.borrow().is_reversed;
+            if is_reversed
+                && topic.cleanup == TopicCleanup::DeleteRecords
+                && copy.start > original.start
+            {
+                let cluster = &self.testbed.clusters[source];
+                cluster.delete_records(&partition, copy.start).await?;
+            }
             compare_logs(&self.history.borrow(), topic, &original, &copy)?;
         }
         let status = Box::pin(mirror::status::status(&self.testbed.flows[source])).await?;

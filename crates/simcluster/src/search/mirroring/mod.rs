@@ -33,7 +33,7 @@ use plan::{MirrorSearchPlan, TIERED, TopicPlan};
 use testbed::MirrorTestbed;
 
 pub(super) async fn run(schedule: &FaultSchedule) -> Result<()> {
-    if rand::random_bool(0.7) {
+    if rand::random_bool(0.8) {
         return Box::pin(operations::run(schedule)).await;
     }
     let plan = MirrorSearchPlan::draw();

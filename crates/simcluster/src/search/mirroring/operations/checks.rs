@@ -97,7 +97,8 @@ impl OperationsRun<'_> {
         let verified = Box::pin(mirror::verify::verify(&pair, |_| true, |_, _| ())).await?;
         let failed = verified.iter().filter(|partition| {
             !partition.findings.as_ref().is_ok_and(|findings| {
-                findings.missing.is_none() && !(findings.is_by_key && findings.extra_count > 0)
+                let is_wrong = findings.missing.is_some() || findings.wrong_key_count > 0;
+                !is_wrong && !findings.is_uncopied && findings.problem.is_none()
             })
         });
         Ok(failed.map(|partition| format!("{partition:?}")).collect())

@@ -255,7 +255,7 @@ impl OperationsRun<'_> {
         offset: Option<Offset>,
         position: RecordSerial,
     ) -> Option<Offset> {
-        // The translated copy of a compacted topic can have a record twice.
+        // The manual promises no exact translation in a compacted topic.
         if self.topics[topic].is_compacted && !self.plan.preserves_offsets {
             return None;
         }

@@ -49,23 +49,35 @@ impl OperationsRun<'_> {
             (expected.home, expected.phase) == (source, TopicPhase::Mirrored)
                 && (topic == first || random_bool(0.4))
         }));
+        // A drill moves the topics back at once.
+        let is_drill = self.plan.has_back_flow && random_bool(0.25);
+        Box::pin(self.hand_over(first, &topics, is_drill)).await?;
+        if is_drill {
+            Box::pin(self.hand_over(first, &topics, false)).await?;
+        }
+        Ok(())
+    }
+
+    async fn hand_over(
+        &mut self,
+        first: usize,
+        topics: &[usize],
+        must_reverse: bool,
+    ) -> Result<()> {
         let is_forced = self.plan.has_back_flow && random_bool(0.15);
-        info!(
-            is_forced,
-            "promoting {:?}",
-            self.options(&topics, TIMEOUT).topics
-        );
+        let names = self.options(topics, TIMEOUT).topics;
+        info!(is_forced, "promoting {names:?}");
         if is_forced {
-            Box::pin(self.promote_by_force(&topics)).await;
+            Box::pin(self.promote_by_force(topics)).await;
         } else {
-            Box::pin(self.promote_as_planned(first, &topics)).await?;
+            Box::pin(self.promote_as_planned(first, topics)).await?;
         }
         self.testbed.wait_for_recovery().await;
-        for &topic in &topics {
+        for &topic in topics {
             Box::pin(self.check_promoted(topic)).await?;
         }
-        if is_forced || (self.plan.has_back_flow && random()) {
-            self.reverse(&topics).await;
+        if must_reverse || is_forced || (self.plan.has_back_flow && random()) {
+            self.reverse(topics).await;
         }
         Ok(())
     }

@@ -71,8 +71,11 @@ impl OperationsRun<'_> {
         }
         self.testbed.mirrors.start();
         self.catch_up().await;
-        for _ in 0..random_range(4..9) {
+        for _ in 0..random_range(3..8) {
             Box::pin(self.step()).await?;
+        }
+        for _ in 0..self.grants.len() {
+            self.revoke().await?;
         }
         self.catch_up().await;
         self.check_producer_ids().await;

@@ -169,6 +169,12 @@ impl OperationsRun<'_> {
             for side in [0, 1] {
                 let partition = self.partition_in(side, topic, index);
                 let log = Box::pin(self.testbed.clusters[side].read(&partition)).await?;
+                let serials = BTreeSet::from_iter(log.records.iter().map(serial_of));
+                check!(
+                    "no-duplicate",
+                    serials.len() == log.records.len(),
+                    "{partition} has a record twice on side {side}"
+                );
                 let mut records = Vec::from_iter(log.records.iter().filter(is_relevant));
                 if expected.is_compacted {
                     let newest = BTreeMap::from_iter(records.iter().map(|it| (&it.key, *it)));
