@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use inspect::access::hidden_topics;
 use inspect::access::name_patterns::{AclNamePattern, AclNamePatterns};
+use protocol::ApiKey;
 use security::acl::ResourceKind;
 use tokio::time::timeout;
 
@@ -38,11 +39,14 @@ async fn check(pair: &ClusterPair) -> client::Result<Vec<String>> {
         AclNamePatterns::Listed(patterns) => Some(patterns),
     };
     let mut warnings = Vec::new();
-    let unlisted = |kind: &str| {
-        format!(
-            "{kind} that the principal may not describe are skipped; allow DESCRIBE on the cluster to find them"
-        )
+    let apis = admin.api_versions(None).await?.ranges;
+    let advice = if apis.contains_key(&ApiKey::DescribeAcls.to_wire()) {
+        "; allow DESCRIBE on the cluster to find them"
+    } else {
+        ""
     };
+    let unlisted =
+        |kind: &str| format!("{kind} that the principal may not describe are skipped{advice}");
     // With `Describe` on the cluster, all groups are listed, and one that cannot be read is an error.
     let has_groups = rules.purpose == FlowPurpose::Migration || rules.emit_checkpoints.is_some();
     if listed.is_none() && has_groups {

@@ -162,6 +162,8 @@ async fn mirror_plans_name_what_the_source_lacks_and_what_stays() -> Result<()> 
         check_reports(remarks, "topics that are not copied: __amazon_msk_canary");
         check_reports(remarks, "redpanda.remote.write is not copied: t");
     }
+    let advises = |warning: &String| warning.contains("allow DESCRIBE");
+    check_equal(of_mirror.warnings.iter().any(advises), false);
     check_reports(&of_mirror.remarks, "in these topics are not copied: g");
 
     let admin =
