@@ -2,25 +2,35 @@
 
 use std::collections::BTreeMap;
 
+use types::Offset;
+
+use crate::{Error, Result};
+
 /// Why topics wait for their schemas. By default, none does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SchemaHold {
     of_all: Option<String>,
     by_topic: BTreeMap<String, String>,
+    /// The offset up to which the source's `_schemas` is compared. Set only while the target may have schemas of its own,
+    /// with which the source's next one can conflict.
+    pub(crate) compared_end: Option<Offset>,
 }
 
 impl SchemaHold {
-    /// All topics wait until the registries have been compared.
+    /// Records wait as soon as the source has any schema, until the registries are compared.
     pub(crate) fn until_compared() -> Self {
         Self {
-            of_all: Some("the schema registries are not compared yet".to_owned()),
-            by_topic: BTreeMap::new(),
+            compared_end: Some(0),
+            ..Self::default()
         }
     }
 
     /// The subjects `TOPIC-key` and `TOPIC-value` hold up their topic. Any topic may use another subject.
-    pub(crate) fn of(conflicts: &BTreeMap<String, String>) -> Self {
-        let mut hold = Self::default();
+    pub(crate) fn of(conflicts: &BTreeMap<String, String>, compared_end: Option<Offset>) -> Self {
+        let mut hold = Self {
+            compared_end,
+            ..Self::default()
+        };
         for (subject, reason) in conflicts {
             let reason = format!(
                 "its records may need the subject {subject}, which is not copied: {reason}; resolve the conflict, or set \
@@ -36,8 +46,10 @@ impl SchemaHold {
         hold
     }
 
-    pub(crate) fn reason(&self, topic: &str) -> Option<&String> {
-        self.by_topic.get(topic).or(self.of_all.as_ref())
+    /// Fails if the topic is held up.
+    pub(crate) fn check(&self, topic: &str) -> Result<()> {
+        let reason = self.by_topic.get(topic).or(self.of_all.as_ref());
+        reason.cloned().map(Error::State).map_or(Ok(()), Err)
     }
 }
 
@@ -52,8 +64,8 @@ mod tests {
             (":.sales:orders-key", [true, false]),
             ("com.example.Order", [true, true]),
         ] {
-            let hold = SchemaHold::of(&[(subject.to_owned(), String::new())].into());
-            let held = ["orders", "logs"].map(|topic| hold.reason(topic).is_some());
+            let hold = SchemaHold::of(&[(subject.to_owned(), String::new())].into(), None);
+            let held = ["orders", "logs"].map(|topic| hold.check(topic).is_err());
             assert_eq!(held, expected, "{subject}");
         }
     }

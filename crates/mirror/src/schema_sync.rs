@@ -12,9 +12,9 @@ use std::time::Duration;
 use client::admin::NewTopic;
 use client::consumer::SliceRequest;
 use client::metadata::Topic;
-use client::{ConsumerConfig, IsolationLevel};
+use client::{ConsumerConfig, IsolationLevel, OffsetSpec};
 use registry::{RegistryMerge, RegistryState, TOPIC};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use types::{ErrorCode, Offset, TopicPartition, Uuid};
 
 use crate::flow_state::FlowState;
@@ -153,6 +153,39 @@ pub(crate) fn hold(pair: &ClusterPair, flow_state: &FlowState, next: SchemaHold)
     }
 }
 
+/// Waits until the flow's [`SchemaHold`] covers all schemas that the source has now, and thus those of all fetched records.
+pub(crate) async fn wait_for_comparison(pair: &ClusterPair, flow_state: &FlowState) {
+    let mut holds = flow_state.schema_hold.subscribe();
+    while holds.borrow().compared_end.is_some() && was_listed(&pair.target) {
+        // An error that lasts is reported by `watch`.
+        let end = Box::pin(log_end(&pair.source)).await.unwrap_or(Offset::MAX);
+        let compared = holds.wait_for(|hold| hold.compared_end.is_none_or(|known| known >= end));
+        if timeout(DISCOVERY_INTERVAL, compared).await.is_ok() {
+            return;
+        }
+    }
+}
+
+/// Whether the cluster had `_schemas` when the flow last listed its topics.
+fn was_listed(side: &AliasedCluster) -> bool {
+    side.client().cluster().topics.contains_key(TOPIC)
+}
+
+/// The last stable offset of `_schemas`, or 0 if it does not exist.
+async fn log_end(side: &AliasedCluster) -> Result<Offset> {
+    if !was_listed(side) && side.topic(TOPIC).await?.is_none() {
+        return Ok(0);
+    }
+    let partitions = [TopicPartition::new(TOPIC, 0)];
+    let ends = side.offsets(
+        &partitions,
+        OffsetSpec::Latest,
+        IsolationLevel::ReadCommitted,
+    );
+    let end = ends.await?.into_values().next();
+    end.unwrap_or(Ok(Offset::MAX))
+}
+
 /// Keeps the target's registry up to date for as long as it is polled.
 pub(crate) async fn watch(pair: &ClusterPair, flow_state: &FlowState) -> Infallible {
     loop {
@@ -179,7 +212,12 @@ async fn follow(pair: &ClusterPair, flow_state: &FlowState) -> Result<Infallible
         let topic = match topic {
             Ok(topic) => topic,
             Err(pause) => {
-                hold(pair, flow_state, SchemaHold::default());
+                let compared_end = (pause == DISCOVERY_INTERVAL).then_some(0);
+                hold(
+                    pair,
+                    flow_state,
+                    SchemaHold::of(&BTreeMap::new(), compared_end),
+                );
                 is_compared = false;
                 flow_state.on_outcome(TASK, Ok(()));
                 sleep(pause).await;
@@ -198,7 +236,9 @@ async fn follow(pair: &ClusterPair, flow_state: &FlowState) -> Result<Infallible
                 flow_state.notify(format!("{TASK}: wrote {count} records to {TOPIC}"));
                 merge = RegistryMerge::new(&source.state, &target.state);
             }
-            hold(pair, flow_state, SchemaHold::of(&merge.conflicts));
+            let has_own = RegistryMerge::new(&target.state, &source.state).missing_count > 0;
+            let next = SchemaHold::of(&merge.conflicts, has_own.then_some(source.next_offset));
+            hold(pair, flow_state, next);
             conflict = SchemaComparison::of(merge).conflict_summary();
         }
         let outcome = conflict.clone().map(Error::State).map_or(Ok(()), Err);

@@ -26,7 +26,7 @@ use super::fetch_window::FetchWindow;
 use super::start::{CopyFailureHints, CopyStartAttempt, StartedCopy};
 use crate::flow_state::FlowState;
 use crate::topics::{TopicRoute, TopicRoutes};
-use crate::{AliasedCluster, ClusterPair, Error, Result, mirror_topic};
+use crate::{AliasedCluster, ClusterPair, Error, Result, mirror_topic, schema_sync};
 
 /// No fetch is sent while this much is unacknowledged.
 const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -130,6 +130,11 @@ enum Answer {
     Written(i32, Vec<(Ticket, i32, Result<Offset>)>),
     /// The partition copies whose logs have lost an append or a trim.
     Truncated(Vec<Ticket>),
+}
+
+fn has_batches(outcome: &client::Result<FetchedSlices>) -> bool {
+    let mut slices = outcome.iter().flatten();
+    slices.any(|(_, slice)| slice.as_ref().is_ok_and(|it| it.slice.span.is_some()))
 }
 
 impl FlowCopier {
@@ -252,6 +257,14 @@ impl FlowCopier {
         );
         self.starts.spawn(async move {
             sleep(pause).await;
+            let hold = start
+                .flow_state
+                .schema_hold
+                .borrow()
+                .check(&partition.topic);
+            if let Err(error) = hold {
+                return (partition, ticket, Err(error));
+            }
             let _permit = permits.acquire().await;
             (partition, ticket, Box::pin(start.run(&reading)).await)
         });
@@ -363,7 +376,8 @@ impl FlowCopier {
                 fetch_bytes_max: reader.window.fetch_bytes().try_into().unwrap_or(i32::MAX),
                 ..ConsumerConfig::default()
             };
-            let reading = self.reading.clone();
+            let (reading, pair) = (self.reading.clone(), self.pair.clone());
+            let flow_state = Arc::clone(&self.flow_state);
             self.requests.push(Box::pin(async move {
                 let outcome = reading
                     .client()
@@ -374,7 +388,11 @@ impl FlowCopier {
                 {
                     sleep(*pause).await;
                 }
-                Answer::Fetched(node_id, tickets, outcome.map(|(slices, _)| slices))
+                let outcome = outcome.map(|(slices, _)| slices);
+                if has_batches(&outcome) {
+                    schema_sync::wait_for_comparison(&pair, &flow_state).await;
+                }
+                Answer::Fetched(node_id, tickets, outcome)
             }));
         }
     }
@@ -449,10 +467,7 @@ impl FlowCopier {
                 self.check_bounds();
             }
             Answer::Fetched(node_id, tickets, outcome) => {
-                let reader = self.readers.entry(node_id).or_default();
-                let mut slices = outcome.iter().flatten();
-                reader.is_flowing =
-                    slices.any(|(_, slice)| slice.as_ref().is_ok_and(|it| it.slice.span.is_some()));
+                self.readers.entry(node_id).or_default().is_flowing = has_batches(&outcome);
                 self.on_fetched(&tickets, outcome);
                 self.end_fetch(node_id, &tickets);
             }
@@ -520,6 +535,7 @@ impl FlowCopier {
         // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
         let has_progress = match step {
             Step::Fetched(fetched) => fetched.and_then(|fetched| {
+                (self.flow_state.schema_hold.borrow()).check(&partition.topic)?;
                 let previous_at = std::mem::replace(fetched_at, Instant::now());
                 if self.needs_steady_fetches && previous_at.elapsed() > BY_NAME_PAUSE_MAX {
                     return Err(Error::State(

@@ -4,7 +4,6 @@ mod checkpoints;
 mod key_checks;
 mod leader_election;
 mod monitor;
-mod schema_gate;
 mod status_writer;
 mod tasks;
 

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{checkpoints, key_checks, schema_gate};
+use super::{checkpoints, key_checks};
 use crate::copy::FlowCopier;
 use crate::flow_state::FlowState;
 use crate::journal::{self, FlowJournal};
@@ -42,11 +42,9 @@ impl FlowTasks {
         let journal = FlowJournal::open(pair, flow_state).await?;
         let has_run_before = flow_state.has_positions();
         let copier = FlowCopier::connect(pair, flow_state).await?;
-        let (routes, prepared) = watch::channel(TopicRoutes::new());
-        let (admitted, watched) = watch::channel(TopicRoutes::new());
+        let (routes, watched) = watch::channel(TopicRoutes::new());
         let (mut chores, mut copying) = (JoinSet::new(), JoinSet::new());
         chores.spawn(topics::watch(pair.clone(), Arc::clone(flow_state), routes));
-        chores.spawn(schema_gate::run(Arc::clone(flow_state), prepared, admitted));
         chores.spawn(repair_positions(pair.clone(), Arc::clone(flow_state)));
         chores.spawn(key_checks::watch(pair.clone(), Arc::clone(flow_state)));
         if let Some(every) = pair.rules.emit_checkpoints {

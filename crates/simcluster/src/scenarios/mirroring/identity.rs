@@ -23,11 +23,16 @@ scenarios![
     mirror_resync_keeps_the_name_from_clients_that_create_topics,
     mirror_leaves_a_promoted_topic_deleted,
     mirror_holds_up_the_records_of_a_conflicting_subject,
+    mirror_copies_no_record_before_it_has_compared_its_schema,
     mirror_names_what_a_forced_promotion_gives_up,
 ];
 
 const SAME_OFFSETS: FlowOptions = FlowOptions {
     mirror_settings: "preserve.offsets=true",
+    ..DEFAULTS
+};
+const WITH_SCHEMAS: FlowOptions = FlowOptions {
+    mirror_settings: "preserve.offsets=true sync.schemas.enabled=true",
     ..DEFAULTS
 };
 const SCHEMAS: &str = "_schemas";
@@ -177,11 +182,7 @@ async fn register(side: &MirroredCluster, subject: &str, schema: &str) -> Result
 }
 
 async fn mirror_holds_up_the_records_of_a_conflicting_subject() -> Result<()> {
-    let options = FlowOptions {
-        mirror_settings: "preserve.offsets=true sync.schemas.enabled=true",
-        ..DEFAULTS
-    };
-    let clusters = MirrorFixture::new(options).await?;
+    let clusters = MirrorFixture::new(WITH_SCHEMAS).await?;
     let (source, target) = (&clusters.source, &clusters.target);
     for (side, subject, schema) in [(source, "t-value", "int"), (target, "own-value", "long")] {
         create_topic(&side.admin, SCHEMAS, 1, COMPACTED).await?;
@@ -203,14 +204,22 @@ async fn mirror_holds_up_the_records_of_a_conflicting_subject() -> Result<()> {
 
     let _mirror = clusters.start_mirror().await;
     check_equal(target.log(TOPIC).await.end, 0);
-    register(target, "own-value", "int").await?;
-    sleep(SETTLE * 2).await;
+    target.delete_topic(SCHEMAS).await?;
+    sleep(SETTLE * 3).await;
     check_equal(target.log(TOPIC).await.end, 20);
     check_equal(clusters.status().await?.problems, Vec::new());
+    Ok(())
+}
 
-    register(target, "t-value", "long").await?;
+async fn mirror_copies_no_record_before_it_has_compared_its_schema() -> Result<()> {
+    let clusters = MirrorFixture::new(WITH_SCHEMAS).await?;
+    let (source, target) = (&clusters.source, &clusters.target);
+    create_topic(&target.admin, SCHEMAS, 1, COMPACTED).await?;
     register(target, "own-value", "long").await?;
-    sleep(SETTLE * 2).await;
+    clusters.produce(1..=20).await?;
+    let _mirror = clusters.start_mirror().await;
+    create_topic(&source.admin, SCHEMAS, 1, COMPACTED).await?;
+    register(source, "t-value", "int").await?;
     clusters.produce(21..=25).await?;
     sleep(SETTLE).await;
     check_equal(target.log(TOPIC).await.end, 20);
