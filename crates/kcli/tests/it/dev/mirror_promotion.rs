@@ -116,7 +116,9 @@ fn assert_a_forced_promotion_reuses_no_offset(a: &Cluster, b: &Cluster) {
     assert_eq!(offsets(a, "orders")[7..], [11, 112]);
 
     // B has deleted the offsets 4 to 7, which A still has.
-    b.kcli("mirror verify mm2 --from A -t orders").ok();
+    b.kcli("mirror verify mm2 --from A -t orders").exits(11);
+    let status = b.kcli("mirror status mm2 --from A").exits(10).stdout;
+    assert!(status.contains("the copy of offset 4"), "{status}");
     a.kcli("group reset late --topics orders --to 5 --yes").ok();
     let promote = "mirror promote mm2 --from A -t orders --wait 1s --yes";
     wait_for("the refusal", || {
