@@ -62,6 +62,10 @@ impl SimulatedDisk {
         self.recount();
     }
 
+    pub(crate) fn has_quota(&self) -> bool {
+        self.quota_bytes.lock().is_some()
+    }
+
     /// The size of all files below the directory, with their reserved blocks.
     pub(crate) fn used_bytes(&self, directory: &Path) -> u64 {
         let size = |entry: DirEntry| {

@@ -29,6 +29,7 @@ pub(crate) struct SimulatedNode {
     pub(crate) properties: RefCell<Properties>,
     pub(crate) has_replaced_disk: Cell<bool>,
     pub(crate) has_damaged_files: Cell<bool>,
+    has_lost_power: Cell<bool>,
     disk: RefCell<SimulatedDisk>,
     server: RefCell<Option<ServerProcess>>,
 }
@@ -38,6 +39,8 @@ struct ServerProcess {
     process: SimulatedProcess,
     stop: CancellationToken,
     error: Arc<OnceLock<String>>,
+    /// Whether it was started on a full disk, with a journal to replay.
+    may_lack_replay_space: bool,
 }
 
 impl SimulatedNode {
@@ -49,6 +52,7 @@ impl SimulatedNode {
             properties: RefCell::new(properties),
             has_replaced_disk: Cell::new(false),
             has_damaged_files: Cell::new(false),
+            has_lost_power: Cell::new(false),
             disk,
             server: RefCell::default(),
         }
@@ -84,6 +88,15 @@ impl SimulatedNode {
         self.server.borrow().as_ref()?.error.get().cloned()
     }
 
+    /// Whether the server has rightly exited, because a replay of its journal has found no room (ADR 41).
+    pub(crate) fn has_failed_replay(&self) -> bool {
+        self.server.borrow().as_ref().is_some_and(|server| {
+            let error = server.error.get();
+            server.may_lack_replay_space
+                && error.is_some_and(|error| error == "all log directories are offline")
+        })
+    }
+
     /// Starts the server unless it runs, and does not wait for it.
     pub(crate) fn start(&self) {
         if self.process().is_some() {
@@ -104,6 +117,7 @@ impl SimulatedNode {
             process,
             stop,
             error,
+            may_lack_replay_space: self.has_lost_power.get() && self.disk().has_quota(),
         }));
     }
 
@@ -135,6 +149,7 @@ impl SimulatedNode {
     /// Switches the machine off. Either all unsynced writes are lost, or a random part of them.
     pub(crate) fn cut_power(&self) {
         info!("node {} loses power", self.id);
+        self.has_lost_power.set(true);
         self.host.power_off();
         self.disk()
             .files

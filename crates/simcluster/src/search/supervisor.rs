@@ -60,7 +60,7 @@ impl<'a> NodeSupervisor<'a> {
         if node.process().is_some() || self.kept_down.borrow().contains(&node.id) {
             return;
         }
-        let may_fail = self.may_fail.borrow_mut().remove(&node.id);
+        let may_fail = self.may_fail.borrow_mut().remove(&node.id) || node.has_failed_replay();
         if let Some(error) = node.exit_error() {
             check!("no-exit", may_fail, "node {} has exited: {error}", node.id);
         }
