@@ -124,11 +124,15 @@ impl OperationsRun<'_> {
                 index,
             };
             let log = self.log(side, topic, index).await;
-            // Nobody could tell a reset to a former position from the sync of that position.
+            // Only a leader epoch tells a former position from its sync, and only if the group has not left it behind here.
+            let must_be_new = is_reset || self.topics[topic].was_ever_promoted;
+            let elsewhere = self.groups.positions[1 - side].get(&key);
             let former = self.groups.committed.entry(key).or_default();
-            let records = log.records.iter();
-            let unused = records.filter(|record| !former.contains(&(serial_of(record) + 1)));
-            let Some(last) = unused.choose(&mut rand::rng()) else {
+            let candidates = log.records.iter().filter(|record| {
+                let position = serial_of(record) + 1;
+                elsewhere != Some(&position) && !(must_be_new && former.contains(&position))
+            });
+            let Some(last) = candidates.choose(&mut rand::rng()) else {
                 continue;
             };
             former.insert(serial_of(last) + 1);
@@ -186,6 +190,32 @@ impl OperationsRun<'_> {
         }
         sleep_ms(50..200).await;
         Ok(member)
+    }
+
+    /// A group has to read the topic again from its start.
+    pub(super) async fn delete_offsets(&mut self, topic: usize) -> Result<()> {
+        let (group, home) = (choose(&GROUPS), self.topics[topic].home);
+        self.groups.stop_member(group, home).await;
+        let keys = self.groups.positions[home].keys().copied();
+        for key in Vec::from_iter(keys.filter(|key| (key.group, key.topic) == (group, topic))) {
+            self.delete_offset(home, key).await?;
+        }
+        Ok(())
+    }
+
+    /// The offsets in the topic's home cluster that no group should have.
+    pub(super) async fn unexpected_offsets(&self, topic: usize) -> Vec<GroupPartition> {
+        let (home, mut found) = (self.topics[topic].home, Vec::new());
+        for &key in self.groups.committed.keys() {
+            if key.topic == topic
+                && key.index < self.topics[topic].partition_count
+                && !self.groups.positions[home].contains_key(&key)
+                && self.committed_offset(home, key).await.is_some()
+            {
+                found.push(key);
+            }
+        }
+        found
     }
 
     pub(super) async fn delete_offset(&mut self, side: usize, key: GroupPartition) -> Result<()> {

@@ -1,12 +1,13 @@
 //! Promotes some of the topics, and reverses their flow.
 
-use std::cell::Cell;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use mirror::same_offsets::{self, DEFAULT_GAP, PromoteOptions};
-use rand::{random, random_bool};
-use tokio::time::sleep;
+use client::admin::{ConfigSource, Resource};
+use config::MIRROR_SOURCE_CONFIG;
+use mirror::same_offsets::{self, DEFAULT_GAP, PromoteOptions, PromotionOutcome};
+use rand::{random, random_bool, random_range};
+use tokio::time::{sleep, timeout};
 use tracing::info;
 
 use super::OperationsRun;
@@ -67,14 +68,15 @@ impl OperationsRun<'_> {
         let is_forced = self.plan.has_back_flow && random_bool(0.15);
         let names = self.options(topics, TIMEOUT).topics;
         info!(is_forced, "promoting {names:?}");
-        if is_forced {
+        let planned = if is_forced {
             Box::pin(self.promote_by_force(topics)).await;
+            None
         } else {
-            Box::pin(self.promote_as_planned(first, topics)).await?;
-        }
+            Some(Box::pin(self.promote_as_planned(first, topics)).await?)
+        };
         self.testbed.wait_for_recovery().await;
         for &topic in topics {
-            Box::pin(self.check_promoted(topic)).await?;
+            Box::pin(self.check_promoted(topic, planned.as_ref())).await?;
         }
         if must_reverse || is_forced || (self.plan.has_back_flow && random()) {
             self.reverse(topics).await;
@@ -82,15 +84,31 @@ impl OperationsRun<'_> {
         Ok(())
     }
 
-    async fn promote_as_planned(&mut self, first: usize, topics: &[usize]) -> Result<()> {
+    async fn promote_as_planned(
+        &mut self,
+        first: usize,
+        topics: &[usize],
+    ) -> Result<PromotionOutcome> {
         let source = self.topics[first].home;
-        let mut obstacles = Box::pin(self.prepare_obstacles(first, topics)).await?;
         let flow = &self.testbed.flows[source];
         let promote = async |options: &PromoteOptions| {
             let progress = |text| info!("promotion: {text}");
             Box::pin(same_offsets::promote(flow, options, &progress)).await
         };
-        let may_be_closed = Cell::new(false);
+        let (mut is_opened, options) = (false, self.options(topics, TIMEOUT));
+        if random_bool(0.3) {
+            // The next changes reach a promotion that is half done.
+            let limit = Duration::from_millis(random_range(20..120));
+            let outcome = timeout(limit, promote(&options)).await;
+            info!("the first attempt has ended with {outcome:?}");
+            sleep(Duration::from_millis(300)).await;
+            self.topics[first].may_be_closed = true;
+            is_opened = self.is_any_opened(topics).await?;
+        }
+        let mut obstacles = Vec::new();
+        if !is_opened {
+            obstacles = Box::pin(self.prepare_obstacles(first, topics)).await?;
+        }
         while !obstacles.is_empty() {
             let options = self.options(topics, REFUSAL_TIMEOUT);
             let attempt = within("promotion", 90, async || {
@@ -100,7 +118,7 @@ impl OperationsRun<'_> {
                 };
                 info!("the promotion has failed: {error}");
                 let named = obstacles.iter().position(|it| error.contains(it.word()));
-                may_be_closed.update(|is_possible| is_possible || named.is_none());
+                self.topics[first].may_be_closed |= named.is_none();
                 named.map(Err).ok_or_else(|| anyhow::anyhow!(error))
             })
             .await;
@@ -116,11 +134,12 @@ impl OperationsRun<'_> {
                             "{group} has offsets in both clusters, but {outcome:?}"
                         );
                     }
-                    return self.lift_policy(1 - source).await;
+                    self.lift_policy(1 - source).await?;
+                    return Ok(outcome);
                 }
                 Err(named) => {
                     let obstacle = obstacles.remove(named);
-                    if !may_be_closed.get() {
+                    if !self.topics[first].may_be_closed {
                         let produced = self.produce(first).await;
                         check!(
                             "refusal-before-closing",
@@ -132,10 +151,21 @@ impl OperationsRun<'_> {
                 }
             }
         }
-        let options = self.options(topics, TIMEOUT);
         let command = async || Ok(promote(&options).await?);
-        Box::pin(self.testbed.repeat_command("promotion", command)).await;
-        Ok(())
+        Ok(Box::pin(self.testbed.repeat_command("promotion", command)).await)
+    }
+
+    async fn is_any_opened(&self, topics: &[usize]) -> Result<bool> {
+        for expected in topics.iter().map(|&topic| &self.topics[topic]) {
+            let admin = &self.testbed.clusters[expected.standby()].admin;
+            let resource = Resource::topic(expected.name);
+            let entries = admin.describe_configs(&resource, false).await?;
+            let mut own = entries.iter().filter(|it| it.source == ConfigSource::Topic);
+            if own.all(|entry| entry.name != MIRROR_SOURCE_CONFIG) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Makes the last changes before a promotion, and returns what may hinder it.
@@ -224,11 +254,17 @@ impl OperationsRun<'_> {
         Box::pin(self.testbed.repeat_command("forced promotion", command)).await;
     }
 
-    /// The promoted topic has all that its original had, and accepts records.
-    async fn check_promoted(&mut self, topic: usize) -> Result<()> {
+    /// The promoted topic has all that its original had, and accepts records. A forced promotion has no `planned` outcome.
+    async fn check_promoted(
+        &mut self,
+        topic: usize,
+        planned: Option<&PromotionOutcome>,
+    ) -> Result<()> {
         let expected = &mut self.topics[topic];
         let (source, target) = (expected.home, expected.standby());
         (expected.home, expected.phase) = (target, TopicPhase::Promoted);
+        let (name, is_failback) = (expected.name, expected.was_ever_promoted);
+        (expected.was_ever_promoted, expected.may_be_closed) = (true, false);
         let left = self.groups.positions[source].extract_if(.., |key, _| key.topic == topic);
         for (key, position) in Vec::from_iter(left) {
             self.groups.positions[target].entry(key).or_insert(position);
@@ -239,6 +275,20 @@ impl OperationsRun<'_> {
         })
         .await;
         self.check_groups(target, topic).await;
+        for key in self.unexpected_offsets(topic).await {
+            // Without the source, a group resumes at its last checkpoint. A failback keeps what the group has left behind, and
+            // names it, unless the command that did so was interrupted.
+            let is_right = planned.is_none_or(|outcome| {
+                let is_named = outcome.warnings.iter().any(|it| it.contains(key.group));
+                is_failback && (is_named || outcome.topics.get(name) == Some(&true))
+            });
+            check!(
+                "group-offset",
+                is_right,
+                "{key:?} has a deleted offset after {planned:?}"
+            );
+            self.delete_offset(target, key).await?;
+        }
         self.check_records(target, topic).await;
         self.produce(topic).await
     }

@@ -107,12 +107,14 @@ impl OperationsRun<'_> {
     async fn change(&mut self, topic: usize, count: std::ops::Range<u8>) -> Result<()> {
         for _ in 0..random_range(count) {
             match random_range(0..16) {
+                0..=3 if self.topics[topic].may_be_closed => {}
                 0..=2 => self.produce(topic).await?,
                 3 => self.abort_transaction(topic).await?,
                 4..=5 => self.change_config(topic).await?,
                 6 => self.add_partition(topic).await?,
                 7..=8 => self.grant(topic).await?,
                 9..=10 => self.revoke().await?,
+                11 if self.plan.preserves_offsets => self.delete_offsets(topic).await?,
                 _ => Box::pin(self.use_group(topic)).await?,
             }
         }

@@ -32,6 +32,9 @@ pub(super) struct ExpectedTopic {
     pub(super) configs: BTreeMap<&'static str, String>,
     /// Earlier records were produced to a deleted topic of this name.
     pub(super) first_serial: RecordSerial,
+    pub(super) was_ever_promoted: bool,
+    /// Whether an unfinished promotion may have closed it to producers.
+    pub(super) may_be_closed: bool,
     /// Whether records were deleted before they were copied.
     pub(super) has_uncopied_deletion: bool,
 }
