@@ -10,7 +10,7 @@ use types::Offset;
 
 use crate::records::PositionedRecord;
 
-/// The keys of one pass, in about 300 MB.
+/// The keys of one pass, in about 400 MB.
 pub(crate) const PASS_KEYS_MAX: usize = 4_000_000;
 
 /// Digests that no value has, because those are odd.
