@@ -9,6 +9,7 @@ import { Mirror } from './Mirror.tsx';
 const EXAMPLE = `clusters = A, B
 A.bootstrap.servers = SOURCE_HOST:9092
 B.bootstrap.servers = TARGET_HOST:9092
+preserve.offsets = true
 A->B.enabled = true`;
 
 /** Which mirrors write into this cluster, and are they copying? */
