@@ -43,28 +43,47 @@ pub(crate) async fn sync_once(pair: &ClusterPair, flow_state: &Arc<FlowState>) -
 
 /// Lists the originals of the ACLs that `former` has copied for these topics as copies of the flow `back`. That flow then
 /// also deletes those that were revoked before it began.
+///
+/// Returns the copied ALLOW ACLs whose originals are gone, and which `back` therefore creates again. They are not deleted,
+/// because applications may use them by now, and the former source may only have been cleaned up or rebuilt.
 pub(crate) async fn reverse(
     former: &ClusterPair,
     back: &ClusterPair,
     topics: &BTreeSet<String>,
-) -> Result<()> {
+    is_dry_run: bool,
+) -> Result<Vec<Acl>> {
     if former.rules.sync_acls.and(back.rules.sync_acls).is_none() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let Some(listing) = acls::list(&former.source).await? else {
-        return Ok(());
+        return Ok(Vec::new());
     };
     let originals = BTreeSet::from_iter(listing.acls);
     let copied = read_list(former).await?.unwrap_or_default();
-    let literal = originals
-        .iter()
-        .filter(|acl| topics.contains(&*acl.name) && copied.contains(&key(former, acl)));
+    let is_copied = |acl: &Acl| topics.contains(&*acl.name) && copied.contains(&key(former, acl));
+    let literal = originals.iter().filter(|acl| is_copied(acl));
     let implied = acls::implied(&originals, topics);
     let allowing = implied
         .iter()
         .filter(|acl| acl.permission == Permission::Allow && !originals.contains(acl));
-    let keys = Vec::from_iter(literal.chain(allowing).map(|acl| key(back, acl)));
-    write_list(back, &keys, true).await
+    let mut returning = acls::list(&former.target).await?.unwrap_or_default().acls;
+    returning.retain(|acl| {
+        let has_original = originals.contains(acl) || implied.contains(acl);
+        acl.permission == Permission::Allow && is_copied(acl) && !has_original
+    });
+    if !is_dry_run {
+        let all = literal.chain(allowing).chain(&returning);
+        write_list(back, &Vec::from_iter(all.map(|acl| key(back, acl))), true).await?;
+    }
+    Ok(returning)
+}
+
+/// The warning about an ACL that the flow's target has had before.
+pub(crate) fn return_warning(pair: &ClusterPair, acl: &Acl) -> String {
+    let (source, target) = (&pair.source.alias, &pair.target.alias);
+    format!(
+        "{target} no longer had the ACL `{acl}`, and gets it again from {source}; to revoke it, delete it in {source}"
+    )
 }
 
 struct AclSync {
@@ -78,6 +97,8 @@ struct AclSync {
     /// Whether the position topic lists the copied ACLs. MirrorMaker 2 and older mirrors write no such list.
     has_list: bool,
     last_warning: Option<String>,
+    /// The revoked ACLs that are reported, because a pattern of the target still has their effect.
+    still_implied: BTreeSet<Acl>,
 }
 
 impl AclSync {
@@ -90,6 +111,7 @@ impl AclSync {
             has_run_before,
             has_list: false,
             last_warning: None,
+            still_implied: BTreeSet::new(),
         }
     }
 
@@ -122,9 +144,14 @@ impl AclSync {
     }
 
     /// Returns the keys of the ACLs that are copied afterwards.
-    async fn apply(&self, plan: &AclPlan, mut copied: BTreeSet<Bytes>) -> Result<BTreeSet<Bytes>> {
-        let (pair, target) = (&self.pair, &self.pair.target);
-        if plan.wanted.is_empty() && copied.is_empty() {
+    async fn apply(
+        &mut self,
+        plan: &AclPlan,
+        mut copied: BTreeSet<Bytes>,
+    ) -> Result<BTreeSet<Bytes>> {
+        let pair = &self.pair.clone();
+        let target = &pair.target;
+        if plan.wanted.is_empty() && copied.is_empty() && self.still_implied.is_empty() {
             return Ok(copied);
         }
         let existing = acls::existing(target).await?;
@@ -135,6 +162,10 @@ impl AclSync {
         } else {
             BTreeSet::new()
         };
+        let is_resolved = |acl: &Acl| !implied.contains(acl) || plan.wanted.contains(acl);
+        for acl in self.still_implied.extract_if(.., is_resolved) {
+            self.flow_state.end_incident(&subject(&acl));
+        }
         let effective = &existing | &implied;
         // An existing DENY is never adopted, because it may be the operator's own protection.
         // A reversed flow finds the original ACLs, which have to follow the new source from now on.
@@ -142,14 +173,26 @@ impl AclSync {
         let adopted = plan.wanted.iter().chain(&plan.withheld);
         let adopted = adopted
             .filter(|acl| adopts && acl.permission == Permission::Allow && existing.contains(acl));
-        let own = plan.wanted.difference(&effective).chain(adopted);
+        let missing = plan.wanted.difference(&effective);
+        let returning = Vec::from_iter(missing.clone().filter(|acl| {
+            preserves_offsets
+                && acl.permission == Permission::Allow
+                && copied.contains(&key(pair, acl))
+        }));
+        let own = missing.chain(adopted);
         let new = own.map(|acl| key(pair, acl));
         let new = Vec::from_iter(new.filter(|key| !copied.contains(key)));
         write_list(pair, &new, true).await?;
         copied.extend(new);
+        if preserves_offsets {
+            Box::pin(require_still_wanted(pair, &(&plan.wanted - &effective))).await?;
+        }
         let created = acls::create_missing(target, &plan.wanted, &effective).await;
         if let Ok(count @ 1..) = created {
             self.flow_state.notify(format!("ACLs created: {count}"));
+            for acl in returning {
+                self.flow_state.warn(return_warning(pair, acl));
+            }
         }
 
         let unwanted = effective.difference(&plan.wanted);
@@ -174,7 +217,7 @@ impl AclSync {
     }
 
     /// A pattern also applies to other topics, so only the operator can delete it.
-    async fn revoke(&self, revoked: &BTreeSet<Acl>, existing: &BTreeSet<Acl>) -> Result<()> {
+    async fn revoke(&mut self, revoked: &BTreeSet<Acl>, existing: &BTreeSet<Acl>) -> Result<()> {
         let (source, target) = (&self.pair.source, &self.pair.target);
         let literal = revoked & existing;
         acls::delete(target, &literal).await?;
@@ -186,11 +229,27 @@ impl AclSync {
                 "it is deleted in {}, but a prefixed or wildcard ACL still has its effect in {}; delete that too",
                 source.alias, target.alias
             );
-            self.flow_state
-                .report_incident(format!("ACL `{acl}`"), &text);
+            self.flow_state.report_incident(subject(acl), &text);
+            self.still_implied.insert(acl.clone());
         }
         Ok(())
     }
+}
+
+/// A round can wait for seconds. If an ACL is revoked and its topic is promoted meanwhile, no later round would delete it.
+async fn require_still_wanted(pair: &ClusterPair, missing: &BTreeSet<Acl>) -> Result<()> {
+    if missing.is_empty() || missing.is_subset(&acls::plan(pair).await?.unwrap_or_default().wanted)
+    {
+        return Ok(());
+    }
+    let alias = &pair.source.alias;
+    Err(Error::State(format!(
+        "the ACLs of {alias} have just changed"
+    )))
+}
+
+fn subject(acl: &Acl) -> String {
+    format!("ACL `{acl}`")
 }
 
 fn key(pair: &ClusterPair, acl: &Acl) -> Bytes {

@@ -406,6 +406,11 @@ impl FlowState {
             .insert(subject, (Instant::now(), text.to_owned()));
     }
 
+    /// The operator has removed the consequences of an incident.
+    pub(crate) fn end_incident(&self, subject: &str) {
+        self.incidents.lock().remove(subject);
+    }
+
     /// Forgets the failure of a task that will not run again.
     pub(crate) fn forget_failure(&self, subject: &str) {
         self.failures.lock().remove(subject);

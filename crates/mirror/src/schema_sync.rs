@@ -22,6 +22,7 @@ use crate::formats::MirrorStateRecord;
 use crate::journal::StateTopicWriter;
 use crate::range_reader::LogRangeReader;
 use crate::schema_hold::SchemaHold;
+use crate::settings::FlowConfig;
 use crate::{AliasedCluster, ClusterPair, Error, Result, topics};
 
 /// The name of this task in warnings and in the status.
@@ -33,6 +34,7 @@ const DISCOVERY_INTERVAL: Duration = Duration::from_secs(1);
 /// The same if the mirror's principal may not describe the topic. The source's authorizer logs each attempt.
 const DENIED_INTERVAL: Duration = Duration::from_mins(1);
 const REPLICAS_MAX: i16 = 3;
+const HIDDEN_REMEDY: &str = "allow READ on that topic, or set sync.schemas.enabled = false";
 
 /// The result of comparing the two registries.
 #[derive(Clone, Debug)]
@@ -124,6 +126,44 @@ pub(crate) async fn compare(pair: &ClusterPair) -> Result<Option<SchemaCompariso
     }
     let merge = RegistryMerge::new(&source.state, &target.state);
     Ok(Some(SchemaComparison::of(merge)))
+}
+
+/// Whether the principal may not describe `_schemas`. Kafka then does not tell whether it exists.
+async fn is_hidden(side: &AliasedCluster) -> Result<bool> {
+    match side.topic(TOPIC).await {
+        Err(error) if error.is_denied() => Ok(true),
+        topic => topic.map(|_topic| false),
+    }
+}
+
+/// A warning if the flow is to copy schemas, but cannot tell whether the source has any.
+pub(crate) async fn warning(flow: &FlowConfig, pair: &ClusterPair) -> Option<String> {
+    let source = &pair.source;
+    (flow.syncs_schemas && matches!(is_hidden(source).await, Ok(true))).then(|| {
+        format!(
+            "{}: the principal may not describe {TOPIC}, so schemas are not copied if there are any; {HIDDEN_REMEDY}",
+            source.alias
+        )
+    })
+}
+
+/// Fails if the source's schemas are hidden, and the target has schemas that their IDs could name instead.
+pub(crate) async fn require_comparable(pair: &ClusterPair) -> Result<()> {
+    let (source, target) = (&pair.source, &pair.target);
+    if !is_hidden(source).await? || is_hidden(target).await? {
+        return Ok(());
+    }
+    let mut reader = RegistryReader::default();
+    if let Some(topic) = target.topic(TOPIC).await? {
+        reader.catch_up(target, &topic, drop).await?;
+    }
+    if RegistryMerge::new(&reader.state, &RegistryState::default()).version_count == 0 {
+        return Ok(());
+    }
+    Err(Error::Incompatible(format!(
+        "records may get the wrong schema: {} has schemas, and the principal may not describe {TOPIC} in {}; {HIDDEN_REMEDY}",
+        target.alias, source.alias
+    )))
 }
 
 /// Creates `_schemas` with the configs that the registry gives it, or only validates the request.

@@ -239,6 +239,7 @@ pub async fn plan(flow: &FlowConfig) -> Result<FlowPlan> {
         Ok(None)
     };
     let mut warnings = hidden_resources::warnings(pair).await;
+    warnings.extend(schema_sync::warning(flow, pair).await);
     warnings.extend(acls.warning.into_iter().chain(retention));
     Ok(FlowPlan {
         obstacles,

@@ -9,8 +9,8 @@ use types::TopicPartition;
 
 use super::{PromoteOptions, forced, record, require_preserving};
 use crate::settings::FlowConfig;
-use crate::status::{self, FlowStatus};
-use crate::{AliasedCluster, Result, journal};
+use crate::topics::{self, retention};
+use crate::{AliasedCluster, ClusterPair, Result, journal, mirror_topic, schema_sync, status};
 
 /// The source is probably down, and must not delay the failover.
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -49,7 +49,17 @@ pub async fn forced_losses(flow: &FlowConfig, options: &PromoteOptions) -> Resul
     let mut problems = Vec::from_iter(reported.map(|(task, why)| format!("{task}: {why}")));
 
     let mut is_lag_current = false;
-    if let Some(status) = Box::pin(quick_status(flow)).await {
+    let (quick, mut differences) = (&with_short_timeouts(flow), Vec::new());
+    if let Ok(Ok(status)) = timeout(STATUS_TIMEOUT, Box::pin(status::status(quick))).await {
+        if status.source_error.is_none() {
+            let names = selected.keys().filter(|name| is_pending(name)).cloned();
+            let comparing = Box::pin(compare(quick, target, names.collect()));
+            differences = match timeout(STATUS_TIMEOUT, comparing).await {
+                Ok(Ok(found)) => found,
+                Ok(Err(error)) => vec![format!("the topics' configs are not compared: {error}")],
+                Err(_elapsed) => vec!["the topics' configs are not compared in time".to_owned()],
+            };
+        }
         problems.retain(|problem| !status.problems.contains(problem));
         problems.extend(status.problems);
         for current in status.partitions {
@@ -70,11 +80,45 @@ pub async fn forced_losses(flow: &FlowConfig, options: &PromoteOptions) -> Resul
             "all records that {source} has accepted since the mirror last fetched from it are given up; their number is unknown"
         ));
     }
+    losses.extend(differences);
     losses.extend(problems);
     Ok(losses)
 }
 
-async fn quick_status(flow: &FlowConfig) -> Option<FlowStatus> {
+/// What opening these copies does that the source would not: remove records, bring back a topic, or use other schemas.
+async fn compare(
+    flow: &FlowConfig,
+    target: &AliasedCluster,
+    mut names: Vec<String>,
+) -> Result<Vec<String>> {
+    let source = AliasedCluster::connect(&flow.source).await?;
+    let pair = &ClusterPair::of(flow, source, target.clone());
+    let (from, to) = (&pair.source.alias, &target.alias);
+    let existing = mirror_topic::link_results(&pair.source, &names).await?;
+    let deleted = names.extract_if(.., |name| !existing.contains_key(name));
+    let mut found = Vec::from_iter(deleted.map(|name| {
+        format!(
+            "{name} was deleted in {from}, but its copy is opened, and a flow {to}->{from} copies it back; delete it in {to} \
+             if it is not needed"
+        )
+    }));
+    let originals = topics::describe(&pair.source, names.clone()).await?;
+    let copies = topics::describe(target, names.clone()).await?;
+    for ((name, original), copy) in names.iter().zip(originals).zip(copies) {
+        match original.and_then(|original| Ok((original, copy?))) {
+            Ok((original, copy)) => {
+                found.extend(retention::shortfalls(&original, &copy).map(|(key, kept, own)| {
+                    format!("{name} loses records with {key}={own} in {to}: it has {kept} in {from}; set that in {to} first")
+                }));
+            }
+            Err(error) => found.push(format!("the configs of {name} are not compared: {error}")),
+        }
+    }
+    found.extend(schema_sync::warning(flow, pair).await);
+    Ok(found)
+}
+
+fn with_short_timeouts(flow: &FlowConfig) -> FlowConfig {
     let mut flow = flow.clone();
     let config = &mut flow.source.config;
     for limit in [
@@ -84,8 +128,7 @@ async fn quick_status(flow: &FlowConfig) -> Option<FlowStatus> {
     ] {
         *limit = SOURCE_TIMEOUT.min(*limit);
     }
-    let status = timeout(STATUS_TIMEOUT, Box::pin(status::status(&flow))).await;
-    status.ok()?.ok()
+    flow
 }
 
 /// For each topic, its lag and the first reason why it is not being copied.

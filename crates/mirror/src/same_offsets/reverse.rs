@@ -16,7 +16,7 @@ use crate::offset_ledger::OffsetLedger;
 use crate::pair::PartitionEndpoint;
 use crate::range_reader::LogRangeReader;
 use crate::settings::FlowConfig;
-use crate::topics::{self, configs};
+use crate::topics::{self, configs, retention};
 use crate::{ClusterPair, Error, Result, acl_sync, groups};
 
 /// The result for one topic.
@@ -28,6 +28,8 @@ pub struct ReversedTopic {
     pub uncopied: Vec<UncopiedRecords>,
     /// Why the former source's topic has to be deleted and copied again.
     pub recopy_reason: Option<String>,
+    /// What the operator has to know otherwise.
+    pub warnings: Vec<String>,
 }
 
 /// The committed records of a partition that a forced promotion has left behind.
@@ -74,6 +76,8 @@ pub async fn reverse(
             record,
             link,
             is_done: false,
+            is_deleted: false,
+            shortfall: None,
             gaps_to_append: Vec::new(),
         };
         retry(timeout, progress, async || {
@@ -82,26 +86,20 @@ pub async fn reverse(
         .await?;
         reversals.push(reversal);
     }
-    let mut recopied = reversals
-        .iter()
-        .filter_map(|it| Some((&it.result.name, it.result.recopy_reason.as_ref()?)));
-    if let Some((name, why)) = recopied
-        .next()
-        .filter(|_| !may_recreate && !options.is_dry_run)
-    {
-        let source = &pair.source.alias;
-        return Err(Error::State(format!(
-            "{name} has to be deleted in {source} and copied again: {why}; it is read-only now, so save what you need with \
-             `kcli consume`, and add --recreate"
-        )));
+    if !may_recreate && !options.is_dry_run {
+        (reversals.iter()).try_for_each(TopicReversal::require_continued)?;
+    }
+    let back = &ClusterPair::of(back, pair.target.clone(), pair.source.clone());
+    let names = reversals.iter().map(|it| it.result.name.clone()).collect();
+    let returning = retry(timeout, progress, async || {
+        acl_sync::reverse(pair, back, &names, options.is_dry_run).await
+    })
+    .await?;
+    for ReversedTopic { name, warnings, .. } in reversals.iter_mut().map(|it| &mut it.result) {
+        let of_topic = returning.iter().filter(|acl| *acl.name == **name);
+        warnings.extend(of_topic.map(|acl| acl_sync::return_warning(back, acl)));
     }
     if !options.is_dry_run {
-        let back = &ClusterPair::of(back, pair.target.clone(), pair.source.clone());
-        let names = reversals.iter().map(|it| it.result.name.clone()).collect();
-        retry(timeout, progress, async || {
-            acl_sync::reverse(pair, back, &names).await
-        })
-        .await?;
         let pending = reversals.iter().filter(|reversal| !reversal.is_done);
         let pending = BTreeSet::from_iter(pending.map(|reversal| reversal.result.name.clone()));
         if !pending.is_empty() {
@@ -185,6 +183,10 @@ struct TopicReversal<'a> {
     result: ReversedTopic,
     /// Whether the former source has the link already, or lacks the topic.
     is_done: bool,
+    /// Whether the former source lacks the topic.
+    is_deleted: bool,
+    /// A config by which the promoted topic removes records that the former source keeps.
+    shortfall: Option<String>,
     /// The partitions of the former source that end within their gap, with the rest of it.
     gaps_to_append: Vec<(PartitionEndpoint, Range<Offset>)>,
 }
@@ -194,6 +196,7 @@ impl TopicReversal<'_> {
     async fn examine(&mut self, is_dry_run: bool) -> Result<()> {
         let (source, name) = (&self.pair.source, self.result.name.clone());
         (self.result.uncopied, self.result.recopy_reason) = (Vec::new(), None);
+        self.result.warnings.clear();
         self.gaps_to_append.clear();
         let own_link = mirror_topic::links(source, std::slice::from_ref(&name))
             .await?
@@ -205,7 +208,9 @@ impl TopicReversal<'_> {
         self.is_done = own_link
             .as_ref()
             .is_none_or(|own| own.as_ref() == Some(&self.link));
+        self.is_deleted = topic.is_none();
         let Some(topic) = topic else {
+            self.note_recopy(format!("it was deleted in {}", source.alias));
             return Ok(());
         };
         self.is_done = self.is_done
@@ -217,8 +222,16 @@ impl TopicReversal<'_> {
         if !is_original {
             let why = "it was recreated after its last record was copied";
             self.result.recopy_reason = (!self.is_done).then(|| why.to_owned());
+            let (source, target) = (&source.alias, &self.pair.target.alias);
+            self.result.warnings.extend(self.is_done.then(|| {
+                format!("the original of {name} was deleted in {source}, which has a new copy from {target} now")
+            }));
             return Ok(());
         }
+        let describe = async |side| topics::describe(side, vec![name.clone()]).await?.remove(0);
+        let (original, promoted) = (describe(source).await?, describe(&self.pair.target).await?);
+        let shortfall = retention::shortfalls(&original, &promoted).next();
+        self.shortfall = shortfall.map(|(key, kept, own)| format!("{key}={own} instead of {kept}"));
         for endpoint in PartitionEndpoint::all_of(&topic) {
             let bounds = source
                 .bounds(&endpoint.name(), IsolationLevel::ReadCommitted)
@@ -230,14 +243,10 @@ impl TopicReversal<'_> {
             };
             Box::pin(self.examine_partition(endpoint, bounds.start..end)).await?;
         }
-        if !self.is_done && !self.result.uncopied.is_empty() {
-            let entries = topics::describe(source, vec![name]).await?.swap_remove(0)?;
-            if configs::is_compacted(&entries) {
-                self.note_recopy(
-                    "it is compacted, so its uncopied records would replace copied values"
-                        .to_owned(),
-                );
-            }
+        if !self.is_done && !self.result.uncopied.is_empty() && configs::is_compacted(&original) {
+            self.note_recopy(
+                "it is compacted, so its uncopied records would replace copied values".to_owned(),
+            );
         }
         Ok(())
     }
@@ -286,20 +295,27 @@ impl TopicReversal<'_> {
             ));
             return Ok(());
         }
+        let bounds = pair.target.bounds(&name, IsolationLevel::ReadUncommitted);
+        let promoted_start = bounds.await?.start;
+        // A mirror topic loses whatever its source removes, now or later.
+        if let Some(config) = self.shortfall.as_ref().filter(|_| !log.is_empty()) {
+            let (source, target) = (&pair.source.alias, &pair.target.alias);
+            self.note_recopy(if promoted_start > log.start {
+                format!("{target} has {config}, and has removed records that only {source} still has")
+            } else {
+                format!(
+                    "{target} has {config}, and will remove records that {source} keeps, unless you give both topics the \
+                     same value"
+                )
+            });
+        }
         // The records before the promoted topic's start are trimmed anyway. After a planned promotion, the mirror checks the end.
         let shared_end = end.min(gap.start);
         let partition = MirroredPartition {
             source: endpoint,
             target,
         };
-        if !gap.is_empty()
-            && pair
-                .target
-                .bounds(&name, IsolationLevel::ReadUncommitted)
-                .await?
-                .start
-                < shared_end
-        {
+        if !gap.is_empty() && promoted_start < shared_end {
             match continuity::check_stored(pair, &partition, shared_end, self.positions).await {
                 Err(Error::Diverged(why)) => self.note_recopy(why),
                 checked => drop(checked?),
@@ -309,6 +325,27 @@ impl TopicReversal<'_> {
             self.gaps_to_append.push((partition.source, end..gap.end));
         }
         Ok(())
+    }
+
+    fn require_continued(&self) -> Result<()> {
+        let Some(why) = &self.result.recopy_reason else {
+            return Ok(());
+        };
+        let (name, source, target) = (
+            &self.result.name,
+            &self.pair.source.alias,
+            &self.pair.target.alias,
+        );
+        Err(Error::State(if self.is_deleted {
+            format!(
+                "{name} was deleted in {source}; delete it in {target} too, or add --recreate to copy it again"
+            )
+        } else {
+            format!(
+                "{name} has to be deleted in {source} and copied again: {why}; it is read-only now, so save what you need \
+                 with `kcli consume`, and add --recreate"
+            )
+        }))
     }
 
     fn note_recopy(&mut self, why: String) {

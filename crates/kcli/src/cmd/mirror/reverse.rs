@@ -73,6 +73,7 @@ pub(super) async fn run(arguments: &MirrorReverseArgs, context: &CommandContext)
                 records.count, records.partition
             ));
         }
+        super::print_warnings(&topic.warnings);
     }
     context.remark(&if context.is_dry_run {
         "nothing was reversed (--dry-run)".to_owned()

@@ -9,17 +9,21 @@ use mirror::same_offsets::{PromoteOptions, forced_losses, promote, resync, rever
 use mirror::settings::FlowConfig;
 use security::Principal;
 use security::acl::{Acl, Host, Operation, PatternKind, Permission, ResourceKind};
+use simos::LinkFault;
 use tokio::time::sleep;
 
 use super::steps::{
-    COMPACTED, DEFAULTS, FlowOptions, MirrorFixture, SETTLE, TOPIC, check_equal, check_reports,
+    COMPACTED, DEFAULTS, FlowOptions, MirrorFixture, POSITIONS, SETTLE, TOPIC, check_equal,
+    check_reports,
 };
 use crate::mirrored_clusters::MirroredClusterLayout::SingleNode;
 use crate::mirrored_clusters::{MIRROR_HOST, MirroredCluster, flows, spawn_mirror};
 use crate::topic::create_topic;
+use crate::violation::within;
 
 scenarios![
     mirror_failback_keeps_revocations_and_leaves_no_copy_of_a_pattern,
+    mirror_creates_no_acl_that_is_revoked_during_a_slow_round,
     mirror_resync_keeps_the_name_from_clients_that_create_topics,
     mirror_leaves_a_promoted_topic_deleted,
     mirror_holds_up_the_records_of_a_conflicting_subject,
@@ -35,18 +39,19 @@ const WITH_SCHEMAS: FlowOptions = FlowOptions {
     mirror_settings: "preserve.offsets=true sync.schemas.enabled=true",
     ..DEFAULTS
 };
-const SCHEMAS: &str = "_schemas";
+pub(super) const SCHEMAS: &str = "_schemas";
 
-const fn all_topics() -> PromoteOptions {
+pub(super) const fn all_topics() -> PromoteOptions {
     PromoteOptions {
         topics: Vec::new(),
         timeout: Duration::from_secs(30),
         is_dry_run: false,
+        leaves_open: false,
     }
 }
 
 async fn promote_all(flow: &FlowConfig) -> Result<()> {
-    Box::pin(promote(flow, &all_topics(), &drop::<String>)).await?;
+    Box::pin(promote(flow, &all_topics(), &|_progress| {})).await?;
     sleep(SETTLE).await;
     Ok(())
 }
@@ -57,7 +62,7 @@ async fn reverse_all(flow: &FlowConfig, back: &FlowConfig) -> Result<()> {
     Ok(())
 }
 
-fn allow(user: &str, pattern: PatternKind, name: &str) -> Acl {
+pub(super) fn allow(user: &str, pattern: PatternKind, name: &str) -> Acl {
     Acl {
         resource: ResourceKind::Topic,
         pattern,
@@ -78,14 +83,22 @@ async fn has_topic(side: &MirroredCluster, name: &str) -> Result<bool> {
     Ok(cluster.topics.contains_key(name))
 }
 
-async fn mirror_failback_keeps_revocations_and_leaves_no_copy_of_a_pattern() -> Result<()> {
-    use PatternKind::{Literal, Prefixed};
+/// Two clusters with authorizers, of which A has the topic, and the flows between them.
+async fn secured_clusters() -> Result<([MirroredCluster; 2], [FlowConfig; 2])> {
     let secured = (
         SingleNode,
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS",
     );
     let [a, b] = MirroredCluster::start_pair(secured, secured).await?;
     create_topic(&a.admin, TOPIC, 1, "").await?;
+    let settings = "preserve.offsets=true B->A.enabled=true sync.topic.acls.enabled=true sync.topic.acls.interval.seconds=1";
+    let both = flows([&a, &b], settings)?;
+    Ok(([a, b], both))
+}
+
+async fn mirror_failback_keeps_revocations_and_leaves_no_copy_of_a_pattern() -> Result<()> {
+    use PatternKind::{Literal, Prefixed};
+    let ([a, b], both) = secured_clusters().await?;
     let literal = allow("luis", Literal, TOPIC);
     let patterns = [
         allow("ana", Prefixed, TOPIC),
@@ -97,8 +110,6 @@ async fn mirror_failback_keeps_revocations_and_leaves_no_copy_of_a_pattern() -> 
     ];
     a.admin.create_acls(&patterns).await?;
     a.admin.create_acls(std::slice::from_ref(&literal)).await?;
-    let settings = "preserve.offsets=true B->A.enabled=true sync.topic.acls.enabled=true sync.topic.acls.interval.seconds=1";
-    let both = flows([&a, &b], settings)?;
     let _mirror = spawn_mirror(MIRROR_HOST, &both);
     let [flow, back] = &both;
     sleep(SETTLE).await;
@@ -111,11 +122,40 @@ async fn mirror_failback_keeps_revocations_and_leaves_no_copy_of_a_pattern() -> 
     reverse_all(flow, back).await?;
     let status = Box::pin(mirror::status::status(back)).await?;
     check_reports(&status.problems, "still has its effect in A");
+    a.admin.delete_acls(&[allow("eva", Literal, "*")]).await?;
+    sleep(SETTLE).await;
+    let status = Box::pin(mirror::status::status(back)).await?;
+    check_equal(status.problems, Vec::new());
     promote_all(back).await?;
     reverse_all(back, flow).await?;
     a.admin.delete_acls(&patterns).await?;
     sleep(SETTLE).await;
     check_equal([acls(&a).await?, acls(&b).await?].concat(), Vec::new());
+    Ok(())
+}
+
+async fn mirror_creates_no_acl_that_is_revoked_during_a_slow_round() -> Result<()> {
+    let ([a, b], both) = secured_clusters().await?;
+    let _mirror = spawn_mirror(MIRROR_HOST, &both[..1]);
+    sleep(SETTLE).await;
+    let (target, delay) = (b.cluster.node(1).host, Duration::from_millis(500));
+    simos::add_link_fault(LinkFault::Delay(target, MIRROR_HOST, delay));
+    let acl = [allow("luis", PatternKind::Literal, TOPIC)];
+    a.admin.create_acls(&acl).await?;
+    // The round lists the ACL in the position topic before it creates it.
+    within("round", 30, async || {
+        let records = b.log(POSITIONS).await.records;
+        let mut keys = records.iter().filter_map(|record| record.key.as_deref());
+        let is_listed = keys.any(|key| String::from_utf8_lossy(key).contains("luis"));
+        anyhow::ensure!(is_listed, "the ACL is not listed");
+        Ok(())
+    })
+    .await;
+    a.admin.delete_acls(&acl).await?;
+    for _ in 0..10 {
+        sleep(delay).await;
+        check_equal(acls(&b).await?, Vec::new());
+    }
     Ok(())
 }
 
@@ -175,7 +215,7 @@ async fn mirror_leaves_a_promoted_topic_deleted() -> Result<()> {
 }
 
 /// Stores version 1 of a subject, with ID 1.
-async fn register(side: &MirroredCluster, subject: &str, schema: &str) -> Result<()> {
+pub(super) async fn register(side: &MirroredCluster, subject: &str, schema: &str) -> Result<()> {
     let key = format!(r#"{{"keytype":"SCHEMA","subject":"{subject}","version":1,"magic":1}}"#);
     let value = format!(r#"{{"subject":"{subject}","version":1,"id":1,"schema":"\"{schema}\""}}"#);
     side.append(SCHEMAS, None, &[(1, &key, &value)]).await

@@ -7,6 +7,7 @@ mod identity;
 mod migration;
 mod other_product;
 mod reports;
+mod reversal;
 mod same_offsets;
 mod share_groups;
 mod sources;
@@ -24,6 +25,7 @@ pub(super) fn all() -> impl Iterator<Item = &'static ScriptedScenario> {
         migration::ALL,
         same_offsets::ALL,
         reports::ALL,
+        reversal::ALL,
         share_groups::ALL,
         sources::ALL,
         wrong_copies::ALL,
