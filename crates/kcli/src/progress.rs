@@ -32,6 +32,14 @@ impl ProgressLine {
         }
     }
 
+    /// Hides the line while other text is printed.
+    pub(crate) fn suspend(&self, print: impl FnOnce()) {
+        match &self.spinner {
+            Some(spinner) => spinner.suspend(print),
+            None => print(),
+        }
+    }
+
     pub(crate) fn show(&self, text: &str) {
         if let Some(spinner) = &self.spinner {
             return spinner.set_message(crate::output::printable(text, &[]).into_owned());

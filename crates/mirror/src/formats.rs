@@ -245,6 +245,9 @@ pub(crate) struct CopyPosition {
     /// The producer epoch that fences the batches which were in flight when the source deleted their records.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) fence_epoch: Option<i16>,
+    /// Whether either topic was compacted. The copy's config does not tell, because the sync replaces it before a start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_compacted: bool,
     /// The keys of a compacted copy have to be compared with those of the source once it has reached this offset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) compare_keys_at: Option<Offset>,
@@ -307,6 +310,11 @@ struct PositionKey {
 }
 
 impl CopyPosition {
+    /// Whether the copy may depend on tombstones that it has missed, even if no topic is compacted any more.
+    pub(crate) const fn needs_tombstones(&self) -> bool {
+        self.is_compacted || self.compare_keys_at.is_some()
+    }
+
     /// The offset of the source from which on nothing is copied.
     pub(crate) fn copied_end(&self) -> Offset {
         self.offset.clamp(-1, OFFSET_MAX) + 1

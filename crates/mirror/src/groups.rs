@@ -24,6 +24,7 @@ pub(crate) const NOT_STARTED: Offset = -1;
 type ShareOffsets =
     BTreeMap<String, client::Result<BTreeMap<TopicPartition, client::Result<ShareOffset>>>>;
 pub(crate) type GroupOffsets = BTreeMap<TopicPartition, CommittedOffset>;
+pub(crate) type CheckpointsByGroup = BTreeMap<String, Vec<GroupCheckpoint>>;
 
 /// A group with its committed offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,8 +23,6 @@ const CONNECTOR: &str = "RaudalMigrationOffset";
 const COMPLETE: &str = "RaudalOffsetLedger";
 /// Below this level of `raudal.version`, a node may run a mirror that records nothing.
 const COMPLETE_LEVEL: i16 = 15;
-/// The offsets that are remembered for each group and partition. A deposed mirror may commit an old one when it wakes.
-const RECENT_MAX: usize = 32;
 
 #[derive(Serialize, Deserialize, PartialEq, Eq, Hash)]
 struct LedgerKey {
@@ -60,41 +58,36 @@ pub(crate) enum OffsetOrigin {
     Claimed,
 }
 
-/// The mirror commits no leader epoch.
-type OffsetAndEpoch = (Offset, i32);
-
-/// The latest offsets of each group and partition, newest first.
+/// The last record of each group and partition. A consumer may well commit an offset that the mirror has committed earlier.
 #[derive(Default)]
-struct RecordedOffsets(HashMap<LedgerKey, Vec<(OffsetAndEpoch, OffsetOrigin)>>);
+struct RecordedOffsets(HashMap<LedgerKey, LedgerValue>);
 
 impl RecordedOffsets {
     /// Returns `None` for a record of another kind.
     fn replay(&mut self, (key, value): (&[u8], &[u8])) -> Option<()> {
         let key: (&str, LedgerKey) = serde_json::from_slice(key).ok()?;
         let (_connector, key) = Some(key).filter(|(connector, _)| *connector == CONNECTOR)?;
-        let value: LedgerValue = serde_json::from_slice(value).ok()?;
-        let origin = (value.offset).map_or(OffsetOrigin::Claimed, |_| OffsetOrigin::Committed);
-        let previous = value.previous.zip(value.previous_epoch.or(Some(-1)));
-        let recent = self.0.entry(key).or_default();
-        for new in previous.into_iter().chain(value.offset.zip(Some(-1))) {
-            recent.retain(|(known, _)| *known != new);
-            recent.insert(0, (new, origin));
-        }
-        recent.truncate(RECENT_MAX);
+        self.0.insert(key, serde_json::from_slice(value).ok()?);
         Some(())
     }
 
     fn origin(&self, key: &LedgerKey, had: &CommittedOffset) -> Option<OffsetOrigin> {
-        let mut recent = self.0.get(key)?.iter();
-        let found = recent.find(|(known, _)| *known == (had.offset, had.leader_epoch.max(-1)));
-        found.map(|(_, origin)| *origin)
+        let (value, found) = (
+            self.0.get(key)?,
+            Some((had.offset, had.leader_epoch.max(-1))),
+        );
+        // The mirror commits no leader epoch.
+        let is_recorded = found == value.offset.zip(Some(-1))
+            || found == value.previous.zip(value.previous_epoch.or(Some(-1)));
+        is_recorded
+            .then(|| (value.offset).map_or(OffsetOrigin::Claimed, |_| OffsetOrigin::Committed))
     }
 }
 
 /// The offsets of one flow or migration in its target.
 pub(crate) struct OffsetLedger {
     pub(crate) target: AliasedCluster,
-    rules: Arc<FlowPolicy>,
+    pub(crate) rules: Arc<FlowPolicy>,
     writer: StateTopicWriter,
     cursor: StateTopicCursor,
     recorded: RecordedOffsets,
@@ -208,6 +201,16 @@ impl OffsetLedger {
         may_read && had.offset != NOT_STARTED && origin.is_none()
     }
 
+    /// Whether the mirror has synced this offset, and the group has been reset to an earlier one in the source since. The ledger
+    /// must have caught up before the source was read, or this would undo the commit of a promotion.
+    pub(crate) fn is_reset(&self, checkpoint: &GroupCheckpoint, had: &CommittedOffset) -> bool {
+        let key = LedgerKey::new(&checkpoint.group, &checkpoint.partition);
+        // A share group cannot read the copy, and its start offset in the source may move back without a reset.
+        !checkpoint.is_share
+            && had.offset > checkpoint.offsets.upstream
+            && self.recorded.origin(&key, had).is_some()
+    }
+
     /// Records the changes of one group, and commits them.
     pub(crate) async fn commit(&self, planned: PlannedCommit<'_>) -> Result<()> {
         let group = planned.group;
@@ -267,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn an_offset_is_the_mirrors_with_the_recorded_leader_epoch_and_despite_later_records() {
+    fn an_offset_is_the_mirrors_only_by_the_last_record_and_with_its_leader_epoch() {
         let (partition, mut recorded) = (TopicPartition::new("t", 0), RecordedOffsets::default());
         let (key, claim) = record("g", &partition, None, Some(&committed(7, 3)));
         let of_version_0_5_0 = (
@@ -276,11 +279,15 @@ mod tests {
         );
         assert_eq!(key, of_version_0_5_0.0);
         recorded.replay((&key, &claim));
+        let claimed = recorded.origin(&LedgerKey::new("g", &partition), &committed(7, 3));
+        assert_eq!(claimed, Some(Claimed));
+        let (_key, earlier) = record("g", &partition, Some(100), Some(&committed(7, -1)));
+        recorded.replay((&key, &earlier));
         recorded.replay((&key, of_version_0_5_0.1.as_bytes()));
         for (offset, leader_epoch, expected) in [
             (40, -1, Some(Committed)),
             (100, -1, Some(Committed)),
-            (7, 3, Some(Claimed)),
+            (7, 3, None),
             (40, 0, None),
             (7, -1, None),
             (101, -1, None),

@@ -200,6 +200,7 @@ async fn observe(
     let mut warnings = Vec::from_iter(unresponsive.iter().map(name));
     if let Some(pair) = &pair {
         warnings.extend(hidden_resources::warnings(pair).await);
+        warnings.extend(schema_sync::warning(flow, pair).await);
     }
     let mut schemas = None;
     if let Some(pair) = pair.filter(|_| flow.syncs_schemas) {
@@ -320,14 +321,10 @@ fn doubts(
 ) -> Vec<(String, String)> {
     let mut doubts = Vec::new();
     for topic in listed {
-        let copy_count = topic
-            .target
-            .as_ref()
-            .map_or(0, |copy| copy.partitions.len());
-        if pair.rules.preserves_offsets && copy_count > topic.source.partitions.len() {
-            let text = "the copy has more partitions than its source";
-            doubts.push((topic.remote.clone(), text.to_owned()));
-        }
+        let surplus = topic
+            .surplus_partitions()
+            .filter(|_| pair.rules.preserves_offsets);
+        doubts.extend(surplus.map(|text| (topic.remote.clone(), text)));
         doubts.extend(partitions_of(&topic.source).filter_map(|partition| {
             let position = positions.get(&partition).filter(|it| topic.has(it))?;
             doubt((&partition, position))

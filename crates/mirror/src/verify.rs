@@ -37,6 +37,8 @@ pub struct VerificationFindings {
     pub missing: Option<Offset>,
     /// Keys that differ or that only the copy has, unless another producer has written them.
     pub wrong_key_count: u64,
+    /// With preserved offsets, the extra records that no forced promotion has left behind.
+    pub wrong_record_count: u64,
     /// Offsets of the source that were not compared, because they are not copied yet.
     pub lag: i64,
     /// Whether the copy does not exist, or has none of the records yet.
@@ -83,9 +85,12 @@ pub async fn verify(
                 if !topic.has_partition(partition.partition) {
                     return uncopied(pair, &partition, true).await;
                 }
-                let cleanup = cleanups[&*partition.topic].clone()?;
+                let mut cleanup = cleanups[&*partition.topic].clone()?;
                 let known = positions.get(&partition);
                 let mut position = known.filter(|position| topic.has(position)).cloned();
+                cleanup.is_compacted |= position
+                    .as_ref()
+                    .is_some_and(CopyPosition::needs_tombstones);
                 let now_ms = SystemClock::new().wall_ms();
                 let loss = position.as_ref().and_then(|it| it.recent_loss(now_ms));
                 if pair.rules.preserves_offsets {
@@ -97,7 +102,10 @@ pub async fn verify(
                 let mut findings = Box::pin(checked).await?;
                 let trouble = known.and_then(|position| position.trouble.clone());
                 let loss = loss.map(|loss| loss.to_string());
-                findings.problem = findings.problem.or(loss).or(trouble);
+                let surplus = topic
+                    .surplus_partitions()
+                    .filter(|_| pair.rules.preserves_offsets);
+                findings.problem = findings.problem.or(loss).or(trouble).or(surplus);
                 Ok(findings)
             };
             let findings = findings.await;
@@ -125,7 +133,8 @@ pub(crate) async fn count_wrong_keys(
     position: &CopyPosition,
 ) -> Result<u64> {
     let cleanups = CopyCleanup::describe(pair, vec![partition.topic.to_string()]).await?;
-    let cleanup = cleanups[&*partition.topic].clone()?;
+    let mut cleanup = cleanups[&*partition.topic].clone()?;
+    cleanup.is_compacted = true;
     let findings = Box::pin(check_at_rest(pair, partition, Some(position), cleanup)).await?;
     Ok(findings.wrong_key_count)
 }
@@ -264,6 +273,17 @@ async fn check(
     ))
 }
 
+/// Where the gap of a forced promotion ends, if the range begins in one. The former source has records there that the reversal
+/// has reported.
+async fn promotion_gap_end(mut range: LogRangeReader) -> Result<Option<Offset>> {
+    let next = range.next_batch().await?;
+    let gap = next.map(|batch| batch.header).filter(|header| {
+        mirror_batch::is_gap(header)
+            && mirror_batch::source_epoch(header) == Some(mirror_batch::NO_EPOCH)
+    });
+    Ok(gap.map(|header| header.next_offset()))
+}
+
 /// A partition and its copy.
 struct Logs<'a> {
     pair: &'a ClusterPair,
@@ -300,12 +320,24 @@ impl Logs<'_> {
         let mut originals = self.originals(offsets.clone());
         let mut copies = self.copies(offsets.start..offsets.end.min(self.there.end));
         let (mut findings, mut copy) = (VerificationFindings::default(), copies.next().await?);
-        let mut gap_end = 0;
-        while let Some(original) = originals.next().await? {
-            while copy.as_ref().is_some_and(|it| it.offset < original.offset) {
+        let (mut gap_end, mut source_gap_end) = (0, 0);
+        loop {
+            let original = originals.next().await?;
+            let next = original.as_ref().map_or(Offset::MAX, |it| it.offset);
+            while let Some(extra) = copy.as_ref().map(|it| it.offset).filter(|it| *it < next) {
+                // One wrong record is enough, and each check is a request.
+                if extra >= source_gap_end && findings.wrong_record_count == 0 {
+                    let rest =
+                        LogRangeReader::of_source(self.pair, self.partition, extra..self.here.end);
+                    source_gap_end = promotion_gap_end(rest).await?.unwrap_or(0);
+                }
                 findings.extra_count += 1;
+                findings.wrong_record_count += u64::from(extra >= source_gap_end);
                 copy = copies.next().await?;
             }
+            let Some(original) = original else {
+                break;
+            };
             if copy
                 .as_ref()
                 .is_some_and(|it| it.offset == original.offset && it.is_copy_of(&original))
@@ -313,29 +345,23 @@ impl Logs<'_> {
                 findings.same_count += 1;
                 copy = copies.next().await?;
             } else if original.offset >= gap_end {
-                let Some(end) = self.promotion_gap_end(original.offset).await? else {
+                let rest = LogRangeReader::of_copy(
+                    self.pair,
+                    self.partition,
+                    original.offset..self.there.end,
+                );
+                let Some(end) = promotion_gap_end(rest).await? else {
                     findings.missing = Some(original.offset);
                     return Ok(findings);
                 };
                 gap_end = end;
             }
         }
-        findings.extra_count += u64::from(copy.is_some()) + copies.count().await?;
-        Ok(findings)
-    }
-
-    /// Where the gap of a forced promotion ends, if the offset is in one. After a failback, the source has records there
-    /// that the reversal has reported.
-    async fn promotion_gap_end(&self, offset: Offset) -> Result<Option<Offset>> {
-        let offsets = offset..self.there.end;
-        let next = LogRangeReader::of_copy(self.pair, self.partition, offsets)
-            .next_batch()
-            .await?;
-        let gap = next.map(|batch| batch.header).filter(|header| {
-            mirror_batch::is_gap(header)
-                && mirror_batch::source_epoch(header) == Some(mirror_batch::NO_EPOCH)
+        findings.problem = (findings.wrong_record_count > 0).then(|| {
+            "the copy has records that its source lacks; replace it with `kcli mirror resync`"
+                .to_owned()
         });
-        Ok(gap.map(|header| header.next_offset()))
+        Ok(findings)
     }
 
     /// Every record of the source has to be in the copy, in order, unless it has expired.

@@ -157,6 +157,7 @@ impl CopyStartAttempt {
             takeover_end: is_takeover.then_some(there.end),
             recopy_end: recopy_end.map(|end| end.min(here.end)),
             fence_epoch,
+            is_compacted: self.route.is_compacted,
             loss,
             ..CopyPosition::default()
         };
@@ -202,6 +203,7 @@ impl CopyStartAttempt {
             source_id: topic_id(&source.topic),
             target_id: topic_id(&target.topic),
             source_start: Some(source_start),
+            is_compacted: self.route.is_compacted,
             preserves_offsets: true,
             ..CopyPosition::default()
         };
@@ -240,7 +242,12 @@ impl CopyStartAttempt {
         continued: Option<CopyPosition>,
         position: &mut CopyPosition,
     ) -> Result<()> {
-        if !self.route.is_compacted {
+        let is_compacted = self.route.is_compacted;
+        if !is_compacted
+            && !continued
+                .as_ref()
+                .is_some_and(CopyPosition::needs_tombstones)
+        {
             return Ok(());
         }
         let (partition, end) = (&self.partition, position.copied_end());
@@ -252,8 +259,9 @@ impl CopyStartAttempt {
             });
             let unstored =
                 LogRangeReader::of_source(&self.pair, partition, stored.copied_end()..end);
-            is_due =
-                stored.compare_keys_at.is_some() || (!is_in_time && unstored.has_gap().await?);
+            // The copier looks for later gaps only while a topic is compacted.
+            is_due = stored.compare_keys_at.is_some()
+                || (!is_in_time && (!is_compacted || unstored.has_gap().await?));
         }
         if is_due {
             position.compare_keys_at = Some(self.pair.source_bounds(partition).await?.end);
@@ -304,7 +312,7 @@ impl CopyStartAttempt {
                 || target.topic.partitions.len() > source.topic.partitions.len();
             // A migration's cut-over replaces such a copy by itself.
             let is_mirror = self.pair.rules.purpose == FlowPurpose::Mirror;
-            if self.route.is_compacted && may_have_keys && is_mirror {
+            if (self.route.is_compacted || position.is_compacted) && may_have_keys && is_mirror {
                 let (remote, alias) = (&target.topic.name, &self.pair.target.alias);
                 return Err(Error::State(format!(
                     "the compacted topic was recreated, and its copy has the former keys; delete {remote} in {alias} to \

@@ -12,7 +12,7 @@ use crate::flow_state::FlowState;
 use crate::foreign_records::{BlockingRecords, CopyProgress, ForeignRecordCheck};
 use crate::formats::{self, GroupCheckpoint, GroupConfigValues, MirrorStateRecord};
 use crate::group_configs::{self, ConfigsByGroup, GroupConfigWriter};
-use crate::groups::{self, GroupWithOffsets, NOT_STARTED};
+use crate::groups::{self, CheckpointsByGroup, GroupWithOffsets, NOT_STARTED};
 use crate::journal::{self, HistoryRetention, StateTopicWriter};
 use crate::offset_ledger::OffsetLedger;
 use crate::offset_translator::OffsetTranslator;
@@ -21,8 +21,6 @@ use crate::{ClusterPair, Result};
 /// How often group configs are read if topic configs are not synced. Otherwise both have the same interval.
 const CONFIGS_INTERVAL: Duration = Duration::from_secs(30);
 
-type CheckpointsByGroup = HashMap<String, Vec<GroupCheckpoint>>;
-
 /// Writes checkpoints, and commits them if the flow is to, for as long as it is polled.
 pub(super) async fn watch(pair: ClusterPair, flow_state: Arc<FlowState>, every: Duration) {
     let mut writer = CheckpointWriter {
@@ -30,7 +28,7 @@ pub(super) async fn watch(pair: ClusterPair, flow_state: Arc<FlowState>, every: 
         flow_state: Arc::clone(&flow_state),
         topics: None,
         translator: OffsetTranslator::default(),
-        written: HashMap::new(),
+        written: CheckpointsByGroup::new(),
         committed_at: Instant::now(),
         configs: ConfigsByGroup::new(),
         configs_read_at: Instant::now(),
@@ -90,6 +88,12 @@ impl CheckpointWriter {
     /// A group that fails does not hold up the others.
     async fn round(&mut self) -> Result<()> {
         let topics = self.open_topics().await?;
+        let (sync_interval, mut outcome) = (self.pair.rules.sync_group_offsets, Ok(()));
+        if self.pair.rules.preserves_offsets && sync_interval.is_some() {
+            // The ledger is read before the source, so that it knows no offset that is newer than the checkpoints. It would
+            // also take a checkpoint of this round for that of an older mirror.
+            outcome = Box::pin(self.update_ledger()).await;
+        }
         let pair = &self.pair;
         let began_at = Instant::now();
         let is_rewound = |partition| self.flow_state.is_rewound_since(partition, began_at);
@@ -107,10 +111,10 @@ impl CheckpointWriter {
                 });
             }
         }
-        let mut outcome = survey.error().map_or(Ok(()), Err);
+        outcome = survey.error().map_or(outcome, Err);
         self.translator.retain(&survey.groups);
         let (mut newest, mut of_consumers, mut of_shares) =
-            (HashMap::new(), Vec::new(), Vec::new());
+            (CheckpointsByGroup::new(), Vec::new(), Vec::new());
         for group in &survey.groups {
             match self
                 .translator
@@ -138,11 +142,6 @@ impl CheckpointWriter {
         }
         // The configs come first, so that a failover finds them with a group's first checkpoint.
         outcome = outcome.and(self.store_configs(&topics.positions, &newest).await);
-        let sync_interval = self.pair.rules.sync_group_offsets;
-        if self.pair.rules.preserves_offsets && sync_interval.is_some() {
-            // The ledger is first read before a checkpoint is written, which it would take for that of an older mirror.
-            outcome = outcome.and(Box::pin(self.update_ledger()).await);
-        }
         // Some of them may be written although that fails.
         self.written.clear();
         topics.checkpoints.write_records(of_consumers).await?;
@@ -263,7 +262,13 @@ impl CheckpointWriter {
                 }
                 let is_reached = |checkpoint: &GroupCheckpoint| {
                     let committed = offsets.get(&checkpoint.partition);
-                    committed.is_some_and(|had| had.offset >= checkpoint.offsets.downstream)
+                    committed.is_some_and(|had| {
+                        had.offset >= checkpoint.offsets.downstream
+                            && self
+                                .ledger
+                                .as_ref()
+                                .is_none_or(|it| !it.is_reset(checkpoint, had))
+                    })
                 };
                 if !checkpoints.iter().all(is_reached) {
                     groups::add_new_partitions(target, &mut checkpoints).await?;
@@ -273,7 +278,7 @@ impl CheckpointWriter {
                     if !pair.rules.preserves_offsets {
                         groups::advance(target, &checkpoints, false).await?;
                     } else if let Some(ledger) = &self.ledger
-                        && !Box::pin(advance_copied(ledger, &checkpoints)).await?
+                        && !Box::pin(sync_copied(ledger, &checkpoints)).await?
                         && self.consuming.insert(name.clone())
                     {
                         flow_state.warn(format!(
@@ -312,10 +317,10 @@ impl CheckpointWriter {
     }
 }
 
-/// Moves the offsets forward that no consumer has committed. Returns whether the group has reached all checkpoints.
-async fn advance_copied(ledger: &OffsetLedger, checkpoints: &[GroupCheckpoint]) -> Result<bool> {
+/// Moves the offsets that no consumer has committed. Returns whether the group has reached all checkpoints.
+async fn sync_copied(ledger: &OffsetLedger, checkpoints: &[GroupCheckpoint]) -> Result<bool> {
     let planned = groups::plan_commit(&ledger.target, checkpoints, |checkpoint, had, is_later| {
-        is_later || ledger.is_of_consumer(checkpoint, had)
+        (is_later && !ledger.is_reset(checkpoint, had)) || ledger.is_of_consumer(checkpoint, had)
     });
     let planned = planned.await?;
     let mut both = checkpoints.iter().zip(&planned.offsets);

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::ledger::MigrationLedger;
 use super::{HandOver, settings};
+use crate::pair::partitions_of;
 use crate::topics::{TopicToCopy, configs};
 use crate::verify::verify;
-use crate::{Error, Result, schema_sync};
+use crate::{Error, Result, journal, schema_sync};
 
 /// The topics that have to be copied again, each with the reason.
 pub(crate) type TopicsToRecopy = BTreeMap<String, String>;
@@ -20,7 +21,7 @@ pub(crate) struct CopyComparison {
 
 impl HandOver<'_> {
     /// Compares the configs, the schemas and the partitions, and the records of each topic that `is_read`. That is also told
-    /// whether the topic is compacted: only reading reveals a tombstone that the source removed before it was copied.
+    /// whether the topic is or was compacted: only reading reveals a tombstone that the source removed before it was copied.
     pub(crate) async fn compare(
         &self,
         listed: &[TopicToCopy],
@@ -31,8 +32,14 @@ impl HandOver<'_> {
         let (mut differences, mut totals) = (surplus_partitions(listed), HashMap::new());
         let (ledger, mut names) = (MigrationLedger::read(pair).await?, HashSet::new());
         let planned = Box::pin(settings::plan(pair, &ledger, listed)).await?;
+        let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
         for (topic, settings) in listed.iter().zip(planned) {
-            let is_compacted = configs::is_compacted(&settings?.source);
+            let settings = settings?;
+            let is_compacted = configs::is_compacted(&settings.source)
+                || configs::is_compacted(&settings.copy)
+                || partitions_of(&topic.source)
+                    .filter_map(|partition| positions.get(&partition))
+                    .any(|position| topic.has(position) && position.needs_tombstones());
             if is_read(topic, is_compacted) && !differences.contains_key(&topic.remote) {
                 names.insert(topic.remote.as_str());
             }
@@ -81,7 +88,7 @@ impl HandOver<'_> {
             return Ok(());
         }
         let Some(comparison) = Box::pin(schema_sync::compare(self.pair)).await? else {
-            return Ok(());
+            return Box::pin(schema_sync::require_comparable(self.pair)).await;
         };
         let (target, count) = (&self.pair.target.alias, comparison.missing_count);
         let missing = (count > 0).then(|| format!("{target} lacks {count} schema versions"));
@@ -96,11 +103,8 @@ impl HandOver<'_> {
 /// The copies in which producers would map keys to other partitions.
 pub(super) fn surplus_partitions(listed: &[TopicToCopy]) -> TopicsToRecopy {
     let differences = listed.iter().filter_map(|topic| {
-        let (name, count) = (&topic.remote, topic.source.partitions.len());
-        let copy_count = topic.target.as_ref()?.partitions.len();
-        let why =
-            format!("the copy of {name} has {copy_count} partitions, and its source has {count}");
-        (copy_count > count).then(|| (name.clone(), why))
+        let (name, why) = (&topic.remote, topic.surplus_partitions()?);
+        Some((name.clone(), format!("{name}: {why}")))
     });
     differences.collect()
 }

@@ -1,6 +1,6 @@
 //! Gives groups their offsets and configs in the target, and names those that do not move.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use client::admin::ListedGroup;
 use futures_util::{StreamExt as _, stream};
@@ -8,15 +8,12 @@ use types::TopicPartition;
 
 use super::{HandOver, PartitionEnds};
 use crate::formats::GroupCheckpoint;
-use crate::groups::{self, GroupOffsets, GroupWithOffsets};
+use crate::groups::{self, CheckpointsByGroup, GroupOffsets, GroupWithOffsets};
 use crate::mirror_topic::AT_ONCE;
 use crate::offset_ledger::{OffsetLedger, OffsetOrigin};
 use crate::settings::FlowPurpose;
 use crate::topics::TopicToCopy;
 use crate::{AliasedCluster, Error, Result, group_configs};
-
-/// The checkpoints of each group.
-pub(crate) type CheckpointsByGroup = BTreeMap<String, Vec<GroupCheckpoint>>;
 
 /// The result of committing checkpoints.
 #[derive(Default)]
@@ -219,16 +216,20 @@ async fn commit_group(
     let (mut own, mut raised) = (Vec::new(), Vec::new());
     for (checkpoint, &offset) in checkpoints.iter().zip(&planned.offsets) {
         let (partition, wanted) = (&checkpoint.partition, checkpoint.offsets.downstream);
-        // The group may be left over from a test, or be an application that runs against both clusters.
-        if offset < wanted && is_check && !has_members {
-            return Err(Error::Incompatible(format!(
-                "group {name} has committed offset {offset} of {partition} in {alias}, and is at {wanted} in the source; delete \
-                 its offsets in {alias} to resume at {wanted}, or exclude the group to keep them"
-            )));
-        }
         let had = planned.existing.get(partition);
         let is_own =
             had.is_some_and(|had| had.offset == offset && ledger.is_of_consumer(checkpoint, had));
+        // Only the operator knows which of the two offsets is that of the real application.
+        if is_own && offset != wanted && is_check && !has_members {
+            let remedy = match ledger.rules.purpose {
+                FlowPurpose::Mirror => "exclude the group",
+                FlowPurpose::Migration => "delete its offsets in the source",
+            };
+            return Err(Error::Incompatible(format!(
+                "group {name} has committed offset {offset} of {partition} in {alias}, and is at {wanted} in the source; if that \
+                 was a trial, delete its offsets in {alias} to resume at {wanted}; if it has moved to {alias}, {remedy}"
+            )));
+        }
         let list = if is_own { &mut own } else { &mut raised };
         list.extend(
             (offset != wanted).then(|| format!("{offset} instead of {wanted} in {partition}")),

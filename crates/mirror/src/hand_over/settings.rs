@@ -31,7 +31,7 @@ pub(crate) struct FinalSettings {
     /// The source's settings before it was closed.
     pub(crate) source: Vec<ConfigEntry>,
     /// The copy's settings now; empty if it does not exist.
-    copy: Vec<ConfigEntry>,
+    pub(super) copy: Vec<ConfigEntry>,
     /// The keys that the migration has set on the copy, or may have.
     copied_keys: BTreeSet<String>,
     /// The changes that the target accepts.

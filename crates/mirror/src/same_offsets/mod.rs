@@ -22,7 +22,7 @@ use crate::settings::FlowConfig;
 use crate::{Error, Result};
 pub use forced::{DEFAULT_GAP, promote_by_force};
 pub use forced_losses::forced_losses;
-pub use planned::{promote, promote_leaving_open};
+pub use planned::promote;
 pub use resync::resync;
 pub use reverse::{ReversedTopic, UncopiedRecords, reverse};
 
@@ -35,6 +35,8 @@ pub struct PromoteOptions {
     pub timeout: Duration,
     /// Whether nothing is changed.
     pub is_dry_run: bool,
+    /// Whether a planned promotion waits until the producers have stopped, instead of closing the source.
+    pub leaves_open: bool,
 }
 
 /// The result of a promotion.

@@ -17,56 +17,35 @@ use crate::anchors::OffsetAnchor;
 use crate::continuity::{self, LazyPositions, MirroredPartition};
 use crate::flow_state::FlowState;
 use crate::formats::GroupCheckpoint;
-use crate::groups::{self, GroupWithOffsets};
-use crate::hand_over::moved_groups::{self, CheckpointsByGroup, MovedGroups};
+use crate::groups::{self, CheckpointsByGroup, GroupWithOffsets};
+use crate::hand_over::moved_groups::{self, MovedGroups};
 use crate::hand_over::{HandOver, PartitionEnds, SourceClosing, ends, list_named};
 use crate::mirror_topic::{self, AT_ONCE, MirrorLink};
 use crate::offset_ledger::OffsetLedger;
 use crate::pair::{partitions_of, topic_id};
 use crate::settings::FlowConfig;
 use crate::topics::{self, TopicToCopy, configs, handed_over, shortened};
-use crate::{ClusterPair, Error, FlowNotice, Result, acl_sync, hidden_resources, skipped_records};
+use crate::{
+    ClusterPair, Error, FlowNotice, Result, acl_sync, hidden_resources, schema_sync,
+    skipped_records,
+};
 
 /// The producers of a source that stays open count as stopped when no record has arrived for this long.
 const QUIET_PERIOD: Duration = Duration::from_secs(10);
 
 /// Closes the source's topics, waits until the mirror has copied their last records, commits the offsets of their groups, and
-/// opens the copies. `progress` is told what it waits for.
+/// opens the copies. `listener` is told what it waits for, and gets the warnings about groups before anything is closed.
 ///
 /// # Errors
 /// A step has failed or timed out. The error says so if the source's topics may be closed.
 pub async fn promote(
     flow: &FlowConfig,
     options: &PromoteOptions,
-    progress: &dyn Fn(String),
-) -> Result<PromotionOutcome> {
-    Box::pin(run(flow, options, progress, true)).await
-}
-
-/// As [`promote`], but waits until the producers have stopped instead of closing the source.
-///
-/// # Errors
-/// A step has failed or timed out.
-pub async fn promote_leaving_open(
-    flow: &FlowConfig,
-    options: &PromoteOptions,
-    progress: &dyn Fn(String),
-) -> Result<PromotionOutcome> {
-    Box::pin(run(flow, options, progress, false)).await
-}
-
-async fn run(
-    flow: &FlowConfig,
-    options: &PromoteOptions,
-    progress: &dyn Fn(String),
-    closes_source: bool,
+    listener: &dyn Fn(FlowNotice),
 ) -> Result<PromotionOutcome> {
     require_preserving(flow)?;
     let pair = &ClusterPair::connect(flow).await?;
-    let mut promotion = PromotionOutcome {
-        topics: Box::pin(select(pair, &options.topics)).await?,
-        ..PromotionOutcome::default()
-    };
+    let mut promotion = Box::pin(select(pair, &options.topics)).await?;
     let pending = promotion
         .topics
         .iter()
@@ -82,7 +61,7 @@ async fn run(
         FlowNotice::News(text) if !text.contains(configs::SIZE_LIMIT) => {}
         FlowNotice::News(text) | FlowNotice::Warning(text) => _ = collected.lock().insert(text),
     })));
-    let (closing, closing_key) = if !closes_source {
+    let (closing, closing_key) = if options.leaves_open {
         (SourceClosing::LeaveOpen, None)
     } else if mirror_topic::is_supported(&pair.source).await? {
         (SourceClosing::Freeze, Some(config::MIRROR_SOURCE_CONFIG))
@@ -95,7 +74,7 @@ async fn run(
         closing,
         syncs_schemas: flow.syncs_schemas,
         timeout: options.timeout,
-        progress,
+        progress: &|reason| listener(FlowNotice::News(reason)),
     };
     let run = PromotionRun {
         flow,
@@ -106,8 +85,14 @@ async fn run(
     let read = async || OffsetLedger::read(&pair.target, &pair.source.alias, &pair.rules).await;
     let ledger = &mut run.hand_over.retry(read).await?;
     let mut moved = Box::pin(run.check(ledger)).await?;
-    promotion.warnings = hidden_resources::warnings(pair).await;
+    promotion
+        .warnings
+        .extend(hidden_resources::warnings(pair).await);
+    (promotion.warnings).extend(schema_sync::warning(flow, pair).await);
     if !options.is_dry_run {
+        for warning in moved.warnings {
+            listener(FlowNotice::Warning(warning));
+        }
         run.require_acls().await?;
         let closed_at = Instant::now();
         moved = Box::pin(run.complete(ledger)).await.map_err(|error| {
@@ -120,7 +105,7 @@ async fn run(
                 None => error,
             }
         })?;
-        promotion.pause = closes_source.then(|| closed_at.elapsed());
+        promotion.pause = (!options.leaves_open).then(|| closed_at.elapsed());
     }
     promotion.groups = moved.names;
     promotion.warnings.extend(moved.warnings);
@@ -130,8 +115,8 @@ async fn run(
     Ok(promotion)
 }
 
-/// The topics, each with whether it is promoted already.
-async fn select(pair: &ClusterPair, names: &[String]) -> Result<BTreeMap<String, bool>> {
+/// An outcome with the topics, and with a warning for each that is skipped.
+async fn select(pair: &ClusterPair, names: &[String]) -> Result<PromotionOutcome> {
     let listed = list_named(pair, names).await?;
     let all = topics::source_names(&listed);
     let (closed, links) = (
@@ -140,9 +125,20 @@ async fn select(pair: &ClusterPair, names: &[String]) -> Result<BTreeMap<String,
     );
     let own_links = mirror_topic::links(&pair.source, &all).await?;
     mirror_topic::require_current(&pair.target, &links).await?;
-    let mut selected = BTreeMap::new();
+    let mut selected = PromotionOutcome::default();
+    let (source, target) = (&pair.source.alias, &pair.target.alias);
     for topic in &listed {
         let (name, is_closed) = (&topic.remote, closed.contains(&topic.remote));
+        if is_closed && topic.target.is_none() {
+            let text = format!(
+                "{name} was deleted in {target}, and is not copied again; {source} still has it, read-only unless it was left open"
+            );
+            if !names.is_empty() {
+                return Err(Error::State(text));
+            }
+            selected.warnings.push(text);
+            continue;
+        }
         let was_promoted = is_closed && links.get(name) == Some(&None);
         if let Some(refusal) = topic.refusal.clone().filter(|_| !was_promoted) {
             // The copies of the opposite flow are among all topics.
@@ -152,12 +148,11 @@ async fn select(pair: &ClusterPair, names: &[String]) -> Result<BTreeMap<String,
             return Err(refusal);
         }
         if !is_closed && own_links.get(name).is_some_and(Option::is_some) {
-            let source = &pair.source.alias;
             return Err(Error::State(format!(
                 "{name} is a mirror topic in {source} too; promote it there first"
             )));
         }
-        selected.insert(name.clone(), was_promoted);
+        selected.topics.insert(name.clone(), was_promoted);
     }
     Ok(selected)
 }

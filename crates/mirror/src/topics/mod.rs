@@ -97,6 +97,17 @@ impl TopicToCopy {
         self.target.is_some() && self.refusal.is_none()
     }
 
+    /// A sentence if producers would map keys to other partitions in the copy.
+    pub(crate) fn surplus_partitions(&self) -> Option<String> {
+        let (count, copy_count) = (
+            self.source.partitions.len(),
+            self.target.as_ref()?.partitions.len(),
+        );
+        (copy_count > count).then(|| {
+            format!("the copy has more partitions than its source: {copy_count} instead of {count}")
+        })
+    }
+
     fn partition_count(&self) -> i32 {
         i32::try_from(self.source.partitions.len()).unwrap_or(i32::MAX)
     }

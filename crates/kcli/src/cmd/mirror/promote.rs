@@ -1,11 +1,12 @@
 //! `kcli mirror promote`.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use clap::Args;
+use mirror::FlowNotice;
 use mirror::same_offsets::{
     DEFAULT_GAP, PromoteOptions, PromotionOutcome, forced_losses, promote, promote_by_force,
-    promote_leaving_open,
 };
 
 use super::file::MirrorFlowArgs;
@@ -45,6 +46,7 @@ impl PromotedTopicArgs {
             topics: self.topic.clone(),
             timeout: self.wait,
             is_dry_run: context.is_dry_run,
+            leaves_open: false,
         }
     }
 
@@ -77,10 +79,11 @@ pub(crate) struct MirrorPromoteArgs {
 /// Promotes the topics, and shows what has moved.
 pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext) -> Result {
     let settings = arguments.topics.flows.read(context)?;
-    let (flow, options) = (
-        arguments.topics.flows.single(&settings)?,
-        arguments.topics.options(context),
-    );
+    let flow = arguments.topics.flows.single(&settings)?;
+    let options = PromoteOptions {
+        leaves_open: arguments.leave_open,
+        ..arguments.topics.options(context)
+    };
     let (topics, source, target) = (
         arguments.topics.description(),
         &flow.source.alias,
@@ -105,7 +108,14 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
         context.confirm(&question).await?;
     }
     let line = ProgressLine::new(context);
-    let progress = |reason| line.show(&format!("waiting: {reason}"));
+    let printed = RefCell::new(Vec::new());
+    let listener = |notice| match notice {
+        FlowNotice::News(reason) => line.show(&format!("waiting: {reason}")),
+        FlowNotice::Warning(warning) => {
+            line.suspend(|| super::print_warnings(std::slice::from_ref(&warning)));
+            printed.borrow_mut().push(warning);
+        }
+    };
     let promoting = async {
         if arguments.force {
             Box::pin(promote_by_force(
@@ -114,10 +124,8 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
                 arguments.gap.unwrap_or(DEFAULT_GAP),
             ))
             .await
-        } else if arguments.leave_open {
-            Box::pin(promote_leaving_open(flow, &options, &progress)).await
         } else {
-            Box::pin(promote(flow, &options, &progress)).await
+            Box::pin(promote(flow, &options, &listener)).await
         }
     };
     let promotion = context.interrupt.run_until_cancelled(promoting).await;
@@ -128,8 +136,12 @@ pub(super) async fn run(arguments: &MirrorPromoteArgs, context: &CommandContext)
             "the promotion is not complete; run it again",
         )
     };
-    let promotion = promotion.ok_or_else(interrupted)??;
+    let mut promotion = promotion.ok_or_else(interrupted)??;
+    promotion
+        .warnings
+        .retain(|warning| !printed.borrow().contains(warning));
     if promotion.topics.is_empty() && promotion.problems.is_empty() {
+        super::print_warnings(&promotion.warnings);
         return Err(CommandFailure::failed(format!(
             "{} has no mirror topics",
             flow.name()

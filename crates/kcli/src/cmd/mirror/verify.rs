@@ -18,7 +18,7 @@ use crate::progress::ProgressLine;
     after_help = "The exit code is 11 if a mirrored topic lacks a record that has not expired, or has a key that the source has \
                   deleted. It is 10 if a partition is stalled, is not copied yet, cannot be compared, or has lost uncopied records \
                   in the last hour. Other records found only in the target are counted, because MirrorMaker 2 writes duplicates \
-                  after a crash."
+                  after a crash. With preserve.offsets, they cause exit code 11, unless a forced promotion has left them behind."
 )]
 pub(crate) struct MirrorVerifyArgs {
     #[command(flatten)]
@@ -61,7 +61,9 @@ pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) 
     context.output.print(&rows().report(&all))?;
     let findings = || all.iter().map(|(_, it)| it.findings.as_ref());
     let mut skipping = skipped.iter().flatten().flatten().peekable();
-    let is_wrong = |it: &VerificationFindings| it.missing.is_some() || it.wrong_key_count > 0;
+    let is_wrong = |it: &VerificationFindings| {
+        it.missing.is_some() || it.wrong_key_count > 0 || it.wrong_record_count > 0
+    };
     let is_broken = skipping.peek().is_some() || findings().flatten().any(is_wrong);
     for (_, verified) in &all {
         if let Ok(VerificationFindings {
@@ -130,6 +132,9 @@ fn result(verified: &VerifiedPartition) -> FieldValue {
         Ok(findings) if findings.wrong_key_count > 0 => {
             fact("more").shown("has deleted keys").toned(ColorTone::Bad)
         }
+        Ok(findings) if findings.wrong_record_count > 0 => fact("more")
+            .shown("has extra records")
+            .toned(ColorTone::Bad),
         Ok(findings) if findings.is_uncopied => fact("uncopied")
             .shown("not copied yet")
             .toned(ColorTone::Warn),

@@ -179,9 +179,15 @@ pub(crate) fn a_cut_over_leaves_no_group_behind_and_moves_none_back(binary: &Pat
     assert!(clusters.is_open("t"));
     member.interrupt();
     assert_has(
-        &cut_over.exits(0),
-        &["group g1 keeps the offsets", "4 instead of 1"],
+        &cut_over.exits(1),
+        &[
+            "group g1 has committed offset 4",
+            "delete its offsets in the source",
+        ],
     );
+    assert!(clusters.is_open("t"));
+    run_all(source, &["group delete g1"]);
+    clusters.cut_over("").ok();
     assert_eq!(
         [offset(target, "g1"), offset(target, "g2")],
         [Some(4), Some(2)]

@@ -1,14 +1,13 @@
 //! What a planned promotion compares, syncs and refuses, and whose offsets it and the offset sync replace.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use client::admin::{NewOffset, ResourceKind};
 use client::group::Selection;
 use client::{ConsumerConfig, GroupConfig, GroupConsumer};
-use mirror::same_offsets::{
-    PromoteOptions, PromotionOutcome, promote, promote_leaving_open, reverse,
-};
+use mirror::same_offsets::{PromoteOptions, PromotionOutcome, promote, reverse};
 use mirror::settings::FlowConfig;
 use tokio::time::sleep;
 use types::Offset;
@@ -25,7 +24,9 @@ scenarios![
     mirror_promotion_moves_the_last_configs_and_every_group,
     mirror_promotion_waits_for_a_group_whose_other_topic_is_promoted,
     mirror_promotion_leaves_an_idle_source_open,
+    mirror_promotion_skips_a_promoted_topic_that_was_deleted,
     mirror_never_replaces_the_offset_of_a_consumer,
+    mirror_follows_a_reset_only_with_its_own_offsets,
     mirror_continues_the_offsets_that_it_has_not_recorded,
     mirror_failback_follows_the_reset_of_a_group,
 ];
@@ -40,6 +41,7 @@ fn options(topic: &str) -> PromoteOptions {
         topics: vec![topic.to_owned()],
         timeout: Duration::from_secs(5),
         is_dry_run: false,
+        leaves_open: false,
     }
 }
 
@@ -56,6 +58,20 @@ async fn check_refusal(clusters: &MirrorFixture, flow: &FlowConfig, text: &str) 
 async fn offset(cluster: &MirroredCluster, group: &str) -> Result<Option<Offset>> {
     let committed = cluster.committed_offset(group, &partition(TOPIC)).await?;
     Ok(committed.map(|had| had.offset))
+}
+
+async fn join(cluster: &MirroredCluster, topic: &str) -> Result<GroupConsumer> {
+    let group = GroupConfig {
+        group_id: GROUP.into(),
+        is_auto_commit: false,
+        ..GroupConfig::default()
+    };
+    let (client, topics) = (cluster.cluster.client().await?, Selection::topics([topic]));
+    let mut member = GroupConsumer::new(client, ConsumerConfig::default(), group, topics)?;
+    while member.assignment().is_empty() {
+        member.poll(Duration::from_millis(200)).await?;
+    }
+    Ok(member)
 }
 
 async fn mirror_promotion_refuses_a_copy_that_would_delete_or_misplace_records() -> Result<()> {
@@ -87,7 +103,17 @@ async fn mirror_promotion_refuses_a_copy_that_would_delete_or_misplace_records()
         check_refusal(&clusters, &flow, key).await?;
     }
     target.admin.create_partitions(TOPIC, 2, false).await?;
-    check_refusal(&clusters, &clusters.flow, "has 2 partitions").await
+    sleep(SETTLE).await;
+    check_reports(
+        &Vec::from_iter(clusters.verify().await?.problem),
+        "more partitions",
+    );
+    check_refusal(
+        &clusters,
+        &clusters.flow,
+        "more partitions than its source: 2",
+    )
+    .await
 }
 
 async fn mirror_promotion_moves_the_last_configs_and_every_group() -> Result<()> {
@@ -137,16 +163,7 @@ async fn mirror_promotion_waits_for_a_group_whose_other_topic_is_promoted() -> R
     create_topic(&source.admin, "first", 1, "").await?;
     let _mirror = clusters.start_mirror().await;
     promote_topic(&clusters.flow, "first").await?;
-    let group = GroupConfig {
-        group_id: GROUP.into(),
-        is_auto_commit: false,
-        ..GroupConfig::default()
-    };
-    let (client, topics) = (target.cluster.client().await?, Selection::topics(["first"]));
-    let mut member = GroupConsumer::new(client, ConsumerConfig::default(), group, topics)?;
-    while member.assignment().is_empty() {
-        member.poll(Duration::from_millis(200)).await?;
-    }
+    let member = Box::pin(join(target, "first")).await?;
     source.commit(TOPIC, 15).await?;
     check_refusal(&clusters, &clusters.flow, "group g has members in B").await?;
     Box::pin(member.close()).await?;
@@ -157,15 +174,12 @@ async fn mirror_promotion_waits_for_a_group_whose_other_topic_is_promoted() -> R
 
 async fn mirror_promotion_leaves_an_idle_source_open() -> Result<()> {
     let clusters = MirrorFixture::with_group_at(5, SAME_OFFSETS).await?;
-    let (_mirror, options) = (clusters.start_mirror().await, options(TOPIC));
-    let promote = async || {
-        Box::pin(promote_leaving_open(
-            &clusters.flow,
-            &options,
-            &|_progress| {},
-        ))
-        .await
+    let _mirror = clusters.start_mirror().await;
+    let options = PromoteOptions {
+        leaves_open: true,
+        ..options(TOPIC)
     };
+    let promote = async || Box::pin(promote(&clusters.flow, &options, &|_progress| {})).await;
     let (refusal, produced) = tokio::join!(promote(), async {
         sleep(SETTLE).await;
         clusters.produce(21..=21).await
@@ -192,10 +206,53 @@ async fn mirror_never_replaces_the_offset_of_a_consumer() -> Result<()> {
         check_refusal(&clusters, &clusters.flow, "delete its offsets in B").await?;
         check_equal(offset(target, GROUP).await?, Some(own));
         target.commit(TOPIC, 18).await?;
-        let outcome = promote_topic(&clusters.flow, TOPIC).await?;
+        check_refusal(&clusters, &clusters.flow, "offset 18 of t-0 in B").await?;
+        let _member = Box::pin(join(target, TOPIC)).await?;
+        let early = RefCell::new(Vec::new());
+        let listener = |notice| early.borrow_mut().push(format!("{notice:?}"));
+        let outcome = Box::pin(promote(&clusters.flow, &options(TOPIC), &listener)).await?;
+        check_reports(&early.take(), "18 instead of 15");
         check_reports(&outcome.warnings, "18 instead of 15");
         check_equal(offset(target, GROUP).await?, Some(18));
     }
+    Ok(())
+}
+
+async fn mirror_follows_a_reset_only_with_its_own_offsets() -> Result<()> {
+    let clusters = MirrorFixture::with_group_at(5, SAME_OFFSETS).await?;
+    let (source, target) = (&clusters.source, &clusters.target);
+    let _mirror = clusters.start_mirror().await;
+    for committed in [15, 3, 10] {
+        source.commit(TOPIC, committed).await?;
+        sleep(SETTLE).await;
+        check_equal(offset(target, GROUP).await?, Some(committed));
+    }
+    // The mirror has committed the same offset before.
+    target.commit(TOPIC, 15).await?;
+    for committed in [2, 18] {
+        source.commit(TOPIC, committed).await?;
+        sleep(SETTLE).await;
+        check_equal(offset(target, GROUP).await?, Some(15));
+    }
+    Ok(())
+}
+
+async fn mirror_promotion_skips_a_promoted_topic_that_was_deleted() -> Result<()> {
+    let clusters = MirrorFixture::with_group_at(5, SAME_OFFSETS).await?;
+    create_topic(&clusters.source.admin, "first", 1, "").await?;
+    let (_mirror, flow) = (clusters.start_mirror().await, &clusters.flow);
+    promote_topic(flow, "first").await?;
+    clusters.target.delete_topic("first").await?;
+    sleep(SETTLE).await;
+    let refusal = promote_topic(flow, "first").await;
+    check_reports(&[format!("{refusal:?}")], "first was deleted in B");
+    let all = PromoteOptions {
+        topics: Vec::new(),
+        ..options(TOPIC)
+    };
+    let outcome = Box::pin(promote(flow, &all, &|_progress| {})).await?;
+    check_reports(&outcome.warnings, "first was deleted in B");
+    check_equal(outcome.topics, [(TOPIC.to_owned(), false)].into());
     Ok(())
 }
 

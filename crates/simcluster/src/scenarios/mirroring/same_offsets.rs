@@ -46,6 +46,7 @@ async fn mirror_promotion_waits_for_the_last_records_of_the_source() -> Result<(
         topics: vec![TOPIC.to_owned()],
         timeout: Duration::from_secs(30),
         is_dry_run: false,
+        leaves_open: false,
     };
     let producing = async {
         while clusters.produce(0..=0).await.is_ok() {
@@ -83,6 +84,7 @@ async fn mirror_promotion_appends_one_gap_although_a_broker_has_stale_configs() 
         topics: vec![TOPIC.to_owned()],
         timeout: Duration::from_secs(30),
         is_dry_run: false,
+        leaves_open: false,
     };
     for broker in [leader, stale] {
         let address = &nodes.bootstrap()[usize::try_from(broker - 1)?];

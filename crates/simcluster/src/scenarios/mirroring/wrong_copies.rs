@@ -7,10 +7,11 @@ use bytes::Bytes;
 use client::admin::ResourceKind;
 use client::producer::Record;
 use client::{Producer, ProducerConfig};
+use mirror::same_offsets::{PromoteOptions, promote};
 use tokio::time::sleep;
 
 use super::steps::{
-    COMPACTED, COPY, DEFAULTS, FlowOptions, MirrorFixture, SETTLE, TOPIC, check_equal,
+    COMPACTED, COPY, DEFAULTS, FlowOptions, MirrorFixture, POSITIONS, SETTLE, TOPIC, check_equal,
     check_reports,
 };
 use crate::mirrored_clusters::MirroredCluster;
@@ -19,7 +20,9 @@ use crate::violation::within;
 
 scenarios![
     mirror_reports_a_missed_tombstone_until_the_copy_is_replaced,
+    mirror_reports_a_missed_tombstone_after_compaction_is_turned_off,
     mirror_reports_records_that_were_deleted_before_their_copy,
+    mirror_stops_a_compacted_partition_that_was_recreated_without_compaction,
     mirror_stops_a_compacted_partition_whose_source_was_recreated,
     mirror_reports_a_copy_that_has_deleted_what_its_source_keeps,
     mirror_repeats_no_record_after_either_log_was_compacted,
@@ -104,6 +107,69 @@ async fn mirror_reports_a_missed_tombstone_until_the_copy_is_replaced() -> Resul
             check_equal(clusters.status().await?.problems, Vec::new());
         }
     }
+    Ok(())
+}
+
+async fn mirror_reports_a_missed_tombstone_after_compaction_is_turned_off() -> Result<()> {
+    for (mirror_settings, copy) in MODES {
+        let options = FlowOptions {
+            topic_configs: COMPACTED,
+            mirror_settings,
+            ..DEFAULTS
+        };
+        let clusters = MirrorFixture::new(options).await?;
+        let source = &clusters.source;
+        send(source, "kept", Some("v")).await?;
+        send(source, "deleted", Some("v")).await?;
+        clusters.run_mirror().await;
+        send(source, "deleted", None).await?;
+        compact_source(&clusters, 3).await?;
+        set_configs(
+            &source.admin,
+            ResourceKind::Topic,
+            TOPIC,
+            "cleanup.policy=delete",
+        )
+        .await?;
+        clusters.run_mirror().await;
+        let mirror = clusters.start_mirror().await;
+        check_reports(
+            &clusters.status().await?.problems,
+            "differs from its source in 1 key",
+        );
+        check_equal(clusters.verify().await?.wrong_key_count, 1);
+        if copy == TOPIC {
+            let options = PromoteOptions {
+                topics: Vec::new(),
+                timeout: SETTLE,
+                is_dry_run: true,
+                leaves_open: false,
+            };
+            let refusal = Box::pin(promote(&clusters.flow, &options, &|_progress| {})).await;
+            check_reports(&[format!("{refusal:?}")], "records that the source lacks");
+            mirror.stop().await;
+            clusters.target.delete_topic(POSITIONS).await?;
+            clusters.run_mirror().await;
+            check_equal(clusters.verify().await?.wrong_record_count, 1);
+        }
+    }
+    Ok(())
+}
+
+async fn mirror_stops_a_compacted_partition_that_was_recreated_without_compaction() -> Result<()> {
+    let options = FlowOptions {
+        topic_configs: COMPACTED,
+        ..DEFAULTS
+    };
+    let clusters = MirrorFixture::new(options).await?;
+    clusters.produce(1..=2).await?;
+    clusters.run_mirror().await;
+    clusters.source.delete_topic(TOPIC).await?;
+    create_topic(&clusters.source.admin, TOPIC, 1, "").await?;
+    clusters.produce(3..=3).await?;
+    let _mirror = clusters.start_mirror().await;
+    check_reports(&clusters.status().await?.problems, "delete A.t in B");
+    check_equal(clusters.copied().await, vec![1, 2]);
     Ok(())
 }
 

@@ -72,7 +72,7 @@ impl MirrorSearch<'_> {
 
     async fn promote_as_planned(&self) -> Result<()> {
         let flow = &self.testbed.flows[self.active.get()];
-        let (options, progress) = (self.options(), |text| info!("promotion: {text}"));
+        let (options, progress) = (self.options(), |text| info!("promotion: {text:?}"));
         Box::pin(same_offsets::promote(flow, &options, &progress)).await?;
         Ok(())
     }
@@ -247,6 +247,7 @@ impl MirrorSearch<'_> {
             topics: names.collect(),
             timeout: Duration::from_secs(30),
             is_dry_run: false,
+            leaves_open: false,
         }
     }
 }

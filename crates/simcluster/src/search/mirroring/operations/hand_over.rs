@@ -92,7 +92,7 @@ impl OperationsRun<'_> {
         let source = self.topics[first].home;
         let flow = &self.testbed.flows[source];
         let promote = async |options: &PromoteOptions| {
-            let progress = |text| info!("promotion: {text}");
+            let progress = |text| info!("promotion: {text:?}");
             Box::pin(same_offsets::promote(flow, options, &progress)).await
         };
         let (mut is_opened, options) = (false, self.options(topics, TIMEOUT));
@@ -263,6 +263,7 @@ impl OperationsRun<'_> {
         let expected = &mut self.topics[topic];
         let (source, target) = (expected.home, expected.standby());
         (expected.home, expected.phase) = (target, TopicPhase::Promoted);
+        expected.former_retention = expected.configs[RETENTION].clone();
         let (name, is_failback) = (expected.name, expected.was_ever_promoted);
         (expected.was_ever_promoted, expected.may_be_closed) = (true, false);
         let left = self.groups.positions[source].extract_if(.., |key, _| key.topic == topic);
@@ -299,7 +300,13 @@ impl OperationsRun<'_> {
         let options = self.options(topics, TIMEOUT);
         let command = async || {
             let reversing = same_offsets::reverse(&flows[1 - home], &flows[home], &options, false);
-            Ok(Box::pin(reversing).await?)
+            let outcome = Box::pin(reversing).await;
+            if (outcome.as_ref()).is_err_and(|error| error.to_string().contains(RETENTION)) {
+                for &topic in topics {
+                    self.shorten_former_retention(topic).await?;
+                }
+            }
+            Ok(outcome?)
         };
         Box::pin(self.testbed.repeat_command("reversal", command)).await;
         self.testbed.wait_for_recovery().await;
@@ -316,6 +323,7 @@ impl OperationsRun<'_> {
             topics: names.filter(|_| is_partial).collect(),
             timeout,
             is_dry_run: false,
+            leaves_open: false,
         }
     }
 }
