@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -39,8 +40,7 @@ struct ServerProcess {
     process: SimulatedProcess,
     stop: CancellationToken,
     error: Arc<OnceLock<String>>,
-    /// Whether it was started on a full disk, with a journal to replay.
-    may_lack_replay_space: bool,
+    has_failed_replay: Arc<AtomicBool>,
 }
 
 impl SimulatedNode {
@@ -90,11 +90,8 @@ impl SimulatedNode {
 
     /// Whether the server has rightly exited, because a replay of its journal has found no room (ADR 41).
     pub(crate) fn has_failed_replay(&self) -> bool {
-        self.server.borrow().as_ref().is_some_and(|server| {
-            let error = server.error.get();
-            server.may_lack_replay_space
-                && error.is_some_and(|error| error == "all log directories are offline")
-        })
+        let server = self.server.borrow();
+        (server.as_ref()).is_some_and(|server| server.has_failed_replay.load(Ordering::Relaxed))
     }
 
     /// Starts the server unless it runs, and does not wait for it.
@@ -107,9 +104,17 @@ impl SimulatedNode {
         let (config, deps) = (self.config(), self.deps());
         let (stop, error) = (CancellationToken::new(), Arc::<OnceLock<_>>::default());
         let (stopped, exit_error) = (stop.clone().cancelled_owned(), Arc::clone(&error));
+        let (has_lost_power, disk) = (self.has_lost_power.get(), self.disk());
+        let has_failed_replay = Arc::<AtomicBool>::default();
+        let replay_flag = Arc::clone(&has_failed_replay);
         let process = self.host.spawn(move || {
             if let Err(failure) = block_on(raudal::run_simulated_node(config, deps, stopped)) {
                 let message = exit_error.get_or_init(|| failure.to_string());
+                let is_offline = message == "all log directories are offline";
+                replay_flag.store(
+                    is_offline && has_lost_power && disk.has_quota(),
+                    Ordering::Relaxed,
+                );
                 info!("the server exits: {message}");
             }
         });
@@ -117,7 +122,7 @@ impl SimulatedNode {
             process,
             stop,
             error,
-            may_lack_replay_space: self.has_lost_power.get() && self.disk().has_quota(),
+            has_failed_replay,
         }));
     }
 
