@@ -76,6 +76,19 @@ impl OperationsRun<'_> {
         self.set_broker_config(side, RETENTION_POLICY, None).await
     }
 
+    /// Gives the former original the retention of the promoted topic, if that has become shorter.
+    pub(super) async fn shorten_former_retention(&self, topic: usize) -> Result<()> {
+        let expected = &self.topics[topic];
+        let own_ms: i64 = expected.configs[RETENTION].parse()?;
+        let former_ms: i64 = expected.former_retention.parse()?;
+        if own_ms < 0 || (0..=own_ms).contains(&former_ms) {
+            return Ok(());
+        }
+        let resource = Resource::topic(expected.name);
+        self.alter_config(expected.standby(), &resource, RETENTION, Some(own_ms))
+            .await
+    }
+
     async fn alter_config(
         &self,
         side: usize,

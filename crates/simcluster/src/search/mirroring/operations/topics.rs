@@ -33,6 +33,8 @@ pub(super) struct ExpectedTopic {
     /// Earlier records were produced to a deleted topic of this name.
     pub(super) first_serial: RecordSerial,
     pub(super) was_ever_promoted: bool,
+    /// The `retention.ms` that its former original has kept from the last promotion.
+    pub(super) former_retention: String,
     /// Whether an unfinished promotion may have closed it to producers.
     pub(super) may_be_closed: bool,
     /// Whether records were deleted before they were copied.
