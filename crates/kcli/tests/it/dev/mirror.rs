@@ -375,6 +375,9 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
     b.kcli(&format!("migrate reopen {from} --yes")).ok();
     migrate_a_queue(&a, &b);
     assert_eq!(a.topic_config("t", "max.message.bytes"), "99999");
+    let ahead = b.kcli(&format!("{cut_over} --yes")).exits(1).stderr;
+    assert!(ahead.contains("group g has committed offset"), "{ahead}");
+    b.kcli("group delete g --yes").ok();
     b.kcli(&format!("{cut_over} --yes")).ok();
     b.kcli("dev kill 1").ok();
     let alone = b
