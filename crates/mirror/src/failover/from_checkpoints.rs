@@ -66,7 +66,15 @@ pub(super) async fn read(
         let mut moving = GroupMove::default();
         for (mut checkpoint, at_ms) in checkpoints {
             let copy = &checkpoint.partition;
-            if !existing.topics.contains_key(&copy.topic) {
+            // A recreated topic may have fewer partitions.
+            let is_deleted = existing.topics.get(&copy.topic).is_none_or(|topic| {
+                checkpoint.is_outdated(&existing)
+                    && topic
+                        .partitions
+                        .iter()
+                        .all(|partition| partition.index != copy.partition)
+            });
+            if is_deleted {
                 let warning = format!("group {name} gets no offset for {copy}, which was deleted");
                 warnings.push(warning);
                 continue;

@@ -31,6 +31,7 @@ scenarios![
     mirror_failover_skips_no_record_of_a_topic_that_is_recreated_meanwhile,
     mirror_keeps_a_checkpoint_while_a_compacted_partition_is_copied_again,
     mirror_applies_no_checkpoint_of_a_former_copy,
+    mirror_fails_over_although_a_recreated_topic_has_fewer_partitions,
     mirror_moves_a_group_to_the_records_that_replace_those_of_its_leader_epoch,
 ];
 
@@ -303,6 +304,26 @@ async fn mirror_applies_no_checkpoint_of_a_former_copy() -> Result<()> {
     check_reports(&outcome.warnings, "for A.t have no topic ID");
     // The group was at 10, and the new copy begins with record 8.
     check_equal(clusters.offset_in_copy().await?, 2);
+    Ok(())
+}
+
+async fn mirror_fails_over_although_a_recreated_topic_has_fewer_partitions() -> Result<()> {
+    let clusters = MirrorFixture::with_group_at(10, DEFAULTS).await?;
+    let (source, second) = (&clusters.source, types::TopicPartition::new(TOPIC, 1));
+    source.admin.create_partitions(TOPIC, 2, false).await?;
+    sleep(SETTLE).await;
+    source
+        .admin
+        .alter_offsets(GROUP, &[(second, 0.into())])
+        .await?;
+    clusters.run_mirror().await;
+    source.delete_topic(TOPIC).await?;
+    clusters.target.delete_topic(COPY).await?;
+    create_topic(&source.admin, TOPIC, 1, "").await?;
+    clusters.run_mirror().await;
+    let outcome = clusters.fail_over_without_source().await?;
+    check_reports(&outcome.warnings, "gets no offset for A.t-1");
+    check_equal(clusters.offset_in_copy().await?, 0);
     Ok(())
 }
 
