@@ -25,6 +25,8 @@ static VARYING_TEXTS: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
             r"(TopicId: |directoryId.: .|ClusterId: +|Cluster ID: )[\w-]{22}",
             "${1}ID",
         ),
+        // A column is as wide as its values, and only Kafka's producer IDs are small.
+        ("ProducerId +→", "ProducerId→"),
         (r"(127\.0\.0\.1|localhost):\d+", "HOST:PORT"),
         (r"(127\.0\.0\.1|localhost) \d+ +", "HOST PORT "),
         (r"  Epoch: \d+", "  Epoch: N"),

@@ -165,7 +165,7 @@ fn delete_records_survives_a_crash_and_empties_the_bucket() {
 #[test]
 fn retention_by_time_and_by_size_deletes_remote_segments() {
     let node = TieredServer::start(&[]);
-    node.create_topic("jobs", &TIERED);
+    node.create_topic("jobs", &[TIERED[0], TIERED[1], ("retention.ms", "-1")]);
     node.append_at(&[now_ms() - 7_200_000]);
     node.await_offset("jobs", EARLIEST_LOCAL, 1);
     let value = &*"x".repeat(1000);
@@ -176,6 +176,17 @@ fn retention_by_time_and_by_size_deletes_remote_segments() {
     node.configure("jobs", &[("retention.bytes", "1500")]);
     await_segment_count(&node, 2);
     assert_starts_at(&node, 2, &[value; 2]);
+}
+
+#[test]
+fn without_a_retention_time_remote_segments_age_from_their_write() {
+    let node = TieredServer::start(&[]);
+    node.create_topic("jobs", &TIERED);
+    node.append_at(&[now_ms() - 30 * 86_400_000]);
+    node.await_offset("jobs", EARLIEST_LOCAL, 1);
+    node.fill("jobs", &["a"]);
+    node.fill("jobs", &["b"]);
+    assert_eq!(node.list_offset("jobs", EARLIEST).offset, 0);
 }
 
 #[test]

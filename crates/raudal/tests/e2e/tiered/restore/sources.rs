@@ -5,8 +5,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use super::{SETTINGS, assert_has, format_command, new_dir, restore, url};
-use crate::share_delivery::member::eventually;
+use crate::share_delivery::member::{configure, eventually};
 use crate::tiered::{EARLIEST, TIERED, TieredServer};
+
+const BROKER: i8 = 4;
 
 #[test]
 fn a_rehearsal_on_another_broker_leaves_the_running_original_alone() {
@@ -23,6 +25,8 @@ fn a_rehearsal_on_another_broker_leaves_the_running_original_alone() {
     assert_eq!(rehearsal.restored_values("jobs"), ["a"]);
     rehearsal.fill("jobs", &["rehearsed"]);
     rehearsal.configure("jobs", &[("retention.ms", "1")]);
+    let confirmation = [("raudal.restore.cleanup.suspended", "false")];
+    configure(&rehearsal.client, BROKER, "", &confirmation);
     rehearsal.await_offset("jobs", EARLIEST, 2);
     eventually(|| (original.objects("log") == segments).then_some(()));
     original.fill("jobs", &["b"]);
