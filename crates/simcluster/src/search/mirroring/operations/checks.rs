@@ -86,6 +86,11 @@ impl OperationsRun<'_> {
         let status = Box::pin(mirror::status::status(&self.testbed.flows[side])).await?;
         let mut problems = status.problems;
         let partitions = status.partitions.iter();
+        // The summary names only the first stalled partition, and the table all of them.
+        let stalled = partitions
+            .clone()
+            .filter_map(|it| Some(format!("{}: {}", it.partition, it.trouble.as_ref()?)));
+        problems.extend(stalled);
         let mut lagging = partitions.filter(|it| it.trouble.is_none() && it.lag != Some(0));
         problems.extend(lagging.next().map(|_| "a partition lags".to_owned()));
         Ok(problems)
