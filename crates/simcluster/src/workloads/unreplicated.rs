@@ -69,7 +69,10 @@ async fn wait_for_reported_loss(topic: &TrackedTopic) {
     loop {
         if let Ok(snapshot) = Box::pin(ClusterSnapshot::take(&topic.admin)).await {
             let mut missing = snapshot.data_loss.missing.iter();
-            let is_offline = topic.describe().await.is_ok_and(|it| it.leader < 0);
+            // An only replica whose end is unknown is elected, but waits for an operator.
+            let mut offline = snapshot.data_loss.offline.values().flatten();
+            let is_offline = offline.any(|partition| *partition == topic.partition())
+                || topic.describe().await.is_ok_and(|it| it.leader < 0);
             if is_offline || missing.any(|range| range.partition == topic.partition()) {
                 return;
             }
