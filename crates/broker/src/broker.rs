@@ -421,7 +421,7 @@ impl Broker {
     ///
     /// # Cancel safety
     /// Dropping the future stops the broker without goodbye.
-    pub async fn shutdown_within(mut self, patience: Duration) {
+    pub async fn shutdown_within(mut self, wait_max: Duration) {
         for coordinator in &self.state.coordinator_runtimes {
             coordinator.close();
         }
@@ -429,9 +429,9 @@ impl Broker {
         if self.state.core.config.sessions.controlled_shutdown_enable && !is_replaced {
             self.stage.send_replace(BrokerStage::HandingOver);
             self.lifecycle_state.want_shutdown();
-            let mut permitted = timeout(patience, self.lifecycle_state.wait_for_shutdown()).await;
+            let mut permitted = timeout(wait_max, self.lifecycle_state.wait_for_shutdown()).await;
             if self.state.core.leader_transfers.wait_for_successors().await {
-                permitted = timeout(patience, self.lifecycle_state.wait_for_shutdown()).await;
+                permitted = timeout(wait_max, self.lifecycle_state.wait_for_shutdown()).await;
             }
             if permitted.is_err() {
                 warn!("controlled shutdown timed out; stopping anyway");
@@ -441,7 +441,7 @@ impl Broker {
         self.stop_servers.cancel();
         self.state.retire_all();
         let served = async { while self.servers.join_next().await.is_some() {} };
-        if timeout(patience, served).await.is_err() {
+        if timeout(wait_max, served).await.is_err() {
             self.servers.shutdown().await;
         }
         self.stop_tasks.cancel();

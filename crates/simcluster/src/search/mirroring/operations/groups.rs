@@ -87,7 +87,7 @@ impl OperationsRun<'_> {
         self.commit(group, side, topic, random_bool(0.25)).await
     }
 
-    /// A group commits or is reset in the copy, and its namesake may go on in the original.
+    /// A group commits or is reset in the copy, and the group of the same name may continue in the original.
     pub(super) async fn use_group_in_copy(&mut self, topic: usize) -> Result<()> {
         let (group, is_reset) = (choose(&GROUPS), random_bool(0.3));
         let expected = &self.topics[topic];
