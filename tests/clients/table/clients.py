@@ -22,6 +22,8 @@ class Client:
     # Whether the library tells its application that the lag is 0.
     reports_end: bool = False
     has_rack: bool = True
+    # A panic on one log would otherwise fail the cells of all logs.
+    process_per_log: bool = False
 
     @functools.cached_property
     def command(self) -> list[str]:
@@ -44,8 +46,16 @@ def go(name: str) -> list[object]:
     return [program]
 
 
-def interop_python(name: str, program: str) -> list[object]:
-    return [install.python_client(name, INTEROP / "clients", CACHE).command[0], SOURCES / "python" / program]
+def interop_python(name: str) -> Path:
+    return install.python_client(name, INTEROP / "clients", CACHE).command[0]
+
+
+def librdkafka() -> list[object]:
+    return [interop_python("librdkafka"), SOURCES / "python/with_librdkafka.py"]
+
+
+def kafka_python() -> list[object]:
+    return [interop_python("kafka-python"), SOURCES / "python/with_kafka_python.py"]
 
 
 def debian_librdkafka() -> list[object]:
@@ -71,13 +81,13 @@ def platformatic() -> list[object]:
 
 CLIENTS = {client.name: client for client in [
     Client("java", java, reports_end=True),
-    Client("librdkafka", lambda: interop_python("librdkafka", "with_librdkafka.py"), reports_end=True),
+    Client("librdkafka", librdkafka, reports_end=True),
     Client("librdkafka-debian", debian_librdkafka, reports_end=True),
     Client("franz-go", lambda: go("franz-go")),
     Client("sarama", lambda: go("sarama")),
-    Client("kafka-go", lambda: go("kafka-go"), has_rack=False),
+    Client("kafka-go", lambda: go("kafka-go"), has_rack=False, process_per_log=True),
     Client("kafkajs", kafkajs),
     Client("platformatic", platformatic),
-    Client("kafka-python", lambda: interop_python("kafka-python", "with_kafka_python.py"), reports_end=True),
+    Client("kafka-python", kafka_python, reports_end=True),
     Client("aiokafka", aiokafka, reports_end=True),
 ]}
